@@ -36,6 +36,18 @@ services:
     logging: *logging
     volumes:
       - ./proxy:/etc/ringset/proxy:ro
+  node-exporter:
+    image: prom/node-exporter:v1.9.1
+    command: [--path.rootfs=/host, "--web.listen-address=127.0.0.1:{{exporterPort}}"]
+    network_mode: host
+    pid: host
+    restart: unless-stopped
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    logging: *logging
+    volumes:
+      - /:/host:ro,rslave
 
 volumes:
   data:

@@ -21,6 +21,15 @@ if [ ! -x /usr/sbin/nginx ]; then
 fi
 command -v ss >/dev/null || add_package iproute2
 command -v curl >/dev/null || add_package curl
+# The cluster also works without node_exporter.
+if ! command -v prometheus-node-exporter >/dev/null && ! command -v node_exporter >/dev/null; then
+  if (add_package prometheus-node-exporter); then
+    # The service of the package would answer everyone at port 9100.
+    systemctl disable --quiet --now prometheus-node-exporter.service
+  else
+    echo 'warning: without node_exporter, Prometheus gets no disk and network I/O of this machine' >&2
+  fi
+fi
 [ ! -d store ] || need weed SeaweedFS
 if [ -d turn ]; then
   need turnserver coturn
@@ -36,6 +45,7 @@ if grep -q '^stream' proxy/nginx.conf; then
 fi
 add_user ringset
 add_user ringset-proxy
+add_user ringset-monitoring
 
 # Files and folders that the configuration names, and that this folder does not bring.
 as_node() { setpriv --reuid ringset --regid ringset --init-groups "$@"; }
@@ -57,7 +67,7 @@ copy_folder() {
   done
 }
 install -d -m 755 $target
-note_files secrets proxy turn store
+note_files secrets proxy monitoring turn store
 for name in sources.json revisions; do
   install -m 600 $name $target/$name.new
   mv $target/$name.new $target/$name
@@ -68,6 +78,7 @@ chmod 644 $target/revisions
 copy ringset cluster.yaml
 copy_folder ringset-proxy proxy
 copy_certificate ringset-proxy proxy
+copy_folder ringset-monitoring monitoring
 if [ -d turn ]; then
   [ ! -d $target/turn ] || diff -r turn $target/turn >/dev/null || outdated="$outdated ringset-turn"
   add_user ringset-turn

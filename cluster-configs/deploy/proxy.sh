@@ -13,7 +13,8 @@ trap 'rm -f "$draft"' EXIT
 exec 9>"$result.lock"
 flock 9
 
-sed -E "s#(_certificate|_certificate_key) ([a-z-]+\.pem);#\1 $source/\2;#" "$source/nginx.conf" |
+sed "/# include metrics.conf;/r $source/metrics.conf" "$source/nginx.conf" |
+  sed -E "s#(_certificate|_certificate_key) ([a-z-]+\.pem);#\1 $source/\2;#" |
   mark_drained >"$draft"
 [ -e /proc/net/if_inet6 ] || sed -i '/listen \[::\]/d' "$draft"
 

@@ -591,3 +591,20 @@ tests:
         eval_time: 3m
         exp_samples:
           - { value: 1, labels: '{cluster="c",handler="a",severity="warning"}' }
+
+  - name: NodeNotScraped
+    interval: 1m
+    input_series:
+      - series: up{job="ringset",instance="a"}
+        values: 1x40
+      - series: up{job="ringset",instance="b"}
+        values: 0x40
+      - series: ringset_monitored_nodes{job="ringset",cluster="c",node="a"}
+        values: 2x19 3x20
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetNodeNotScraped",alertstate="firing"}
+        eval_time: 34m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetNodeNotScraped",alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - { value: 1, labels: '{job="ringset",severity="warning"}' }

@@ -180,8 +180,8 @@ groups:
         expr: ringset_router_clock_ahead_seconds > 0
         labels: { severity: warning }
         annotations:
-          summary: The clock of {{ $labels.node }} is ahead of the last trusted time.
-          description: Check the clock before retention.graceMs has passed.
+          summary: A set on {{ $labels.node }} deletes expired data late, after an outage or because of a wrong clock.
+          description: Run ringset doctor. If a clock is wrong, correct it before retention.graceMs has passed.
 
       - alert: RingsetDataDamaged
         expr: ringset_storage_repair_pending == 1 or delta(ringset_storage_damaged_files[1h]) > 0
@@ -314,3 +314,16 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }} does not keep the promise {{ $labels.promise }}."
           description: Run `ringset doctor`, which has the remedy.
+
+  # The console has no counterpart of these rules, which concern Prometheus itself.
+  - name: ringset-scraping
+    rules:
+      - alert: RingsetNodeNotScraped
+        expr: |
+          sum by (job) (max by (job, cluster) (ringset_monitored_nodes))
+          > count by (job) (up{job="ringset"})
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster has {{ $value }} nodes, and Prometheus scrapes fewer.
+          description: Copy nodes.json and hosts.json from the folder monitoring of the deployment again, or add the targets.

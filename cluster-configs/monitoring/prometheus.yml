@@ -1,4 +1,4 @@
-# Scrapes the cluster of ../local.yaml. For another cluster, list the `monitorPort` of each node.
+# Scrapes the cluster of ../local.yaml. A deployment has its own file, in its folder monitoring.
 # See docs/operate/monitoring.md.
 global:
   scrape_interval: 15s

@@ -95,7 +95,7 @@ const variant = [
 ]
 
 it.each(
-  ['', '-proxy', '-relay', '-store-filer', '-certificate', '-backup'].map(
+  ['', '-proxy', '-relay', '-store-filer', '-certificate', '-backup', '-exporter'].map(
     end => `ringset${end}.service`
   )
 )('systemd finds %s valid and hardened', name => {

@@ -98,7 +98,8 @@ describe('Prometheus and a cluster of three machines', () => {
     const { panels } = JSON.parse(read('dashboard.json')) as {
       panels: { targets?: { expr: string }[] }[]
     }
-    const unused = /ringset_(backup|certificate_expires|entry)/
+    // The test of three machines has node_exporter.
+    const unused = /ringset_(backup|certificate_expires|entry)|\(node_/
     const logic = cluster.logicClient()
     onTestFinished(() => logic.close())
     await logic.serve({ 'orders.get': () => 1 })

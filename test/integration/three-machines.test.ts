@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { runOnMachines } from '../support/machines.ts'
+import { programPath } from '../support/programs.ts'
 import { isLongRun } from '../support/sample.ts'
 import { readText } from '../tidy/files.ts'
 
@@ -49,6 +50,39 @@ while uses_c; do :; done
 curl -fsk -H "Authorization: Bearer $(ringset token ann)" https://c.example.com:7080/v1/gateways | grep '"isDrained":true'
 ringset zone undrain machine-3
 until [[ $(marks) == 0 ]] && uses_c; do :; done
+`
+
+/** The queries of the dashboard for the metrics of node_exporter, and for the databases. */
+const hostQueries = [
+  ...readText('cluster-configs/monitoring/dashboard.json').matchAll(
+    /"expr": (".*(?:\(node_|table_bytes).*"),$/gm
+  )
+].map(([, text]) =>
+  (JSON.parse(text!) as string)
+    .replaceAll('$cluster', 'production')
+    .replaceAll('$__rate_interval', '1m')
+)
+
+/** Prometheus runs on a machine, with the installed files. Only the interval is shorter. */
+const monitoring = () => `
+ssh a.example.com 'sed -i s/15s/1s/ /etc/ringset/monitoring/prometheus.yml
+  setpriv --reuid nobody --regid nogroup --groups ringset-monitoring ${programPath('Prometheus')} \\
+    --config.file=/etc/ringset/monitoring/prometheus.yml --storage.tsdb.path=/tmp/tsdb \\
+    --web.listen-address=:9090 </dev/null >/var/log/prometheus.service 2>&1 & echo $! >/tmp/prometheus.pid'
+has() {
+  until curl -fs http://a.example.com:9090/api/v1/query --data-urlencode "query=count($2) == $1" |
+    grep '"value"'; do sleep 0.2; done
+}
+has 3 'up{job="ringset"} == 1'
+has 3 'up{job="ringset-hosts"} == 1'
+has 3 'ringset_monitored_nodes{cluster="production",node=~"m.",exported_node=""} == 3'
+${hostQueries.map(query => `has 3 '${query}'`).join('\n')}
+ssh a.example.com 'kill $(cat /tmp/prometheus.pid)'
+${programPath('promtool')} check config deploy/monitoring/prometheus.yml
+scrape() { curl -sk -o /dev/null -w '%{http_code} ' "https://b.example.com:7050$1" "\${@:2}" || true; }
+client='--cert deploy/monitoring/client.pem'
+echo "scrapes: $(scrape /nodes/m2 $client; scrape /nodes/m2; scrape /host --cert deploy/credential; scrape /drained $client)"
+curl -s --max-time 5 http://b.example.com:7051/metrics && exit 1
 `
 
 const afterwards = `
@@ -99,13 +133,15 @@ ringset send --as ann --to bob "without b"
 it('"Three machines in ten minutes" works as it is written, and a machine may fail', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'ringset-machines-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  const script = scriptOf(readText('docs/operate/three-machines.md')) + afterwards
+  const script = scriptOf(readText('docs/operate/three-machines.md')) + monitoring() + afterwards
   const { code, stdout, transcript } = await runOnMachines(folder, script, 300)
   expect(code, transcript).toBe(0)
   expect(stdout).toMatch(
     /#1 in p2p\/ann\/bob.*hello.*"method":"password".*#invitation=.*"method":"oidc"/s
   )
   expect(stdout).toContain('inbox/users/cleo/messages through nginx')
+  expect(hostQueries).toHaveLength(9)
+  expect(stdout).toMatch(/^scrapes: 200 400 400 404 $/m)
   expect(stdout).toMatch(/^failed: $/m)
   expect(stdout).toMatch(/ok +files +uploaded.*key of the store/s)
   expect(stdout).not.toMatch(/authority.pem|sources.json/)

@@ -22,7 +22,13 @@ export async function runOnMachines(
   timeoutSeconds: number,
   spares: readonly string[] = []
 ) {
-  for (const name of ['nginx', 'the stream module of nginx', 'ip', 'curl'] as const)
+  for (const name of [
+    'nginx',
+    'the stream module of nginx',
+    'ip',
+    'curl',
+    'node_exporter'
+  ] as const)
     programPath(name)
   const authority = await createAuthority()
   const hosts = ['chat.example.com', '10.99.0.100']

@@ -142,6 +142,12 @@ const programs = {
     aptPackage: 'prometheus',
     macInstall: 'brew install prometheus'
   },
+  node_exporter: {
+    executables: ['prometheus-node-exporter', 'node_exporter'],
+    variable: 'RINGSET_NODE_EXPORTER',
+    aptPackage: 'prometheus-node-exporter',
+    macInstall: 'brew install node_exporter'
+  },
   Alertmanager: {
     executables: ['prometheus-alertmanager', 'alertmanager'],
     variable: 'RINGSET_ALERTMANAGER',

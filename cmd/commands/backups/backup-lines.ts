@@ -1,15 +1,31 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { counted } from '@ringset/core/base/counted.ts'
 import type { Manifest } from '@ringset/operations/backup/backup-folder.ts'
 import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
+import { secretsFolder } from '@ringset/operations/launch/supervised.ts'
+import type { DataFolder } from '@ringset/server/config/data-folder.ts'
+import type { TargetOptions } from '../../options.ts'
 import { print, printText, tableLines } from '../../output/terminal.ts'
 
 const mebibyte = 1024 * 1024
 
-export function reportOf(directory: string, manifest: Manifest): object {
-  return { directory, ...manifest, lacks: exclusionsOf(manifest), keep: filesToKeep(manifest) }
+/** @param folder that of the cluster, if the backup was just made from it. */
+export function reportOf(directory: string, manifest: Manifest, folder?: DataFolder): object {
+  const keep = filesToKeep(manifest, folder)
+  return { directory, ...manifest, lacks: exclusionsOf(manifest), keep }
 }
 
-export function printBackup(title: string, manifest: Manifest, isEncrypted = false): void {
+/** The folder with the secrets of the cluster; undefined if the options name a remote one. */
+export function clusterFolderOf({ connect, data }: TargetOptions): DataFolder | undefined {
+  return connect === undefined ? secretsFolder(data) : undefined
+}
+
+export function printBackup(
+  title: string,
+  manifest: Manifest,
+  { folder, isEncrypted }: { folder?: DataFolder | undefined; isEncrypted?: boolean } = {}
+): void {
   print(title)
   print(describeBackup(manifest))
   const parts = [
@@ -31,7 +47,7 @@ export function printBackup(title: string, manifest: Manifest, isEncrypted = fal
   for (const text of exclusionsOf(manifest)) printText(`It lacks ${text}.`)
   const state = isEncrypted ? 'encrypted' : 'not encrypted'
   print(`\nThe backup is ${state}, and contains no secret. Keep with it:`)
-  const keep = filesToKeep(manifest).map(({ file, why }) => [file, why])
+  const keep = filesToKeep(manifest, folder).map(({ file, why }) => [file, why])
   for (const line of tableLines(['file', 'why'], keep)) print(line)
 }
 
@@ -39,10 +55,14 @@ export function describeBackup({ cluster, clusterId, atMs }: Manifest): string {
   return `cluster ${cluster} (${clusterId}) at ${new Date(atMs).toISOString()}`
 }
 
-function filesToKeep({ namedFiles }: Manifest): { file: string; why: string }[] {
+function filesToKeep({ namedFiles }: Manifest, folder: DataFolder | undefined) {
+  const place = (name: string): string => {
+    const path = folder && join(folder.root, name)
+    return path && existsSync(path) ? path : `${name} in the folder of \`up\` or \`deploy init\``
+  }
   return [
-    { file: 'DATA/secret', why: 'without it, all users must sign in again' },
-    { file: 'DATA/pki/authority.pem', why: 'without it, back ends need new credentials' },
+    { file: place('secret'), why: 'without it, all users must sign in again' },
+    { file: place('pki/authority.pem'), why: 'without it, back ends need new credentials' },
     { file: 'the configuration', why: 'a restore needs the same sets and tenants' },
     ...namedFiles.map(file => ({ file, why: 'named in the configuration' }))
   ]

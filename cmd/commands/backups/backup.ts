@@ -22,7 +22,7 @@ import {
 import { clean, note, print, printJson, printText } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'
 import { type CreateOptions, withBackup, withContent } from './backup-content.ts'
-import { describeBackup, printBackup, reportOf } from './backup-lines.ts'
+import { clusterFolderOf, describeBackup, printBackup, reportOf } from './backup-lines.ts'
 import { addRepositoryCommands } from './repository.ts'
 
 interface RestoreOptions extends DataOptions, JsonOptions {
@@ -86,10 +86,11 @@ async function runCreate(directory: string, options: CreateOptions): Promise<voi
   const { manifest, heldMs, uninformed } = await withBackup(options, (control, content) =>
     createBackup(control, directory, content)
   )
+  const folder = clusterFolderOf(options)
   if (options.json) {
-    return printJson({ ...reportOf(directory, manifest), heldMs, uninformed })
+    return printJson({ ...reportOf(directory, manifest, folder), heldMs, uninformed })
   }
-  printBackup(`wrote ${directory}`, manifest)
+  printBackup(`wrote ${directory}`, manifest, { folder })
   if (uninformed.length > 0) note(`the metrics of ${uninformed.join(', ')} lack this backup`)
 }
 

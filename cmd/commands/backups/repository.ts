@@ -53,7 +53,7 @@ import { StopSignals } from '../../stop-signals.ts'
 import { withControl } from '../../target.ts'
 import { accessTo, withSsh } from '../machines/site-options.ts'
 import { type CreateOptions, withBackup, withContent } from './backup-content.ts'
-import { printBackup, reportOf } from './backup-lines.ts'
+import { clusterFolderOf, printBackup, reportOf } from './backup-lines.ts'
 
 interface RepositoryOptions extends DataOptions, JsonOptions {
   readonly config?: string
@@ -244,7 +244,8 @@ async function runHere(options: RunOptions): Promise<void> {
   const lacks = exclusionsOf(manifest)
   if (options.json) return printJson({ name, copied, repaired, writtenBytes, pruned, lacks })
   const title = `wrote and verified ${name}: ${bytesText(writtenBytes)}, ${counted(copied, 'new file')}`
-  printBackup(title, manifest, limits.settings.recipients.length > 0)
+  const isEncrypted = limits.settings.recipients.length > 0
+  printBackup(title, manifest, { folder: clusterFolderOf(options), isEncrypted })
   for (const old of pruned) print(`deleted ${old}`)
   if (repaired > 0) note(`warning: the repository had ${counted(repaired, 'damaged file')}`)
 }

@@ -5,7 +5,7 @@ import { ackQuantileMs } from '@ringset/server/services/control/history.ts'
 import { behindEntriesMax, fencedSets } from '@ringset/server/services/control/problems.ts'
 import { connectionsWatermark } from '../autoscale/measured-load.ts'
 import { reportsRefillMs } from '../doctor/archive-checks.ts'
-import { pendingDeletions, untrustedClocks } from '../doctor/deletion-checks.ts'
+import { pendingDeletions, postponedDeletions } from '../doctor/deletion-checks.ts'
 import { type HandlerProblem, handlerProblems } from '../doctor/handlers/handler-checks.ts'
 import { promiseChecks } from '../doctor/promise-checks.ts'
 import { publicExpiryMs } from '../doctor/security-checks.ts'
@@ -200,8 +200,8 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   DeletionPostponed: rule(
     'warning',
     0,
-    'Check the clock before the grace period of deletions ends.',
-    ({ sample }) => untrustedClocks(sample).map(([set, text]) => [set, `The leader of ${text}.`])
+    'If a clock is wrong, correct it before the grace period of deletions ends.',
+    ({ sample }) => postponedDeletions(sample).map(({ set, text }) => [set, sentence(text)])
   ),
   DataDamaged: rule(
     'critical',

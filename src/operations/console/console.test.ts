@@ -100,7 +100,9 @@ describe('alerts', () => {
   it('have the names, severities and delays of those for Prometheus', () => {
     const { groups } = parse(readFileSync('cluster-configs/monitoring/alerts.yml', 'utf8'))
     const units: Record<string, number> = { s: 1_000, m: 60_000, h: 3_600_000 }
-    const shipped = (groups as { rules: { alert: string; for?: string; labels: object }[] }[])
+    type Group = { name: string; rules: { alert: string; for?: string; labels: object }[] }
+    const shipped = (groups as Group[])
+      .filter(({ name }) => name !== 'ringset-scraping')
       .flatMap(({ rules }) => rules)
       .map(({ alert, for: time = '0s', labels }) => {
         return { alert, ...labels, forMs: Number.parseInt(time, 10) * units[time.at(-1)!]! }

@@ -21,6 +21,8 @@ export const pathsOf = (directory: string) => ({
   acmeKey: join(directory, 'public', 'acme-key.pem'),
   otherSecrets: join(directory, 'secrets'),
   store: join(directory, 'store'),
+  metricsKeys: join(directory, 'pki', 'metrics'),
+  monitoring: join(directory, 'monitoring'),
   machines: join(directory, 'machines')
 })
 

@@ -100,6 +100,27 @@ it('accepts the example of machines.md, and has the journal', async () => {
   expect(events.keepMs).toBe(86_400_000)
 })
 
+it('the targets for Prometheus follow the configuration, and its certificate stays', async () => {
+  const { directory, paths, read } = await testDeployment(3)
+  const targets = (name: string) =>
+    (JSON.parse(read(`monitoring/${name}.json`)) as { targets: string[]; labels: object }[]).map(
+      ({ targets, labels }) => ({ address: targets[0], ...labels })
+    )
+  const client = read('monitoring/client.pem')
+  const text = read('cluster.yaml').replaceAll('10.0.0.3', '10.0.0.4').replace('m3', 'm4')
+  write(paths.config, text)
+  await updateDeployment(directory)
+  const address = '10.0.0.4:7050'
+  expect(targets('nodes')).toMatchObject([{}, {}, { address, __metrics_path__: '/nodes/m4' }])
+  expect(targets('hosts')).toMatchObject([{}, {}, { address, instance: '10.0.0.4' }])
+  expect(read('machines/10.0.0.1/monitoring/nodes.json')).toBe(read('monitoring/nodes.json'))
+  expect(read('machines/10.0.0.4/proxy/metrics.conf')).toContain('location = /nodes/m4 ')
+  expect(read('monitoring/client.pem')).toBe(client)
+
+  write(paths.config, text.replace('monitorPort: 7041', 'monitorPort: 7050'))
+  await expect(updateDeployment(directory)).rejects.toThrow('must not use port 7050')
+})
+
 it('copies or checks each file that the configuration names', async () => {
   const { directory, paths, read } = await testDeployment(1)
   const text = read('cluster.yaml')

@@ -27,6 +27,7 @@ import {
   write
 } from './deploy-folder.ts'
 import { edited, withPublicAddresses } from './edits.ts'
+import { planMonitoring } from './monitoring.ts'
 import { foreignFiles, operatorFiles } from './named-files.ts'
 import { proxyFiles } from './nginx.ts'
 import {
@@ -120,6 +121,7 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
   const acme = setup.acme && (await acmeAccount(directory, setup, hostOfUrl(publicUrl)))
   const shared = { ...sharedFiles(directory, config), ...acme?.files, 'cluster.yaml': text }
   const pki = new Pki(directory)
+  const monitoring = await planMonitoring(directory, config, setup)
   const folders = new Map<string, Files>()
   const machines: Deployment['machines'][number][] = []
   for (const host of hostsOf(config, setup)) {
@@ -130,6 +132,7 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
     folders.set(folder, {
       ...shared,
       ...proxy,
+      ...monitoring.filesOf(host),
       ...serviceFiles(config, setup, host, proxy['proxy/nginx.conf']),
       ...(await nodeCredentials(pki, nodes)),
       ...(setup.seaweedfs && (await storeFiles(directory, config, setup.seaweedfs, host))),
@@ -148,6 +151,9 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
     // The user of a container reads them.
     for (const name of ['cluster.yaml', 'revisions']) chmodSync(join(folder, name), 0o644)
   }
+  // A running Prometheus watches this folder, so it is updated in place.
+  for (const [name, text] of Object.entries(monitoring.scraperFiles))
+    write(join(directory, name), text)
   const firsts = hostsOf(config).map(host => config.nodes.find(node => node.host === host)!)
   write(pki.folder.connectFile, `${firsts.map(node => hostPort(node.host, node.controlPort))}\n`)
   const warnings = [

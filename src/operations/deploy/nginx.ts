@@ -57,7 +57,7 @@ export function proxyFiles(config: ClusterConfig, options: ProxyOptions) {
   }
 }
 
-function listenLines(port: string | number, rest = ''): string {
+export function listenLines(port: string | number, rest = ''): string {
   return `    listen ${port}${rest};\n    listen [::]:${port}${rest};`
 }
 
@@ -75,13 +75,16 @@ function serverLines(node: NodeConfig, port: number, isFar: boolean): string {
   return isFar ? second : `${serverLine(node, port)}\n${second}`
 }
 
+/** Where the machine of a node reaches its monitoring port; undefined if it has none. */
+export function monitorUrl({ monitorHost, monitorPort }: NodeConfig): string | undefined {
+  const host = ['0.0.0.0', '::'].includes(monitorHost) ? '127.0.0.1' : monitorHost
+  return monitorPort === undefined ? undefined : `http://${hostPort(host, monitorPort)}`
+}
+
 /** Where drains.sh asks for the drained nodes. */
 function monitorUrls(nodes: readonly NodeConfig[]): string[] {
-  const urls = nodes.flatMap(({ monitorHost, monitorPort }) => {
-    const host = ['0.0.0.0', '::'].includes(monitorHost) ? '127.0.0.1' : monitorHost
-    return monitorPort === undefined ? [] : `http://${hostPort(host, monitorPort)}/drained`
-  })
-  return urls.slice(0, monitorsMax)
+  const urls = nodes.flatMap(node => monitorUrl(node) ?? [])
+  return urls.slice(0, monitorsMax).map(url => `${url}/drained`)
 }
 
 function nginxFile(

@@ -1,14 +1,13 @@
 import { isIP } from 'node:net'
 import { basename, join } from 'node:path'
 import { hostPort } from '@ringset/core/base/host-port.ts'
-import { pemBlocks } from '@ringset/net/tls/credential.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import { machinesOf, storeDataCentres } from '@ringset/server/config/promises/losses.ts'
 import type { StoreAccess } from '@ringset/server/config/promises/store-access.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { readKeyFile } from '@ringset/server/config/secrets.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
-import { pathsOf, write } from './deploy-folder.ts'
+import { pathsOf } from './deploy-folder.ts'
+import { keptAuthority } from './kept-authority.ts'
 import { quoted, render } from './templates.ts'
 
 /**
@@ -21,7 +20,6 @@ export const storeParts = ['master', 'volume', 'filer']
 export const bucket = 'ringset-files'
 /** In `secrets`. */
 export const storeKeyName = basename(installed.storeKey)
-const certificateDays = 3_650
 
 /** The command of the unit of a part. */
 export function storeCommand(part: string): string {
@@ -42,31 +40,27 @@ export async function storeFiles(
   host: string
 ): Promise<Record<string, string>> {
   const paths = pathsOf(directory)
-  const { createAuthority, issueCertificate } = await import(
-    '@ringset/server/services/pki/authority.ts'
-  )
-  const authority = await kept(join(paths.store, 'authority.pem'), createAuthority)
-  const ofNodes = await kept(join(paths.store, 'nodes.pem'), () =>
-    issueCertificate(authority, { role: 'backend', name: 'nodes', hosts: [] }, certificateDays)
-  )
+  const authority = await keptAuthority(join(paths.store, 'authority.pem'))
+  const ofNodes = await authority.issue(join(paths.store, 'nodes.pem'), {
+    role: 'backend',
+    name: 'nodes'
+  })
   const access: StoreAccess = {
     hosts: [...hosts],
     ports: { master: storePorts.master, volume: storePorts.volume, filer: storePorts.s3 },
     authority: authority.certificate,
-    credential: ofNodes.certificate + ofNodes.key
+    credential: ofNodes
   }
   const ofClients = {
     'proxy/store-ca.pem': authority.certificate,
     [`secrets/${basename(installed.storeAccess)}`]: JSON.stringify(access)
   }
   if (!hosts.includes(host)) return ofClients
-  const own = await kept(join(paths.store, `host-${host}.pem`), () =>
-    issueCertificate(
-      authority,
-      { role: 'node', name: 'store', hosts: [host, '127.0.0.1'] },
-      certificateDays
-    )
-  )
+  const own = await authority.issue(join(paths.store, `host-${host}.pem`), {
+    role: 'node',
+    name: 'store',
+    hosts: [host, '127.0.0.1']
+  })
   const [accessKey, secretKey] = readKeyFile(join(paths.otherSecrets, storeKeyName)).split(/\s+/)
   const actions = ['Read', 'Write', 'List'].map(action => `${action}:${bucket}`)
   const identities = [{ name: 'ringset', credentials: [{ accessKey, secretKey }], actions }]
@@ -91,23 +85,10 @@ export async function storeFiles(
   return {
     ...ofClients,
     'store/ca.pem': authority.certificate,
-    'store/own.pem': own.certificate + own.key,
+    'store/own.pem': own,
     'store/s3.json': JSON.stringify({ identities }),
     ...Object.fromEntries(names.map(name => [`store/${name}`, render(`store/${name}`, values)])),
     'store/security.toml': securityFile()
-  }
-}
-
-async function kept(path: string, create: () => Promise<{ certificate: string; key: string }>) {
-  let text = textOf(path)
-  if (text === undefined) {
-    const { certificate, key } = await create()
-    text = certificate + key
-    write(path, text)
-  }
-  return {
-    certificate: pemBlocks(text, 'CERTIFICATE')[0]!,
-    key: pemBlocks(text, 'PRIVATE KEY')[0]!
   }
 }
 

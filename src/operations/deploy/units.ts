@@ -3,6 +3,7 @@ import { installed } from '@ringset/server/config/data-folder.ts'
 import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import { turnPort } from './coturn.ts'
 import type { Setup } from './deploy-folder.ts'
+import { monitoringPorts } from './monitoring.ts'
 import { foreignFiles, writtenFolders } from './named-files.ts'
 import { listenPorts } from './nginx.ts'
 import { storeCommand, storeParts, storePorts } from './seaweedfs.ts'
@@ -34,7 +35,7 @@ export function serviceFiles(
     units[unitOf(node, i)] = render('ringset.service', { ...ofNodes, node: node.id })
   }
   add({ units: nodes.map(unitOf).join(' ') }, 'ringset.target')
-  add({ hardening }, 'ringset-proxy.service')
+  add({ hardening }, 'ringset-proxy.service', 'ringset-exporter.service')
   if (setup.coturn) add({ hardening }, 'ringset-turn.service', 'ringset-turn-filter.service')
   if (setup.acme) add({ hardening }, 'ringset-certificate.timer', 'ringset-certificate.service')
   for (const part of setup.seaweedfs?.includes(host) ? storeParts : []) {
@@ -52,7 +53,7 @@ export function serviceFiles(
     ...folders.map(({ path, field }) => `writable ${quoted(path)} ${quoted(field)}`)
   ]
   const awaits = [
-    `await ringset-proxy.service ${listenPorts(nginx).join(' ')}`,
+    `await ringset-proxy.service ${listenPorts(nginx).join(' ')} ${monitoringPorts.proxy}`,
     ...(setup.coturn ? [`await ringset-turn.service ${turnPort}`] : []),
     // A node opens its control port last.
     ...nodes.map((node, i) => `await ${unitOf(node, i)} ${node.controlPort}`)
@@ -102,6 +103,7 @@ export function composeFile(
   const lineOf = (volume: string) => `    - ${JSON.stringify(volume.replaceAll('$', () => '$$'))}`
   return render('compose.yaml', {
     version,
+    exporterPort: monitoringPorts.exporter,
     environmentFiles: hasEnvironment ? 'secrets/environment' : '',
     volumes: [...volumes].map(lineOf).join('\n'),
     services: services.join('\n')

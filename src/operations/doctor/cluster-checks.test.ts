@@ -4,7 +4,7 @@ import type { NodeStatus } from '@ringset/server/services/control/control-source
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { attentionOf, clockSkew, clusterChecks, type Surroundings } from './cluster-checks.ts'
-import type { Finding } from './finding.ts'
+import { type Finding, withoutContradictions } from './finding.ts'
 
 interface Shape {
   /** Changes the report of a node; undefined: the node does not respond. */
@@ -306,11 +306,66 @@ describe('the checks of a cluster', () => {
     expect(judge()).toBe('ok')
     expect(judge(-500, 400, 0)).toBe('ok')
     expect(judge(5_000, 5_100)).toBe('ok')
+    expect(judge(-60_000, -60_000)).toBe('warn')
     expect(judge(-600, 0, 600)).toBe('warn')
     expect(judge(0, 61_000)).toBe('fail')
     expect(clockSkew([clock('a', 0), clock('b', 1_500, 600)]).level).toBe('ok')
     expect(clockSkew([clock('a', 0), clock('b', 2_000)]).text).toContain(
       'the clock of node b is at least 2.0 s'
     )
+  })
+})
+
+describe('findings do not contradict each other', () => {
+  const gapMs = 16 * 60_000
+
+  /** The leader n1 has a gap in its log. @param aheadMs of the clock of each node. */
+  function afterGap(...aheadMs: number[]) {
+    const nowMs = 1_800_000_000_000
+    const { nodes, ...rest } = sampleOf({
+      say: (status, id) => ({
+        ...status,
+        wallMs: nowMs + aheadMs[id - 1]!,
+        routers: [{ ...status.routers[0]!, clockAheadMs: id === 1 ? gapMs : 0 }]
+      })
+    })
+    const sample = { ...rest, nodes: nodes.map(node => ({ ...node, receivedAtMs: nowMs })) }
+    const clocks = nodes.map(({ id }, i) => ({ id, aheadMs: aheadMs[i]!, uncertainMs: 5 }))
+    const findings = clusterChecks(sample, { ...plain, clocks })
+    const of = (name: string) => findings.find(({ check }) => check === name)!
+    return { deletion: of('deletion').text, clocks: of('clocks').level }
+  }
+
+  it('an outage is not reported as a wrong clock', () => {
+    expect(afterGap(0, 0, 0)).toEqual({
+      deletion: expect.stringMatching(
+        /^set s1 deletes expired data 16m late, because it was stopped/
+      ),
+      clocks: 'ok'
+    })
+  })
+
+  it('a clock is blamed only together with the check of clocks', () => {
+    expect(afterGap(gapMs, 0, 0)).toEqual({
+      deletion: expect.stringContaining('the clock of node n1 is 16m ahead of node n2'),
+      clocks: 'fail'
+    })
+    expect(afterGap(gapMs, gapMs, gapMs)).toEqual({
+      deletion: expect.stringContaining('16m ahead of this computer'),
+      clocks: 'warn'
+    })
+  })
+
+  it('a late event loop is not `ok` by another figure', () => {
+    const levels = (change: Partial<NodeStatus>) =>
+      withoutContradictions(clusterChecks(sampleOf({ say: onNode(2, change) }), plain))
+        .filter(({ check }) => check === 'resources' || check === 'event-loops')
+        .map(({ check, level }) => `${level} ${check}`)
+    const text = 'stalls repeatedly, and reacts up to 242 ms late'
+    const shortages = [{ resource: 'processor', peer: '', figure: 242, text, isHung: false }]
+    const { process } = statusWith({ process: { eventLoopDelayMs: { p99: 300 } } })
+    expect(levels({})).toEqual(['ok resources', 'ok event-loops'])
+    expect(levels({ shortages })).toEqual(['warn resources'])
+    expect(levels({ process, uptimeMs: 600_000 })).toEqual(['warn event-loops'])
   })
 })

@@ -20,7 +20,7 @@ import {
 import { workIn } from '../zones/zone-work.ts'
 import { clientPorts, relayChecks } from './client-checks.ts'
 import { modeChecks } from './copy-checks.ts'
-import { deletionChecks } from './deletion-checks.ts'
+import { deletionChecks, wrongClockMs } from './deletion-checks.ts'
 import { type Finding, fail, type Level, ok, orOk, warn } from './finding.ts'
 import { handlerChecks } from './handlers/handler-checks.ts'
 import { spaceFinding } from './machine-checks.ts'
@@ -402,10 +402,16 @@ export function clockSkew(clocks: readonly ClockReading[]): Finding {
     b.aheadMs - b.uncertainMs > a.aheadMs - a.uncertainMs ? b : a
   )
   const apartMs = most.aheadMs - most.uncertainMs - (least.aheadMs + least.uncertainMs)
-  if (apartMs < skewWarnMs) return ok('clocks', 'they differ by less than one second')
-  const text = `the clock of node ${most.id} is at least ${(apartMs / 1_000).toFixed(1)} s ahead of node ${least.id}`
   const remedy = 'use NTP: messages and tokens contain the wall-clock time'
-  return apartMs < skewFailMs ? warn('clocks', text, remedy) : fail('clocks', text, remedy)
+  const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`
+  if (apartMs >= skewWarnMs) {
+    const text = `the clock of node ${most.id} is at least ${seconds(apartMs)} ahead of node ${least.id}`
+    return apartMs < skewFailMs ? warn('clocks', text, remedy) : fail('clocks', text, remedy)
+  }
+  const offMs = Math.abs(most.aheadMs) - most.uncertainMs
+  if (offMs < wrongClockMs) return ok('clocks', 'they differ by less than one second')
+  const side = most.aheadMs > 0 ? 'ahead of' : 'behind'
+  return warn('clocks', `the nodes are at least ${seconds(offMs)} ${side} this computer`, remedy)
 }
 
 function eventLoops({ nodes: all }: ClusterSample): Finding {

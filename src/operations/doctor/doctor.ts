@@ -32,7 +32,7 @@ import {
 import { copiedFolders, refusedCopies, restoredCluster } from './copy-checks.ts'
 import { deploymentChecks } from './deployment-checks.ts'
 import { fileChecks, storedFileChecks } from './file-checks.ts'
-import { type Finding, fail, orOk, warn } from './finding.ts'
+import { type Finding, fail, orOk, warn, withoutContradictions } from './finding.ts'
 import {
   configuration,
   diskSpace,
@@ -72,6 +72,10 @@ const convergeMs = 1_000
  * except that it uploads and deletes a file. Throws only errors of `connect`.
  */
 export async function diagnose(options: DoctorOptions): Promise<Finding[]> {
+  return withoutContradictions(await runChecks(options))
+}
+
+async function runChecks(options: DoctorOptions): Promise<Finding[]> {
   const { dataDirectory, configFile, connect, credentialFile } = options
   const folder = dataFolder(dataDirectory)
   const { secretsDirectory = secretsFolder(dataDirectory).root } = options

@@ -35,3 +35,20 @@ export const fail = (check: string, text: string, remedy: string): Finding => ({
 export function orOk(findings: readonly Finding[], check: string, text: string): Finding[] {
   return findings.length > 0 ? [...findings] : [ok(check, text)]
 }
+
+/** Groups of checks that judge one subject by different figures. */
+const relatedChecks: readonly (readonly string[])[] = [
+  ['resources', 'event-loops'],
+  ['disk-space', 'node-disks'],
+  ['config', 'configuration']
+]
+
+/** Omits each `ok` finding of a subject about which a related check reports a problem. */
+export function withoutContradictions(findings: readonly Finding[]): Finding[] {
+  const troubled = new Set(findings.filter(({ level }) => level !== 'ok').map(({ check }) => check))
+  const isContradicted = (check: string): boolean =>
+    relatedChecks.some(
+      group => group.includes(check) && group.some(other => other !== check && troubled.has(other))
+    )
+  return findings.filter(({ check, level }) => level !== 'ok' || !isContradicted(check))
+}

@@ -146,6 +146,7 @@ export const leftovers = {
     installed.issued,
     installed.sources,
     installed.change,
+    '/etc/ringset/monitoring',
     '/etc/ringset/turn'
   ],
   program: [installed.programs, '/var/cache/ringset'],

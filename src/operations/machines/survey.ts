@@ -12,6 +12,7 @@ import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/sc
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf, pathsOf, type Setup } from '../deploy/deploy-folder.ts'
+import { monitoringPorts } from '../deploy/monitoring.ts'
 import { listenPorts, proxyFiles } from '../deploy/nginx.ts'
 import { differences, parseSources, readRevisions, readSources } from '../deploy/revisions.ts'
 import { storePorts } from '../deploy/seaweedfs.ts'
@@ -37,7 +38,7 @@ const questions = {
   memory: 'grep MemTotal /proc/meminfo',
   disk: `df -Pk ${installed.data} || df -Pk /var/lib`,
   sockets: 'grep -h " 0A " /proc/net/tcp /proc/net/tcp6',
-  users: 'getent passwd ringset ringset-proxy ringset-store',
+  users: 'getent passwd ringset ringset-proxy ringset-store ringset-monitoring',
   unknownHosts: 'for name in $peers; do getent ahosts $name >/dev/null || echo $name; done'
 }
 
@@ -211,6 +212,7 @@ function portsOn(config: ClusterConfig, setup: Setup, name: string): number[] {
   const proxy = proxyFiles(config, { ...setup, host, thumbprint: setup.acme && '-' })
   return [
     ...listenPorts(proxy['proxy/nginx.conf']),
+    ...Object.values(monitoringPorts),
     ...config.nodes.flatMap(node =>
       node.host === host ? portsOf(node).map(({ port }) => port) : []
     ),

@@ -42,15 +42,17 @@ async function costsOf(cluster: BuiltCluster, name: string, words = name): Promi
   }
 }
 
-/** The pause before a command, in which the cluster ends its start or deletes moved slots. */
+/** The pause before a command, in which the cluster deletes moved slots. */
 const restMs = 4_000
 
 /** Runs commands on the cluster of the README's tour, which has one message. */
 const commands =
   (all: Record<string, string>): Scenario =>
-  (build, { slots }) =>
+  (build, { slots, seconds }) =>
     withCluster(new BuiltCluster(build, 'local', slots), async cluster => {
       await cluster.run('send --as acme-ann --to bob hello')
+      // After a start, Node compiles the program for a while, which is no cost of a command.
+      await sleep(seconds * 1_000)
       const figures: Figures = {}
       for (const [name, words] of Object.entries(all)) {
         await sleep(restMs)

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { request } from 'node:https'
 import type { AddressInfo } from 'node:net'
@@ -24,6 +24,8 @@ async function serve(respond: (request: IncomingMessage, response: ServerRespons
 function startProxy(folder: string, config: string): () => string {
   const runtime = join(folder, 'runtime')
   mkdirSync(runtime)
+  // Its server has a fixed port.
+  rmSync(join(folder, 'metrics.conf'), { force: true })
   const module = `load_module ${programPath('the stream module of nginx')};\n`
   writeFileSync(join(folder, 'nginx.conf'), module + config.replaceAll('/tmp/', `${runtime}/own-`))
   // It shortens the interval of drains.sh.

@@ -154,6 +154,7 @@ export const metricHelp: Readonly<Record<string, string>> = {
   certificate_expires_ms: 'Expiry of the certificate of the ports for clients, since 1970.',
   public_certificate_expires_ms: 'Expiry of the certificate at `entry.publicUrl`, since 1970.',
   start_duration_ms: 'Time from the start of the process until the node ran.',
+  monitored_nodes: 'Nodes with a monitoring port in the present configuration file of this node.',
   promise_broken: '1 if this node finds that the deployment does not keep this promise.',
   backup_scheduled: '1 if the configuration has a repository for backups.',
   backup_failed: '1 if a scheduled backup has failed since the last complete one.',

@@ -84,6 +84,7 @@ function addShortages(out: Exposition, { shortages }: NodeParts): void {
 }
 
 function addPromises(out: Exposition, { promises }: NodeParts): void {
+  out.gauge('monitored_nodes', promises.monitoredNodes())
   const verdicts = promises.report().promises
   for (const promise of new Set(verdicts.map(verdict => verdict.promise))) {
     const isBroken = verdicts.some(one => one.promise === promise && one.level === 'fail')

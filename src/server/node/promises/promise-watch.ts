@@ -100,6 +100,11 @@ export class PromiseWatch {
     return this.#check(true)
   }
 
+  /** The number of nodes that Prometheus should scrape, by the file as it is now. */
+  monitoredNodes(): number {
+    return this.#file.present().config.nodes.filter(node => node.monitorPort !== undefined).length
+  }
+
   report(): Report {
     const { keeper, settings, metrics, clock } = this.#options
     const { table } = keeper.view()

@@ -1,0 +1,113 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { portsOf } from '@ringset/server/config/node-ports.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
+import { hostsOf, pathsOf, type Setup } from './deploy-folder.ts'
+import { keptAuthority } from './kept-authority.ts'
+import { listenLines, monitorUrl } from './nginx.ts'
+import { render } from './templates.ts'
+
+/*
+ * The nodes and node_exporter listen on loopback. The nginx of each machine passes their metrics to
+ * a Prometheus that has a client certificate (ADR 390).
+ */
+
+/** `proxy` is that of nginx, on all addresses. `exporter` is that of node_exporter. */
+export const monitoringPorts = { proxy: 7050, exporter: 7051 }
+
+const serverName = 'ringset-metrics'
+const hostPath = '/host'
+const nodePath = ({ id }: NodeConfig): string => `/nodes/${id}`
+
+type Files = Record<string, string>
+
+export interface Monitoring {
+  /** The folder `monitoring`, with which Prometheus needs no other file. */
+  readonly scraperFiles: Files
+  /** By their paths in the folder of a machine. They include `scraperFiles`. */
+  filesOf(host: string): Files
+}
+
+/** Creates the certificates at the first call for a deployment. Throws CONFIG_INVALID. */
+export async function planMonitoring(
+  directory: string,
+  config: ClusterConfig,
+  setup: Setup
+): Promise<Monitoring> {
+  mustLeavePortsFree(config)
+  const folder = pathsOf(directory).metricsKeys
+  const authority = await keptAuthority(join(folder, 'authority.pem'))
+  const server = await authority.issue(join(folder, 'proxy.pem'), {
+    role: 'node',
+    name: serverName
+  })
+  const client = await authority.issue(join(folder, 'client.pem'), {
+    role: 'backend',
+    name: 'prometheus'
+  })
+  const shipped = (name: string) =>
+    readFileSync(packagePath('cluster-configs', 'monitoring', name), 'utf8')
+  const name = JSON.stringify(config.cluster.name)
+  const scraperFiles = {
+    'monitoring/prometheus.yml': render('monitoring/prometheus.yml', { name, serverName }),
+    ...targetFiles(config, setup),
+    'monitoring/alerts.yml': shipped('alerts.yml'),
+    'monitoring/dashboard.json': shipped('dashboard.json'),
+    'monitoring/ca.pem': authority.certificate,
+    'monitoring/client.pem': client
+  }
+  const exporter = render('monitoring/node-exporter.sh', { port: monitoringPorts.exporter })
+  return {
+    scraperFiles,
+    filesOf: host => ({
+      ...scraperFiles,
+      'monitoring/node-exporter.sh': exporter,
+      'proxy/metrics.conf': nginxServer(config.nodes.filter(node => node.host === host)),
+      'proxy/metrics.pem': server,
+      'proxy/metrics-ca.pem': authority.certificate
+    })
+  }
+}
+
+function mustLeavePortsFree({ nodes }: ClusterConfig): void {
+  const reserved = Object.values(monitoringPorts)
+  for (const node of nodes) {
+    const taken = portsOf(node).find(({ port }) => reserved.includes(port))
+    if (taken === undefined) continue
+    const text = `node ${node.id} must not use port ${taken.port}: a deployment serves its metrics at ports ${reserved.join(' and ')}`
+    throw new RingsetError('CONFIG_INVALID', text)
+  }
+}
+
+/** In the format of Prometheus's file-based service discovery. */
+function targetFiles(config: ClusterConfig, setup: Setup): Files {
+  const targetOf = (machine: string, path: string, labels: object) => ({
+    targets: [hostPort(machine, monitoringPorts.proxy)],
+    labels: { __metrics_path__: path, cluster: config.cluster.name, machine, ...labels }
+  })
+  const nodes = config.nodes
+    .filter(({ monitorPort }) => monitorPort !== undefined)
+    .map(node => targetOf(node.host, nodePath(node), { instance: node.id, node: node.id }))
+  const hosts = hostsOf(config, setup).map(host => targetOf(host, hostPath, { instance: host }))
+  const textOf = (targets: object): string => `${JSON.stringify(targets, undefined, 2)}\n`
+  return { 'monitoring/nodes.json': textOf(nodes), 'monitoring/hosts.json': textOf(hosts) }
+}
+
+function nginxServer(nodes: readonly NodeConfig[]): string {
+  const location = (path: string, url: string): string =>
+    `    location = ${path} { proxy_pass ${url}/metrics; }`
+  const locations = [
+    ...nodes.flatMap(node => {
+      const url = monitorUrl(node)
+      return url === undefined ? [] : location(nodePath(node), url)
+    }),
+    location(hostPath, `http://127.0.0.1:${monitoringPorts.exporter}`)
+  ]
+  return render('monitoring/nginx.conf', {
+    listen: listenLines(monitoringPorts.proxy, ' ssl'),
+    locations: locations.join('\n')
+  })
+}
