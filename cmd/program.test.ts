@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { completions } from './completion.ts'
+import { fullHelp } from './help.ts'
 import { createProgram } from './program.ts'
 
 // Examples are longest with `npx ringset`.
@@ -21,13 +22,34 @@ function helpOf(command: Command): string {
 
 describe('help', () => {
   it('fits 80 columns for every command', () => {
-    const lines = all(program).flatMap(command => helpOf(command).split('\n'))
+    const lines = [...all(program).map(helpOf), fullHelp(program)].flatMap(text => text.split('\n'))
     expect(lines.length).toBeGreaterThan(500)
     expect(lines.filter(line => line.length > 80)).toEqual([])
   })
 
-  it('lists the commands in groups of a few', () => {
-    const groups = helpOf(program).split('\n\n').slice(3, -1)
+  it('shows 15 commands first, and how to get the others', () => {
+    const help = helpOf(program)
+    expect(help.match(/^ {2}\w/gm)).toHaveLength(15)
+    expect(help).toContain('ringset help --all')
+  })
+
+  it('suggests a command that it does not show', async () => {
+    const run = program.parseAsync(['tennant'], { from: 'user' })
+    await expect(run).rejects.toThrow('Did you mean tenant?')
+  })
+
+  it('of a command is also `help COMMAND`', async () => {
+    const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+    onTestFinished(() => write.mockRestore())
+    await program.parseAsync(['help', 'set', 'add'], { from: 'user' })
+    expect(write.mock.calls[0]![0]).toMatch(/^Usage: ringset set add /)
+    const unknown = program.parseAsync(['help', 'set', 'nothing'], { from: 'user' })
+    await expect(unknown).rejects.toMatchObject({ code: 'USAGE' })
+  })
+
+  it('lists all commands in groups of a few', () => {
+    expect(fullHelp(program).match(/^ {2}\w/gm)).toHaveLength(program.commands.length)
+    const groups = fullHelp(program).split('\n\n').slice(3)
     expect(groups.length).toBeGreaterThan(4)
     expect(groups[0]).toMatch(/^Start and observe:\n {2}up /)
     for (const group of groups) expect(group.match(/^ {2}\w/gm)!.length, group).toBeLessThan(13)

@@ -1,8 +1,10 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { version } from '@ringset/core/base/version.ts'
 import { Command, Help } from 'commander'
 import { commandTable } from './command-table.ts'
 import { resolveHandles } from './handles.ts'
-import { withProgram } from './invocation.ts'
+import { commonHelp, fullHelp } from './help.ts'
+import { program as programName } from './invocation.ts'
 import { columnsOf } from './output/wrap.ts'
 
 /**
@@ -20,18 +22,41 @@ export async function createProgram(isWanted: (name: string) => boolean): Promis
     .configureHelp({
       minWidthToWrap: 20,
       // Nearly every command has options.
-      subcommandTerm: command => Help.prototype.subcommandTerm(command).replace(' [options]', '')
+      subcommandTerm: command => Help.prototype.subcommandTerm(command).replace(' [options]', ''),
+      formatHelp: (command, helper) =>
+        command.parent === null
+          ? commonHelp(command, helper)
+          : Help.prototype.formatHelp.call(helper, command, helper)
     })
     .helpCommand(false)
     .hook('preAction', (_, command) => resolveHandles(command))
-    .addHelpText(
-      'after',
-      withProgram('\nExample:\n  $ ringset up        and in another terminal: ringset status')
-    )
   for (const { name, summary, heading, load } of commandTable) {
     if (heading !== undefined) program.commandsGroup(`${heading}:`)
     const command = program.command(name).description(summary)
     if (isWanted(name)) (await load())(command)
   }
+  program
+    .command('help')
+    .description('show the options of a command, or list the commands')
+    .argument('[command...]', 'a command, possibly with its subcommand')
+    .option('--all', 'list all commands')
+    .action(async (names: string[], { all }: { all?: true }) => {
+      if (all && names.length === 0) program.configureOutput().writeOut!(fullHelp(program))
+      else await showHelp(names)
+    })
   return program
+}
+
+/** Throws USAGE for an unknown command. */
+async function showHelp(names: readonly string[]): Promise<void> {
+  let command = await createProgram(name => name === names[0])
+  for (const name of names) {
+    const next = command.commands.find(each => each.name() === name)
+    if (next === undefined) {
+      const text = `there is no command \`${names.join(' ')}\`; \`${programName()} help --all\` lists them`
+      throw new RingsetError('USAGE', text)
+    }
+    command = next
+  }
+  command.outputHelp()
 }

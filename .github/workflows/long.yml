@@ -1,9 +1,12 @@
+# Runs each night, and a release depends on it. `.ci/run long` includes the slow integration tests,
+# the upgrade from the previous release, and the test of confidentiality.
 name: Long tests
 
 on:
   schedule:
     - cron: "43 1 * * *"
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read
@@ -70,3 +73,32 @@ jobs:
           name: failing-inputs-node-${{ matrix.node }}-${{ github.sha }}
           path: failures
           retention-days: 90
+
+  mutants:
+    name: Mutants
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm run test:mutants
+
+  broken-builds:
+    name: Broken builds
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    # A power loss needs root and a loop device.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with:
+          persist-credentials: false
+      - run: npm ci
+      - run: npm run test:broken-builds

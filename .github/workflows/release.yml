@@ -16,11 +16,14 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yml
 
+  long:
+    uses: ./.github/workflows/long.yml
+
   artefacts:
     uses: ./.github/workflows/artefacts.yml
 
   describe:
-    needs: [ci, artefacts]
+    needs: [ci, long, artefacts]
     runs-on: ubuntu-latest
     timeout-minutes: 10
     outputs:

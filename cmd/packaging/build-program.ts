@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { chmod } from 'node:fs/promises'
+import { chmod, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Plugin } from 'rolldown'
 import { writeContents } from './contents/contents.ts'
@@ -101,6 +101,9 @@ export async function buildProgram(dir: string): Promise<string[]> {
     output: { file }
   })
   await chmod(file, 0o755)
+  // With this folder on the PATH, a checkout needs no `npx`, which takes ten times the CPU time.
+  const wrapper = '#!/bin/sh\nexec node "$(dirname "$0")/ringset.js" "$@"\n'
+  await writeFile(join(dir, 'ringset'), wrapper, { mode: 0o755 })
   const libraries = librariesOf(sources)
   writeContents(dir, { name: 'ringset-program', libraries })
   return libraries

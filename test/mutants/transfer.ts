@@ -72,8 +72,8 @@ export const transferMutants: readonly Mutant[] = [
   {
     name: 'older-gone',
     breaks: 'A delivery claims that no older messages are stored.',
-    noticedBy: ['contiguity', 'loss'],
-    world: { ...losses, faults: [{ kind: 'clientReset', everyMs: 300 }] },
+    noticedBy: ['skipped', 'contiguity', 'loss'],
+    world: { ...losses, retention: false, faults: [{ kind: 'clientReset', everyMs: 300 }] },
     tamper: () => ({
       packet: sent => {
         if (sent.kind !== 'DELIVER') return sent

@@ -106,15 +106,15 @@ async function withCluster(
   const cwd = mkdtempSync(join(installation.home, name))
   const env = { PATH: process.env.PATH, COLUMNS: '200' }
   const run = async (line: string, { program } = installation): Promise<string> => {
-    const script = `npx() { shift; '${program.join("' '")}' "$@"; }\n${withPorts(line)}`
+    const script = `ringset() { '${program.join("' '")}' "$@"; }\n${withPorts(line)}`
     return (await promisify(execFile)('bash', ['--norc', '-ec', script], { cwd, env })).stdout
   }
   try {
     const chosen = configName === 'local.yaml' ? '' : `-c '${file}'`
-    expect(await run(`npx ringset up --detach --data "$PWD/.ringset" ${chosen}`)).toContain(name)
+    expect(await run(`ringset up --detach --data "$PWD/.ringset" ${chosen}`)).toContain(name)
     await work({ env, run, url: port => withPorts(`http://127.0.0.1:${port}`) })
   } finally {
-    await run('npx ringset down')
+    await run('ringset down')
   }
 }
 
@@ -141,7 +141,9 @@ function tourLines(): string[] {
 export function takeTour(installations: readonly Installation[]): Promise<void> {
   const withFewSlots = (text: string) => text.replace('name: local', '$&\n  slotCount: 16')
   return withCluster(installations[0]!, 'local.yaml', withFewSlots, async ({ env, run, url }) => {
-    const lines = tourLines()
+    const [setPath, ...lines] = tourLines()
+    const inHome = `cd '${installations[0]!.home}'; ${setPath}\n command ringset --version`
+    expect(await run(inHome)).toMatch(/^\d+\.\d+\.\d+/)
     expect(lines.filter(line => line.includes('node kill'))).toHaveLength(2)
     for (const [i, line] of lines.entries()) {
       const at = installations[i % installations.length]
@@ -158,10 +160,10 @@ export async function runListings(installations: readonly Installation[]): Promi
   expect(known).toEqual(expect.arrayContaining(await listingCommands()))
   const withAccounts = (text: string) => text.replace('signIn: demo', 'signIn: accounts')
   await withCluster(installations.at(-1)!, 'single.yaml', withAccounts, async ({ run }) => {
-    for (const words of preparations) await run(`npx ringset ${words}`)
+    for (const words of preparations) await run(`ringset ${words}`)
     const list = async ([command, [words = '', printed = '']]: [string, Listing], i: number) => {
       const at = installations[i % installations.length]
-      expect(await run(`npx ringset ${command} ${words}`, at), command).toContain(printed)
+      expect(await run(`ringset ${command} ${words}`, at), command).toContain(printed)
     }
     await pMap(Object.entries(listings), list, { concurrency: 2 })
   })

@@ -73,15 +73,24 @@ describe('the workspace packages', () => {
     expect([...versions].filter(([, found]) => found.size > 1)).toEqual([])
   })
 
-  it.each(folders.filter(folder => folder.startsWith('src/')))(
-    '%s has a README that names each of its folders',
-    folder => {
-      expect(existsSync(join(root, folder, 'README.md'))).toBe(true)
-      const readme = readText(join(folder, 'README.md'))
-      const inner = files
-        .filter(path => path.startsWith(`${folder}/`))
-        .flatMap(path => /^[\w-]+\//.exec(path.slice(folder.length + 1))?.[0] ?? [])
-      expect([...new Set(inner)].filter(name => !readme.includes(`\`${name}`))).toEqual([])
-    }
-  )
+  it('the root names the libraries that the README explains', () => {
+    const { dependencies, devDependencies } = manifestOf('.')
+    const section = readText('README.md')
+      .split(/^## /m)
+      .find(text => text.startsWith('What it is'))!
+    const named = [...section.matchAll(/`(.+?)`/g)].map(([, name]) => name)
+    expect(named).toHaveLength(7)
+    expect(['net', ...Object.keys({ ...dependencies, ...devDependencies })]).toEqual(
+      expect.arrayContaining(named)
+    )
+  })
+
+  it.each(folders)('%s has a README that names each of its folders', folder => {
+    expect(existsSync(join(root, folder, 'README.md'))).toBe(true)
+    const readme = readText(join(folder, 'README.md'))
+    const inner = files
+      .filter(path => path.startsWith(`${folder}/`))
+      .flatMap(path => /^[\w-]+\//.exec(path.slice(folder.length + 1))?.[0] ?? [])
+    expect([...new Set(inner)].filter(name => !readme.includes(`\`${name}`))).toEqual([])
+  })
 })

@@ -30,3 +30,21 @@ describe.each(readdirSync(join(root, '.github/workflows')))('the workflow %s', n
     }
   })
 })
+
+it('a release waits for every kind of test, and these also run each night', () => {
+  const workflowOf = (path: string) => parse(readText(path))
+  const { jobs } = workflowOf('.github/workflows/release.yml')
+  const awaited = (name: string): string[] =>
+    [jobs[name].needs ?? []].flat().flatMap(other => [other, ...awaited(other)])
+  const called = awaited('publish').flatMap(name => jobs[name].uses ?? [])
+  const nightly = called.filter(path => workflowOf(path).on.schedule !== undefined)
+  const commandsOf = (paths: string[]): string =>
+    paths
+      .flatMap(path => Object.values<Job>(workflowOf(path).jobs))
+      .flatMap(job => job.steps?.map(step => step.run) ?? [])
+      .join('\n')
+  expect(commandsOf(called)).toMatch(/^\.ci\/run$/m)
+  for (const command of ['.ci/run long', 'test:mutants', 'test:broken-builds', 'fuzz.test.ts']) {
+    expect(commandsOf(nightly)).toContain(command)
+  }
+})

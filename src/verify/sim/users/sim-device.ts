@@ -10,7 +10,12 @@ import { expiryIn } from '@ringset/core/protocol/packets/retention-kinds.ts'
 import { ClientCore } from '@ringset/sdk/client/client-core.ts'
 import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
 import type { ClientLink } from '@ringset/sdk/client/core-env.ts'
-import { type Deliver, defaultInboxOptions, Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
+import {
+  type Deliver,
+  defaultInboxOptions,
+  Inbox,
+  type InboxOptions
+} from '@ringset/sdk/client/receiving/inbox.ts'
 import {
   defaultOutboxOptions,
   Outbox,
@@ -52,6 +57,16 @@ const unfinishedMax = 200
 const wallOf = (virtualMs: number): number => 1_700_000_000_000 + virtualMs
 
 /**
+ * Devices by HTTP and SDKs before 2.1.0 trust the `first` of each page, and skip to it silently. A
+ * third of the devices do so, in worlds that delete no messages: there, each skip is a loss.
+ */
+function inboxOptionsOf({ seed, swarm }: DeviceContext, name: string): InboxOptions {
+  const keepsAll = !swarm.retention && swarm.rollback === 'none'
+  const trustsPages = keepsAll && new Prng(seed, `inbox ${name}`).float() < 1 / 3
+  return { ...defaultInboxOptions, reportsMissed: !trustsPages }
+}
+
+/**
  * One device of a user: the real client without its sockets and timers. Cursors and ids survive a
  * restart.
  */
@@ -74,6 +89,7 @@ export class SimDevice implements ClientEnd {
   readonly rooms: RoomListener
   readonly #signals: SignalFollower
   readonly #heartbeats: HeartbeatCheck
+  readonly #inboxOptions: InboxOptions
   #inbox = new Inbox(() => 'done')
   #outbox: Outbox | undefined
   #life = 0
@@ -109,6 +125,7 @@ export class SimDevice implements ClientEnd {
     this.#addresses = addresses
     this.#sessions = sessions
     this.#random = new Prng(world.seed, `device ${this.name}`)
+    this.#inboxOptions = inboxOptionsOf(world, this.name)
     this.#repeats = new LateRepeats(world)
     this.#reads = new DeviceReads(world, this.uid, this.name, sessions)
     this.reader = new ReadFollower(world, this.name, this.uid)
@@ -144,7 +161,7 @@ export class SimDevice implements ClientEnd {
     this.#unfinished = 0
     const deliver: Deliver = (session, message) => this.#deliver(session, message)
     const { highWaterMark } = this.#inbox
-    this.#inbox = new Inbox(deliver, cursors, defaultInboxOptions, this.#position)
+    this.#inbox = new Inbox(deliver, cursors, this.#inboxOptions, this.#position)
     this.#inbox.highWaterMark = highWaterMark
     this.reader.started()
     this.#outbox = new Outbox(kernel.nowMs(), random.id48(), firstId, this.#idCeiling, {
