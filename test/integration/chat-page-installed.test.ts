@@ -10,7 +10,7 @@ import { Push } from '@ringset/sdk/client/push/push.ts'
 import type { Browser, BrowserContext, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { Directory } from '../../src/sdk/client/directory/directory.ts'
-import { launchBrowser, openSettings } from '../support/browser.ts'
+import { launchBrowser, openSettings, storedTexts } from '../support/browser.ts'
 import { BrowserPush } from '../support/browser-push.ts'
 import { allowLoopback, PushEndpoint } from '../support/push-endpoint.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -84,17 +84,7 @@ const cacheNames = () => page.evaluate<string[]>('caches.keys()')
 
 const hasStore = async () => (await cacheNames()).some(name => name.startsWith('ringset user'))
 
-/**
- * The text of all values that the page keeps for its users. Do not call it during a sign-out:
- * `caches.open` would create the deleted store again.
- */
-function stored(): Promise<string> {
-  return page.evaluate(`(async () => {
-    const names = (await caches.keys()).filter(name => name.startsWith('ringset user'))
-    const all = await Promise.all(names.map(async name => (await caches.open(name)).matchAll()))
-    return (await Promise.all(all.flat().map(response => response.text()))).join()
-  })()`)
-}
+const stored = () => storedTexts(page)
 
 async function open(address = url): Promise<void> {
   page = await profile.newPage()
@@ -193,7 +183,7 @@ describe('the installed chat page', () => {
   })
 
   it('starts without a network, and sends what was written meanwhile', async () => {
-    await expect.poll(stored).toMatch(/"items".*Lunch at noon/)
+    await expect.poll(stored).toContain('Lunch at noon')
     await close()
     await setOffline(true)
     await open()
@@ -207,15 +197,6 @@ describe('the installed chat page', () => {
     await setOffline(false)
     await page.locator('.message.own[data-msgid]').waitFor()
     expect(await page.locator('.message').count()).toBe(4)
-  })
-
-  it('deletes its copy of a message that is recalled', async () => {
-    const { msgid } = await ann.send({ to: 'bob' }, 'the password')
-    await expect.poll(stored).toMatch(/"items".*the password/)
-    await page.evaluate(`location.hash = '#/'`)
-    await composer().waitFor({ state: 'detached' })
-    await ann.recall({ to: 'bob' }, msgid)
-    await expect.poll(stored).not.toContain('the password')
   })
 
   it('installs only complete releases, and keeps the previous one', async () => {

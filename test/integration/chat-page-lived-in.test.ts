@@ -1,6 +1,6 @@
 import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
-import { launchBrowser } from '../support/browser.ts'
+import { launchBrowser, storedTexts } from '../support/browser.ts'
 import { fillTeam, teamDirectory } from '../support/lived-in-team.ts'
 import { type Person, visit } from '../support/page-person.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -58,7 +58,7 @@ it('the list has sections that stay in place, and keys for the next unread one',
   expect((await lines()).slice(0, 35)).toEqual(before)
   await ann.listed(/^announcements/).click()
   await ann.page.keyboard.press('Alt+Shift+ArrowDown')
-  await ann.page.getByRole('main', { name: 'Group books' }).waitFor()
+  await ann.page.getByRole('main', { name: /^Conversation with/ }).waitFor()
   await ann.choose(/^Groups \d/)
   await ann.listed(/^announcements/).waitFor({ state: 'detached' })
   await ann.listed(/^travel/).waitFor()
@@ -92,7 +92,7 @@ const views: Record<string, [path: string, enter: (person: Person) => Promise<un
     person => person.choose('Members and settings').then(() => shown('.dialog .person')(person))
   ],
   menu: ['group/engineering', person => person.choose('Conversation menu')],
-  mentions: ['', person => person.choose('Mentions').then(() => shown('.listed-message')(person))],
+  mentions: ['', person => person.choose(/^Mentions/).then(() => shown('.listed-message')(person))],
   people: ['', person => person.choose('People').then(() => shown('.dialog .online')(person))],
   'open-groups': [
     '',
@@ -125,6 +125,38 @@ it.for([390, 1280])('no view scrolls the document or hides a control at %i px', 
     if ((await page.locator('dialog[open]').count()) > 0) await page.keyboard.press('Escape')
     else if (await ann.view.isVisible()) await ann.choose('Close')
   }
+})
+
+it.for([390, 1280])('catching up and reading offline fit at %i px', async width => {
+  const { page } = ann
+  await page.setViewportSize({ width, height: 800 })
+  await ann.go('')
+  const group = width === 390 ? 'mobile' : 'product'
+  for (let i = 1; i <= 70; i++) {
+    const from = ['bob', 'mei', 'carla'][i % 3]!
+    await api().sendMessage({ from, group, text: `Point ${i} of the review is done.` })
+  }
+  await page.locator('.sidebar nav').evaluate(list => list.scrollTo({ top: 0 }))
+  await page.locator('.unread-sign').waitFor()
+  await inspect(ann, 'unread-sign')
+  await ann.choose('Catch up')
+  await page.getByRole('button', { name: /^Next/ }).waitFor()
+  await inspect(ann, 'catch-up')
+  await ann.go(`group/${group}`)
+  await page.locator('.to-end').click()
+  await page.locator('.skipped').waitFor()
+  await inspect(ann, 'skipped')
+  await page.keyboard.press('Shift+Escape')
+  await inspect(ann, 'read-all')
+  await ann.choose('Cancel')
+  await expect.poll(() => storedTexts(page)).toContain('kept/history/group/engineering')
+  await page.context().setOffline(true)
+  await ann.go('group/engineering')
+  await page.getByText('No connection').waitFor()
+  await page.getByText('Earlier messages are not on this device').scrollIntoViewIfNeeded()
+  await inspect(ann, 'offline')
+  await page.context().setOffline(false)
+  await page.getByText('No connection').waitFor({ state: 'detached' })
 })
 
 it('a colleague reads an open group before joining, and sees who is online', async () => {

@@ -97,7 +97,7 @@ it('a mention, a saved message and a link lead to their message', async () => {
   await bob.page.goto(await copied(ann))
   await bob.message('north shore').locator(':focus').waitFor()
   for (const [list, text] of [
-    ['Mentions', 'Or the island'],
+    [/^Mentions/, 'Or the island'],
     ['Saved', 'north shore']
   ] as const) {
     await ann.go('')

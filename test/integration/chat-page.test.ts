@@ -249,12 +249,17 @@ describe('the chat page', () => {
       element.scrollTo({ top: 0 })
     })
     await bubbles(annPage).getByText('unread 100').waitFor()
+    // The view has jumped over messages, which stay unread until the user gives them up.
+    const markSkipped = () => annPage.getByRole('button', { name: 'Mark as read' }).click()
+    expect(await left.textContent()).toMatch(/^2[78]\d new/)
+    await markSkipped()
     await expect.poll(() => left.textContent()).toMatch(/^2(4\d|50) new/)
     expect(await isVisible('unread 50')).toBe(true)
     await annPage.reload()
     await bubbles(annPage).getByText('unread 100').waitFor()
     expect(await isVisible('unread 55')).toBe(true)
     await left.click()
+    await markSkipped()
     await expect.poll(() => annPage.title()).toBe('ringset')
     expect(await isVisible('unread 300')).toBe(true)
   })
@@ -298,6 +303,7 @@ describe('the chat page', () => {
     const expectTitle = (title: RegExp) => expect.poll(() => page.title()).toMatch(title)
     const skip = async (): Promise<void> => {
       await page.getByRole('button', { name: /new$/ }).click()
+      await page.getByRole('button', { name: 'Mark as read' }).click()
       await expectTitle(/^ringset/)
     }
     await send(1, 'first')

@@ -88,6 +88,10 @@ export class FakeClient {
     return { items: listed.map(conversation => conversation.listed), next: undefined }
   }
 
+  async stored() {
+    return { conversations: [], threads: [], blocked: [] }
+  }
+
   get unsentCounts() {
     const items = [...this.#conversations.values()].flatMap(({ snapshot }) => snapshot.items)
     const count = (state: string) =>

@@ -24,6 +24,7 @@ export class FakeConversation {
   snapshot: ConversationSnapshot = {
     items: [],
     loaded: true,
+    isStored: false,
     loading: false,
     error: undefined,
     hasOlder: false,

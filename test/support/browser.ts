@@ -52,3 +52,26 @@ export async function openSettings(page: Page, name: string): Promise<void> {
   await page.getByRole('button', { name: 'Settings', exact: true }).click()
   await page.getByRole('navigation', { name: 'Sections' }).getByRole('button', { name }).click()
 }
+
+/**
+ * All keys and values in IndexedDB, and the values that the page keeps for its users in the Cache
+ * API. Do not call it during a sign-out: it would create a deleted database or cache again.
+ */
+export function storedTexts(page: Page): Promise<string> {
+  return page.evaluate(`(async () => {
+    const done = request => new Promise(resolve => { request.onsuccess = () => resolve(request.result) })
+    const texts = []
+    for (const { name } of await indexedDB.databases()) {
+      const database = await done(indexedDB.open(name))
+      const table = database.transaction('values').objectStore('values')
+      texts.push(await Promise.all([table.getAllKeys(), table.getAll()].map(done)))
+      database.close()
+    }
+    for (const name of await caches.keys()) {
+      if (!name.startsWith('ringset user')) continue
+      for (const response of await (await caches.open(name)).matchAll())
+        texts.push(await response.text())
+    }
+    return texts.join()
+  })()`)
+}

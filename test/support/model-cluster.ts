@@ -7,6 +7,7 @@ import type { Message, ReadState } from '@ringset/core/protocol/packets/layouts.
 import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { isInShare } from '@ringset/core/protocol/share.ts'
+import type { ClientSettings } from '@ringset/sdk/client/api.ts'
 import { amended } from '@ringset/sdk/client/conversations/amendments.ts'
 import type { DialEvents } from '@ringset/sdk/client/core-env.ts'
 import type { ClientStore } from '@ringset/sdk/client/store/store.ts'
@@ -55,7 +56,7 @@ export class ModelCluster {
     this.#random = new Prng(seed)
   }
 
-  createClient(store?: ClientStore): MessengerClient {
+  createClient(store?: ClientStore, settings: ClientSettings = {}): MessengerClient {
     const network = {
       primary: true,
       dial: (_: unknown, events: DialEvents) => this.#dial(events),
@@ -67,16 +68,16 @@ export class ModelCluster {
       open: () => ({ network, store })
     }
     const options = { uid: 'ann', token: 'good', addresses: ['tcp://model:1'], log: silentLog }
-    return new MessengerClient(options, platform)
+    return new MessengerClient({ ...options, ...settings }, platform)
   }
 
   /** Ends the connection. Without `isReachable`, further ones are refused. */
-  disconnect(isReachable: boolean): void {
+  disconnect(isReachable: boolean, code?: ErrorCode): void {
     this.#isReachable = isReachable
     if (this.#random.below(3) === 0) this.#forgotten = this.#index
     const connection = this.#connection
     this.#connection = undefined
-    connection?.onClose(undefined)
+    connection?.onClose(code && new RingsetError(code))
   }
 
   /** @param from the peer, or ann on another device. */

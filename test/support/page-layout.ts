@@ -1,7 +1,8 @@
 import type { Page } from 'playwright-core'
 
 /** These float above other controls by design, and only for a moment. */
-const floating = '.to-end, .notice, .completions, .message-tools, .call-cards, .reply-below'
+const floating =
+  '.to-end, .skipped, .notice, .completions, .message-tools, .call-cards, .reply-below'
 
 const script = `(() => {
   if (!document.querySelector('.messenger')) return []

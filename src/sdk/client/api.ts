@@ -219,6 +219,16 @@ export interface ConversationPage {
   readonly next: string | undefined
 }
 
+/** What a device shows without a network: see the option `messageStoreBytes`. */
+export interface StoredState {
+  /** In the order of `conversations`. */
+  readonly conversations: readonly Conversation[]
+  /** The followed threads. `message` is the root, if the device has it. */
+  readonly threads: readonly (FollowedThread & { readonly message: Message | undefined })[]
+  /** The users whom this user has blocked. */
+  readonly blocked: readonly string[]
+}
+
 /** A connect token, or a function that fetches a new one. */
 export type TokenSource = string | (() => string | Promise<string>)
 
@@ -280,6 +290,12 @@ export interface ClientSettings {
    * by default. Default: only in browsers.
    */
   readonly keepUnsent?: boolean | undefined
+  /**
+   * Keeps the listed conversations and their newest messages in the store, up to this size, so that
+   * `stored` and open conversations have them without a network. All of them are also in memory.
+   * Default: 0, which deletes those of an earlier run.
+   */
+  readonly messageStoreBytes?: number | undefined
   /**
    * Where a new device begins: `oldest` delivers all stored messages, `newest` only those after the
    * first connection. Default: `newest` in browsers, else `oldest`.
@@ -503,6 +519,9 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
    * ```
    */
   conversations(range?: ConversationRange, options?: CallOptions): Promise<ConversationPage>
+
+  /** Needs no network. It waits until `connect` has opened the store. */
+  stored(): Promise<StoredState>
 
   /**
    * The user has read the session up to this message. Lower values than before have no effect. The

@@ -71,6 +71,7 @@ const optionFields = (platform: Platform) =>
     deviceId: optional(deviceId),
     store: optional(store),
     keepUnsent: optional(rules.flag, platform.keepUnsent),
+    messageStoreBytes: optional(integer(0), 0),
     passive: optional(rules.flag, false),
     startAt: optional(oneOf(['oldest', 'newest'] as const), platform.startAt),
     room: optional(roomName),

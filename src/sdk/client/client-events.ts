@@ -17,6 +17,7 @@ import type { Consumer } from './receiving/deliveries.ts'
 import { ReceivedMessage } from './receiving/received-message.ts'
 import type { Receiver } from './receiving/receiver.ts'
 import type { DeviceStart } from './store/device.ts'
+import type { MessageStore } from './store/message-store.ts'
 
 export interface EventSources {
   readonly events: Emitter<ClientEvents>
@@ -25,6 +26,7 @@ export interface EventSources {
   readonly presence: Presence
   readonly live: LiveConversations
   readonly threads: ThreadList
+  readonly store: MessageStore
   readonly call: Call
   readonly start: Pick<DeviceStart, 'takeEarlyReset'>
   uid(): string
@@ -101,6 +103,7 @@ export function listen(
 /** Passes a message of any kind to the conversations, and emits the events that it causes. */
 export function dispatch(sources: EventSources, session: string, message: Message): void {
   const { events, conversations, live } = sources
+  sources.store.received(session, message)
   if (isMissedRange(message)) {
     events.emit('gap', { session, first: lastBefore(message) + 1, last: message.msgid })
     return

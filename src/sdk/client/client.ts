@@ -37,6 +37,7 @@ import {
 import { Outage } from './connection/outage.ts'
 import { RelayChoice } from './connection/relay-choice.ts'
 import { SignIn } from './connection/sign-in.ts'
+import { callOn, waitFor } from './connection/timed-calls.ts'
 import { ConversationClient, type ConversationParts } from './conversation-calls.ts'
 import { Conversations } from './conversations/conversations.ts'
 import type { ReadPage } from './conversations/page-before.ts'
@@ -55,6 +56,7 @@ import type { Room } from './rooms/room-api.ts'
 import { Rooms } from './rooms/rooms.ts'
 import { Sender, sendAll } from './sending/sender.ts'
 import { Device, DeviceStart } from './store/device.ts'
+import { MessageStore } from './store/message-store.ts'
 import { SavedState } from './store/saved-state.ts'
 import { clientTicker } from './ticker.ts'
 
@@ -66,42 +68,6 @@ const shownStates: Readonly<Record<ClientState, ConnectionState>> = {
   kicked: 'closed',
   failed: 'closed',
   closed: 'closed'
-}
-
-const callTimeoutMs = 10_000
-
-/** Sends a request and resolves with its answer. Rejects with CANCELLED, TIMEOUT … */
-function callOn<K extends CallKind>(
-  core: ClientCore,
-  kind: K,
-  payload: PayloadOf<K>,
-  { signal, timeoutMs = callTimeoutMs }: CallOptions
-): Promise<CallAnswer<K>> {
-  return new Promise((resolve, reject) => {
-    if (signal?.aborted) throw aborted(signal)
-    let end: ((error: RingsetError) => void) | undefined
-    const abort = (): void => end?.(aborted(signal!))
-    signal?.addEventListener('abort', abort)
-    end = core.request(kind, payload, timeoutMs, result => {
-      signal?.removeEventListener('abort', abort)
-      if (result instanceof RingsetError) reject(result)
-      else resolve(result as CallAnswer<K>)
-    })
-  })
-}
-
-/** Rejects with CANCELLED or TIMEOUT, as a call with these options does. */
-async function waitFor(promise: Promise<void>, options: CallOptions): Promise<void> {
-  const { signal, timeoutMs = callTimeoutMs } = callOptions(options, 'options')
-  if (signal?.aborted) throw aborted(signal)
-  let abort = (): void => {}
-  const aborts = new Promise<never>((_, reject) => {
-    abort = () => reject(aborted(signal!))
-  })
-  signal?.addEventListener('abort', abort)
-  await withTimeout(Promise.race([promise, aborts]), timeoutMs).finally(() => {
-    signal?.removeEventListener('abort', abort)
-  })
 }
 
 /** Time that a failed `connect` waits for its store to close, so that another client can use it. */
@@ -127,6 +93,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   readonly #receiver: Receiver
   readonly #events: Emitter<api.ClientEvents>
   readonly #conversations: Conversations
+  readonly #store: MessageStore
   readonly #start: DeviceStart
   readonly #presence: Presence
   readonly #sources: EventSources
@@ -205,6 +172,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       shown: options.passive ? this.#shown : undefined,
       newestMsgid: session => this.#receiver.inbox.newestMsgid(session)
     })
+    this.#store = this.#newStore()
     this.#start = new DeviceStart({
       device: this.#device,
       receiver: this.#receiver,
@@ -355,6 +323,10 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     return await this.#conversations.list(range, options)
   }
 
+  stored(): Promise<api.StoredState> {
+    return this.#store.state()
+  }
+
   markRead(to: api.ConversationId, msgid: number): void {
     const readTo = integer(0)(msgid, 'markRead.msgid')
     this.#conversations.markRead(sessionOf(this.uid, to, 'markRead.to'), readTo)
@@ -427,7 +399,22 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     this.#receiver.tick()
     this.#conversations.tick()
     this.#device.tick(this.#core.connSeq, this.#pump)
+    this.#store.tick(this.#core.state === 'connected' && !this.#device.starting)
     this.#saved?.tick(nowMs)
+  }
+
+  #newStore(): MessageStore {
+    return new MessageStore({
+      limitBytes: this.#options.messageStoreBytes,
+      saved: this.#saved,
+      place: this.#place,
+      clock: this.#clock,
+      events: this.#events,
+      conversations: this.#conversations,
+      call: (kind, request, options) => this.#call(kind, request, options),
+      uid: () => this.uid,
+      cursorOf: session => this.#receiver.inbox.cursor(session)
+    })
   }
 
   #newParts(): ConversationParts {
@@ -436,6 +423,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       ...parts,
       client: this,
       unsent: this.#sender.items,
+      store: this.#store.isEnabled ? this.#store : undefined,
       uid: () => this.uid,
       deviceId: () => this.deviceId,
       call: async (kind, request, options) => {
@@ -459,6 +447,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       conversations: this.#conversations,
       presence: this.#presence,
       live: this.parts.live,
+      store: this.#store,
       threads: new ThreadList(this.parts.call, () => this.uid, this.#events),
       uid: () => this.uid,
       call: this.parts.call,
@@ -475,6 +464,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   /** @param reason for the application; undefined after its own call of `forget`. */
   async #signOut(reason?: RingsetError): Promise<void> {
     void this.#receiver.close(reason)
+    this.#store.erase()
     this.#end(new RingsetError('SIGNED_OUT'), reason)
     const ended = this.#signIn.end()
     await this.#saved?.clear()
@@ -499,6 +489,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     this.#receiver.start(progress)
     this.#sender.restore(values)
     this.#conversations.restore(values)
+    this.#store.restore(values, this.#device.starting)
   }
 
   async #connect(): Promise<void> {
@@ -596,6 +587,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       this.#outage.connected()
       this.#device.connected(this.#core!.connSeq, this.#pump)
       this.#conversations.connected()
+      this.#store.connected()
       this.#presence.connected()
       this.parts.live.connected()
       this.#sources.threads.update()
@@ -604,6 +596,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       this.#closeError ??= error ?? new RingsetError('CANCELLED')
       this.#sender.end(this.#closeError)
       if (error?.code === 'SIGNED_OUT') this.#signIn.signedOut()
+      if (state === 'failed') void this.#store.eraseStored()
       this.#receiver.saveCursors()
       // Another client of this page may connect now.
       this.#network.close()
@@ -625,6 +618,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     if (state === 'closed') {
       this.#receiver.endLoops(error)
       this.parts.live.end()
+      this.#store.end()
       this.#sources.threads.end()
     }
     // Without a listener, the application would not notice that it receives nothing more.

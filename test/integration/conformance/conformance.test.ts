@@ -9,6 +9,7 @@ import { mqttAdapter } from './mqtt-adapter.ts'
 import { pythonAdapter } from './python-adapter.ts'
 import { type Play, scenarios } from './scenarios.ts'
 import { logicAdapter, pollingAdapter, sdkAdapter } from './sdk-adapters.ts'
+import { nativeStore, nodeStore } from './sdk-stores.ts'
 import { Stage } from './stage.ts'
 import { checkStore } from './store-check.ts'
 
@@ -103,7 +104,8 @@ describe.for([...new Set(running.map(({ layout }) => layout))])('on %s', layout 
   })
 
   if (layout === 'one server') {
-    it('a store equals the server after any changes', () => checkStore(stage, [dartStore]))
+    it('a store equals the server after any changes', () =>
+      checkStore(stage, [dartStore, nodeStore, nativeStore]))
   }
 
   if (layout !== 'three zones') return

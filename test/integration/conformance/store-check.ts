@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { ignoring } from '@ringset/core/base/errors.ts'
+import { ignoring, type RingsetError } from '@ringset/core/base/errors.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
 import { expect, vi } from 'vitest'
@@ -15,7 +15,10 @@ const changesPerRound = 30
 /** The number of messages that one conversation keeps. */
 const keptCount = 12
 /** A random change may name a message or a member that is gone. */
-const refused = ignoring('MESSAGE_NOT_FOUND', 'MESSAGE_RECALLED', 'NOT_MEMBER')
+const ignoreGone = ignoring('MESSAGE_NOT_FOUND', 'MESSAGE_RECALLED', 'NOT_MEMBER')
+/** The refusal of a retry is the cause of CANCELLED. */
+const refused = (error: RingsetError) =>
+  ignoreGone(error.code === 'CANCELLED' ? ((error.cause as RingsetError) ?? error) : error)
 
 const compared = ({ msgid, text = '', recalled, reactions = [], replies }: ShownMessage) => ({
   msgid,
@@ -137,10 +140,13 @@ class StoreLife {
     await client.online()
     await vi.waitFor(() => this.#compare(client), patience)
     for (const session of this.#writers.keys()) await client.readAll(session)
-    const shown = await vi.waitFor(() => this.#compare(client), patience)
-    const partial = shown.filter(({ hasOlder }) => hasOlder).map(({ session }) => session)
-    // A client need not keep a group that its user has left.
-    expect([groupSession(this.#names.club)]).toEqual(expect.arrayContaining(partial))
+    // A client may write its store a moment after it has shown a page.
+    await vi.waitFor(async () => {
+      const shown = await this.#compare(client)
+      const partial = shown.filter(({ hasOlder }) => hasOlder).map(({ session }) => session)
+      // A client need not keep a group that its user has left.
+      expect([groupSession(this.#names.club)]).toEqual(expect.arrayContaining(partial))
+    }, patience)
   }
 
   async #compare(client: StoringClient): Promise<ShownConversation[]> {
@@ -166,7 +172,7 @@ class StoreLife {
     expect(stored.length, 'texts in the files').toBeGreaterThan(0)
     expect(
       stored.filter(text => !readable.has(text)),
-      'texts that must be gone'
+      `texts that must be gone from the store of ${this.#adapter.name}`
     ).toEqual([])
     return shown
   }

@@ -2,6 +2,7 @@ import { pause } from '@ringset/core/base/wait.ts'
 import { signInKey } from '../connection/sign-in.ts'
 import { readPrefix } from '../conversations/read-marks.ts'
 import { unsentIdOf } from '../sending/unsent.ts'
+import { keptPrefix } from '../store/kept-rows.ts'
 import type { ClientStore, StoredValues } from '../store/store.ts'
 
 /** The tabs of a browser that use the same store. */
@@ -59,6 +60,8 @@ export class TabStore implements ClientStore {
     const own = new Map<string, string | undefined>()
     for (const [key, value] of changes) {
       if (unsentIdOf(key) !== undefined) own.set(this.#ownKey(key), value)
+      // The tab that loses access deletes its messages while it releases the lock.
+      else if (key.startsWith(keptPrefix) && value === undefined) own.set(key, value)
       else if (isUserKey(key) || (areOneDevice && primary)) own.set(key, value)
     }
     if (own.size > 0) await this.#store.save(own)

@@ -47,7 +47,8 @@ interface ConversationsOptions {
   readonly newestMsgid: (session: string) => number
 }
 
-type Listed = PayloadOf<'CONVERSATIONS_OK'>['conversations'][number]
+/** An entry of the list, as the cluster states it. */
+export type Listed = PayloadOf<'CONVERSATIONS_OK'>['conversations'][number]
 
 /** Called after each change of a conversation. `isOutdated`: `readState` has to follow. */
 type Follower = (isOutdated: boolean) => void
@@ -93,6 +94,7 @@ export class Conversations {
   readonly #entriesWithMessage = new Set<KnownConversation>()
   readonly #followers = new Map<string, Follower>()
   readonly #outdatedEntries = new Map<string, Outdated>()
+  #observer: ((session: string) => void) | undefined
   #requests = 0
   #isRefreshing = false
   /** Where a list that has failed continues. Otherwise a long one might never reach its end. */
@@ -128,6 +130,43 @@ export class Conversations {
   /** Read cursors of an earlier run. */
   restore(values: StoredValues): void {
     this.#marks.restore(values)
+  }
+
+  /** Keeps the listed conversations up to date without a listener, and names those that change. */
+  observe(observer: (session: string) => void): void {
+    this.#observer = observer
+  }
+
+  /** The present state of a listed conversation, for the store. */
+  listedOf(session: string): Listed | undefined {
+    const entry = this.#entries.get(session)
+    if (!entry?.isShown || !entry.message || (isGroup(session) && !entry.group)) return undefined
+    const { unread, unreadMentions: mentions, readTo } = this.#conversationOf(entry)
+    const state = { ...entry.state, latest: entry.newestMsgid, unread, mentions, readTo }
+    return { state, message: entry.message, group: entry.group }
+  }
+
+  /** A result of `listedOf` in an earlier run. It is read again after the first connection. */
+  restoreListed({ state, message, group }: Listed): void {
+    const entry = this.#entry(state.session)
+    entry.state = state
+    entry.group = group && { name: parseSession(state.session).routingKey, ...group }
+    entry.latestMsgid = state.latest
+    entry.isRestored = entry.isShown = true
+    this.#keepMessage(entry, message)
+    entry.reportedReadTo = this.#readTo(entry)
+    entry.reported = entry.summary(this.#conversationOf(entry))
+    this.#markOutdated(state.session)
+  }
+
+  /** The device has missed messages, which may have changed the preview. */
+  invalidate(session: string): void {
+    if (this.#entries.get(session)?.isShown) this.#markOutdated(session)
+  }
+
+  /** Whether the entry of a session is going to be read. */
+  isOutdated(session: string): boolean {
+    return this.#outdatedEntries.has(session)
   }
 
   /** The read cursors belong to another cluster. */
@@ -292,7 +331,7 @@ export class Conversations {
   /** A message of any kind, in the order of its session. */
   received(session: string, message: ProtocolMessage): void {
     this.#marks.received(session)
-    const listsAll = this.#options.events.hasListener('conversation')
+    const listsAll = this.#listsAll
     const follower = this.#followers.get(session)
     const summary = summaryIn(message)
     if (!listsAll && follower === undefined) {
@@ -346,7 +385,11 @@ export class Conversations {
 
   /** Whether the application shows the conversation, and follows its changes. */
   #isListed(entry: KnownConversation): boolean {
-    return entry.isShown && this.#options.events.hasListener('conversation')
+    return entry.isShown && this.#listsAll
+  }
+
+  get #listsAll(): boolean {
+    return this.#observer !== undefined || this.#options.events.hasListener('conversation')
   }
 
   #entry(session: string): KnownConversation {
@@ -408,9 +451,17 @@ export class Conversations {
     this.#pass = undefined
     for (const [session, one] of this.#outdatedEntries) {
       if (!isWanted(one)) break
-      if (++one.misses >= missesMax) this.#outdatedEntries.delete(session)
+      if (++one.misses >= missesMax) this.#giveUp(session)
       else this.#retryAtMs = this.#options.clock.nowMs() + retryDelayMs(one.misses)
     }
+  }
+
+  /** The list does not have the session, so the store must not keep it. */
+  #giveUp(session: string): void {
+    this.#outdatedEntries.delete(session)
+    if (this.#observer === undefined) return
+    this.#entry(session).isShown = false
+    this.#observer(session)
   }
 
   /** @param request the number of the list request that has returned it. */
@@ -471,6 +522,7 @@ export class Conversations {
     const { events, uid } = this.#options
     const { session } = entry.state
     const msgid = this.#readTo(entry)
+    this.#observer?.(session)
     if (msgid > entry.reportedReadTo) {
       entry.reportedReadTo = msgid
       events.emit('read', { session, uid: uid(), msgid })

@@ -46,6 +46,8 @@ export class KnownConversation {
   reading: Promise<void> | undefined
   isResettingMark = false
   hasSummaries = false
+  /** `state` comes from the store, and may include a read cursor that the cluster lacks. */
+  isRestored = false
   /** Unread messages above `state.latest`. An entry with `counted` stands for these messages. */
   #newer: {
     readonly msgid: number
@@ -68,7 +70,8 @@ export class KnownConversation {
 
   /** A notice can overtake an older answer. */
   merge(state: ReadState): void {
-    const known = this.state
+    const known = this.isRestored ? state : this.state
+    this.isRestored = false
     const lead =
       state.readTo - known.readTo ||
       state.latest - known.latest ||

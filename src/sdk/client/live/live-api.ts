@@ -96,6 +96,12 @@ export interface ConversationSnapshot {
   readonly items: readonly ConversationItem[]
   /** False until the first range is known. */
   readonly loaded: boolean
+  /**
+   * The cluster has not answered yet, and `items` is the copy of this device (`messageStoreBytes`).
+   * `hasOlder` and `hasNewer` tell where it is incomplete. The calls that load have no effect, nor
+   * has `markRead` if the copy lacks unread messages.
+   */
+  readonly isStored: boolean
   /** A range is being read. */
   readonly loading: boolean
   /**

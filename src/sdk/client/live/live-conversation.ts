@@ -285,7 +285,7 @@ class Live implements LiveConversation {
     const to = this.opened?.timeline.to ?? 0
     const msgid = Math.min(optional(integer(0), to)(given, 'markRead.msgid'), to)
     const { session, root } = this
-    if (this.opened?.isVisitor) return
+    if (this.opened?.isVisitor || this.opened?.lacksUnread) return
     if (!root) {
       if (msgid > 0) this.#env.conversations.markRead(session, msgid, to)
       return
@@ -348,6 +348,7 @@ class Live implements LiveConversation {
       isBlocked,
       items: [...stored, ...unsent.filter(({ msgid = timeline.to + 1 }) => msgid > timeline.to)],
       loaded: timeline.loaded,
+      isStored: opened?.isStored ?? false,
       loading: range?.running !== undefined,
       error: range?.error,
       waitsForSet: this.#env.unsent
@@ -359,7 +360,7 @@ class Live implements LiveConversation {
       unreadAfter: timeline.unreadAfter,
       typing: typing?.uids.filter(uid => !blocked.has(uid)) ?? [],
       timer: opened?.timer,
-      group: group?.info,
+      group: group?.info ?? opened?.storedGroup,
       members: group?.members
     }
   }

@@ -16,14 +16,16 @@ import {
   isArchiveFailure,
   pageBefore,
   pageFrom,
+  type Range,
   type ReadPage,
   withoutArchive
 } from '../conversations/page-before.ts'
 import { removedBy } from '../conversations/retention.ts'
-import type { Group } from '../groups/group-api.ts'
+import type { Group, GroupInfo } from '../groups/group-api.ts'
 import { changesMembership, groupEventOf } from '../groups/group-state.ts'
 import type { FollowedThread } from '../message-api.ts'
 import type { UnsentItems } from '../sending/unsent-items.ts'
+import type { MessageStore } from '../store/message-store.ts'
 import { LiveGroup } from './live-group.ts'
 import { RepeatedRead } from './repeated-read.ts'
 import { continues, isItem, Timeline, timelineLimits } from './timeline.ts'
@@ -38,6 +40,8 @@ export interface OpenEnv {
   readonly call: Call
   readonly conversations: Conversations
   readonly unsent: UnsentItems
+  /** Undefined if the client keeps no messages. */
+  readonly store: MessageStore | undefined
   sendSignal(session: string, name: string): void
   /** See `DeviceStart.restoredFrom`. */
   restoredFrom(): number
@@ -55,6 +59,8 @@ const pollMinMs = 2_000
 const pollMaxMs = 60_000
 /** A visitor gets new messages only by polls. */
 const visitorPollMaxMs = 8_000
+/** The stored copy is shown after this time without an answer, or when a connection fails. */
+const copyAfterMs = 2_000
 
 /** What a `LiveConversation` reads and follows between `open` and `close`. */
 export class OpenConversation {
@@ -66,6 +72,11 @@ export class OpenConversation {
   timer: RetentionPolicy | undefined
   /** The read state, if this is a thread. */
   thread: Pick<FollowedThread, 'readTo' | 'unread' | 'mentions'> | undefined
+  /** The timeline has the stored copy, until the first read succeeds. */
+  isStored = false
+  /** That copy begins after the first unread message. */
+  lacksUnread = false
+  storedGroup: GroupInfo | undefined
   readonly #root: number | undefined
   readonly #session: string
   readonly #env: OpenEnv
@@ -110,6 +121,7 @@ export class OpenConversation {
     this.timeline = new Timeline(message => this.#claim(message) ?? `${message.msgid}`, root)
     this.typing = new Typing(name => env.sendSignal(session, name), onChange)
     const onRead = (): void => {
+      if (this.group?.info) env.store?.noteGroup(session, this.group.info)
       this.#schedulePoll()
       onChange()
     }
@@ -121,6 +133,7 @@ export class OpenConversation {
     this.#timerRead = new RepeatedRead(signal, onChange)
     signal.addEventListener('abort', env.consume())
     if (group) signal.addEventListener('abort', env.show(session))
+    if (env.store) this.#fallBackOn(env.store)
     if (root) {
       const stop = env.client.on('threads', all => {
         const followed = all.find(thread => thread.session === session && thread.root === root)
@@ -162,6 +175,44 @@ export class OpenConversation {
     await Promise.all([range, this.group?.refresh(), this.#readPins()])
   }
 
+  #fallBackOn(store: MessageStore): void {
+    const { client } = this.#env
+    const { signal } = this.#ended
+    let isLate = false
+    const consider = (): void => {
+      const isOffline = client.status.state === 'connecting' && client.status.error !== undefined
+      if ((isLate || isOffline) && !this.timeline.loaded && !signal.aborted) this.#showCopy()
+    }
+    const timer = setTimeout(() => {
+      isLate = true
+      consider()
+    }, copyAfterMs)
+    signal.addEventListener('abort', () => clearTimeout(timer))
+    client.on('state', consider, { signal })
+    void store.ready.then(consider)
+  }
+
+  /** Shows the present copy. It is empty if the store has deleted the one that was shown. */
+  #showCopy(): void {
+    const { timeline } = this
+    const copy = this.#env.store!.view(this.#session, this.#root ?? 0)
+    if (copy === undefined && !this.isStored) return
+    const { messages = [], from = Number.POSITIVE_INFINITY, to = 0, hasOlder = true } = copy ?? {}
+    if (this.#root) this.thread ??= copy?.thread ?? { readTo: 0, unread: 0, mentions: 0 }
+    const { unread, readTo } = this.thread ?? this.#env.conversations.of(this.#session)
+    const latest = copy?.newest ?? 0
+    timeline.renew({ session: this.#session, first: 1, latest, messages, stale: true, hasOlder })
+    timeline.to = to
+    timeline.newest = latest
+    if (!this.isStored && unread > 0) timeline.unreadAfter = readTo
+    const uid = this.#env.uid()
+    const held = messages.filter(one => one.msgid > readTo && one.from !== uid && isContent(one))
+    this.lacksUnread = hasOlder && from > readTo + 1 && held.length < unread
+    this.storedGroup = copy?.group
+    this.isStored = true
+    this.#onChange()
+  }
+
   async #readFirstRange(read: ReadPage): Promise<void> {
     const { timeline } = this
     const newest = await this.#pageBefore(read, Number.MAX_SAFE_INTEGER, pageItems)
@@ -170,9 +221,13 @@ export class OpenConversation {
     await this.#stateRead.retry()
     const { unread, readTo } = this.thread ?? this.#env.conversations.of(this.#session)
     const hasFirstUnread = !newest.hasOlder || (newest.messages[0]?.msgid ?? 0) <= readTo
-    if (unread === 0 || hasFirstUnread) timeline.replace(newest)
+    // The user is reading the copy, so its messages keep their places.
+    const continuesCopy = this.isStored && !this.lacksUnread && timeline.to >= readTo
+    if (continuesCopy) await this.#renew(read)
+    else if (unread === 0 || hasFirstUnread) timeline.replace(newest)
     else await this.#replaceAround(read, readTo + 1)
-    timeline.unreadAfter = unread === 0 ? undefined : readTo
+    timeline.unreadAfter ??= unread === 0 ? undefined : readTo
+    this.isStored = this.lacksUnread = false
     this.#appliedTo = newest.latest
     this.#firstReadTo = newest.latest
     this.#state = 'current'
@@ -185,7 +240,8 @@ export class OpenConversation {
     const { unread, readTo } = this.thread ?? this.#env.conversations.of(this.#session)
     const count = Math.min(Math.max(timeline.entries.length, unread + pageItems), keptItems)
     const page = await this.#pageBefore(withoutArchive(read), Number.MAX_SAFE_INTEGER, count)
-    if (!timeline.loaded && unread > 0) timeline.unreadAfter = readTo
+    if ((!timeline.loaded || this.isStored) && unread > 0) timeline.unreadAfter ??= readTo
+    this.isStored = this.lacksUnread = false
     timeline.renew({ ...page, hasOlder: true })
     this.#appliedTo = page.latest
     this.#state = page.hasOlder ? 'current' : 'partial'
@@ -291,6 +347,7 @@ export class OpenConversation {
   }
 
   async loadOlder(): Promise<void> {
+    if (this.isStored) return
     if (this.#polling) await this.#polling
     const { timeline, range } = this
     if (range.running || !timeline.hasOlder) return await range.running
@@ -306,21 +363,23 @@ export class OpenConversation {
   }
 
   async loadNewer(): Promise<void> {
+    if (this.isStored) return
     if (this.#polling) await this.#polling
     if (this.range.running || !this.timeline.hasNewer) await this.range.running
     else await this.#readNewer()
   }
 
   async loadNewest(): Promise<void> {
-    await this.range.running
-    if (!this.timeline.hasNewer) return
+    if (!this.isStored) await this.range.running
+    if (this.isStored || !this.timeline.hasNewer) return
     await this.#readRange(async read => {
       this.timeline.replace(await this.#pageBefore(read, Number.MAX_SAFE_INTEGER, pageItems))
     })
   }
 
   async loadAround(msgid: number): Promise<void> {
-    await this.range.running
+    if (!this.isStored) await this.range.running
+    if (this.isStored) return
     const { entries, to } = this.timeline
     if (msgid <= to && msgid >= (entries[0]?.message.msgid ?? to + 1)) return
     await this.#readRange(read => this.#replaceAround(read, msgid))
@@ -401,8 +460,13 @@ export class OpenConversation {
   #apply(message: Message): void {
     const { timeline } = this
     const { readTo } = this.thread ?? this.#env.conversations.of(this.#session)
-    this.#detectSkip(message)
     this.pins = pinsAfter(this.pins, message)
+    if (this.isStored) {
+      // The store has applied the message.
+      this.#showCopy()
+      return
+    }
+    this.#detectSkip(message)
     const isRemoved = removedBy(message)
     if (isRemoved !== undefined) {
       this.pins = { ...this.pins, msgids: this.pins.msgids.filter(msgid => !isRemoved(msgid)) }
@@ -512,13 +576,24 @@ export class OpenConversation {
   }
 
   #pageBefore(read: ReadPage, before: number, limit: number) {
-    return this.#root
-      ? this.#threadPage(before, limit, true)
-      : pageBefore(read, before, limit, isItem)
+    const { store } = this.#env
+    const root = this.#root ?? 0
+    const readPage = async (): Promise<Range & { hasOlder: boolean; last?: number }> =>
+      await (root ? this.#threadPage(before, limit, true) : pageBefore(read, before, limit, isItem))
+    // Without the archive, a page does not tell whether older messages exist.
+    if (store === undefined || read !== this.#readPage) return readPage()
+    return store.keep(this.#session, readPage, ({ hasOlder, messages, last }) => {
+      const from = last === undefined ? (messages[0]?.msgid ?? before) : last + 1
+      return { root, from: hasOlder ? from : 0, to: before - 1 }
+    })
   }
 
   #pageFrom(read: ReadPage, from: number, limit: number) {
-    return this.#root ? this.#threadPage(from, limit, false) : pageFrom(read, from, limit, isItem)
+    const root = this.#root ?? 0
+    const readPage = (): Promise<Range> =>
+      root ? this.#threadPage(from, limit, false) : pageFrom(read, from, limit, isItem)
+    const spanOf = ({ messages }: Range) => ({ root, from, to: messages.at(-1)?.msgid ?? from - 1 })
+    return this.#env.store?.keep(this.#session, readPage, spanOf) ?? readPage()
   }
 
   async #threadPage(msgid: number, limit: number, backward: boolean) {

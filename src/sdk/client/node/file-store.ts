@@ -70,7 +70,8 @@ export class FileStore implements ClientStore {
 
   async clear(): Promise<void> {
     this.#values = new Map()
-    await rm(this.#path, { force: true })
+    // A crash may have left the file of an unfinished write.
+    for (const path of [`${this.#path}.new`, this.#path]) await rm(path, { force: true })
   }
 
   async close(): Promise<void> {

@@ -54,6 +54,8 @@ export class KeyValueStore implements ClientStore {
         half => `\\u${half.charCodeAt(0).toString(16)}`
       )
       const copy = 1 - this.#copy
+      // A write that has failed may have left parts, which take room and have old messages.
+      await this.#remove(copy)
       let count = 0
       for (let at = 0; at < json.length; at += partLength) {
         await this.#storage.setItem(this.#keyOf(copy, count++), json.slice(at, at + partLength))

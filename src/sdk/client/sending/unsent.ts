@@ -4,6 +4,7 @@ import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
+import { binaryText, bytesOf } from '../store/wire-text.ts'
 import type { Outgoing } from './outbox.ts'
 
 /** A message that was sent by an earlier run, or before `connect`. */
@@ -93,9 +94,7 @@ function decode(clientMsgId: number, value: string): Unsent | undefined {
     const failure =
       error &&
       new RingsetError(error.code in errorCodes ? error.code : 'INTERNAL', error.text, error.facts)
-    const body = isBinary(type)
-      ? platformBytes.view(Uint8Array.from(text, character => character.charCodeAt(0)))
-      : platformBytes.encode(text)
+    const body = isBinary(type) ? bytesOf(text) : platformBytes.encode(text)
     return { clientMsgId, key, session, type, body, atMs, outlastsFailure, failure }
   } catch {
     return undefined
@@ -104,11 +103,4 @@ function decode(clientMsgId: number, value: string): Unsent | undefined {
 
 function isBinary(type: number): boolean {
   return type === messageTypes.bytes || type === messageTypes.structured
-}
-
-/** One character for each byte. */
-function binaryText(bytes: Uint8Array): string {
-  let text = ''
-  for (const byte of bytes) text += String.fromCharCode(byte)
-  return text
 }

@@ -22,6 +22,20 @@ interface SavedStateOptions {
 type Changes = Map<string, string | undefined>
 
 /**
+ * Values that the cluster has too. They are written together with the others, and are deleted if a
+ * write fails: they must neither take the room of unsent messages, nor remain in an outdated form.
+ */
+export interface Copies {
+  readonly hasChanges: boolean
+  /** @param isFailing the last write has failed, so only the other values are tried. */
+  takeChanges(isFailing: boolean): ReadonlyMap<string, string | undefined>
+  /** The store has written the last changes. */
+  accepted(): void
+  /** A write has failed. Returns the keys of the copies in the store. */
+  refused(): readonly string[]
+}
+
+/**
  * Collects the changes for the store of an application, whose methods may be synchronous, throw, or
  * return nothing. All errors become rejected promises with a code.
  */
@@ -42,6 +56,7 @@ export class SavedState {
   /** Set when the store was cleared, or could not be loaded. */
   #writesNothing = false
   #error: RingsetError | undefined
+  #copies: Copies | undefined
 
   constructor(store: ClientStore, options: SavedStateOptions) {
     this.#store = store
@@ -51,6 +66,10 @@ export class SavedState {
   /** Why the state is only in memory at present. */
   get error(): RingsetError | undefined {
     return this.#error
+  }
+
+  attach(copies: Copies): void {
+    this.#copies = copies
   }
 
   /** Rejects with CONFIG_INVALID for a wrong result, or with the error of the store. */
@@ -76,6 +95,7 @@ export class SavedState {
   }
 
   tick(nowMs: number): void {
+    if (this.#copies?.hasChanges) this.#scheduleWrite(this.#error === undefined ? pauseMs : retryMs)
     if (nowMs < this.#dueAtMs) return
     this.#dueAtMs = Number.POSITIVE_INFINITY
     // Until the next attempt, the store is only outdated: a restart delivers some messages again.
@@ -137,10 +157,11 @@ export class SavedState {
   async #write(): Promise<void> {
     const changes = this.#changes
     this.#changes = new Map()
-    if (changes.size === 0 || this.#writesNothing) return
+    const copies = this.#copies?.takeChanges(this.#error !== undefined) ?? new Map()
+    if (changes.size + copies.size === 0 || this.#writesNothing) return
     this.#dueAtMs = Number.POSITIVE_INFINITY
     try {
-      await callWithTimeout(() => this.#store.save(changes))
+      await this.#writeWith(changes, copies)
       this.#setError(undefined)
     } catch (error) {
       // Newer values replace those of the failed write.
@@ -149,6 +170,25 @@ export class SavedState {
       this.#scheduleWrite(retryMs)
       this.#setError(error as RingsetError)
       throw error
+    }
+  }
+
+  /** After a failure, `changes` also has the deletion of all copies. */
+  async #writeWith(
+    changes: Changes,
+    copies: ReadonlyMap<string, string | undefined>
+  ): Promise<void> {
+    const save = (values: Changes) => callWithTimeout(() => this.#store.save(values))
+    try {
+      await save(copies.size === 0 ? changes : new Map([...changes, ...copies]))
+      if (copies.size > 0) this.#copies!.accepted()
+    } catch (error) {
+      const keys = [...(this.#copies?.refused() ?? []), ...copies.keys()]
+      if (keys.length === 0) throw error
+      for (const key of keys) changes.set(key, undefined)
+      // A store that is full refuses the other changes, but not a deletion.
+      await save(new Map(keys.map(key => [key, undefined])))
+      await save(changes)
     }
   }
 

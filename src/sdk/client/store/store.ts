@@ -1,4 +1,4 @@
-/** A value by its key. Both are short strings, except unsent messages. */
+/** A value by its key. Both are short strings, except those with messages. */
 export type StoredValues = ReadonlyMap<string, string>
 
 /**

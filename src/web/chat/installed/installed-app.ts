@@ -7,8 +7,8 @@ import type { Chat } from '../model/chat.ts'
 import { placeOfSession } from '../model/destination.ts'
 import type { Remembered } from '../model/remembered.ts'
 import { goTo } from '../view/page-state.ts'
+import { keepBadgeCounts } from './badge-counts.ts'
 import { Notifications, notifications, pushUserKey } from './notifications.ts'
-import { keepRecentConversations } from './recent-conversations.ts'
 import { trustedScriptUrl } from './script-url.ts'
 import { closeNotifications, userParameter } from './shown-notifications.ts'
 import { pageUrl, UserStore, updateBadge } from './user-store.ts'
@@ -46,7 +46,7 @@ async function follow(chat: Chat, signal: AbortSignal): Promise<void> {
   const untilEnd = (stop: () => void): void => signal.addEventListener('abort', stop)
   const store = await UserStore.create(chat.uid)
   if (signal.aborted) return
-  untilEnd(keepRecentConversations(chat, store))
+  untilEnd(keepBadgeCounts(chat, store))
   untilEnd(effect(() => void store.set('language', language.value).catch(() => {})))
 
   const { serviceWorker } = navigator
@@ -73,6 +73,7 @@ async function forgetSignedOut(remembered: Remembered): Promise<void> {
   const stored = await UserStore.uids()
   const isGone = (uid: unknown): boolean => !remembered.users.some(user => user.uid === uid)
   await Promise.all(stored.filter(isGone).map(UserStore.destroy))
+  for (const uid of stored) await (await UserStore.find(uid))?.deleteOldCopy()
   await updateBadge()
   const registration = await navigator.serviceWorker.getRegistration(pageUrl)
   if (registration?.scope !== pageUrl) return

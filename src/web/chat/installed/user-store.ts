@@ -62,7 +62,12 @@ export class UserStore {
     await this.#cache.delete(addressOf(key))
   }
 
-  /** The one that was written last is at the end. */
+  /** Releases up to 2.1.0 have kept conversations here. The store of the SDK has them now. */
+  async deleteOldCopy(): Promise<void> {
+    const old = (await this.keys()).filter(key => key === 'list' || key.startsWith('items '))
+    await Promise.all(old.map(key => this.delete(key)))
+  }
+
   async keys(): Promise<string[]> {
     return (await this.#cache.keys()).map(({ url }) => decodeURIComponent(url.split('?')[1]!))
   }

@@ -117,6 +117,18 @@ export const chinese: Texts = {
     }
   },
 
+  catchUp: {
+    start: '查看未读',
+    next: '下一个：',
+    left: n => `还有 ${number(n)} 个`,
+    last: '没有其他未读消息。',
+    done: '所有消息均已读。',
+    end: '停止查看未读',
+    offScreen: '未读：',
+    firstUnread: n => `${number(n)} 条未读中的第一条`,
+    markRead: '标为已读'
+  },
+
   list: {
     title: '会话',
     addUser: '切换用户',
@@ -137,10 +149,10 @@ export const chinese: Texts = {
     markAllRead: '全部标为已读',
     readAllQuestion: {
       title: '全部标为已读？',
-      text: '包括你所有设备上的全部会话和话题。',
+      text: (chats, threads) =>
+        `包括 ${number(chats)} 个会话和 ${number(threads)} 个话题。此操作适用于你的所有设备，且无法撤销。`,
       action: '标为已读'
     },
-    allRead: '已全部标为已读',
     dissolved: '已解散',
     formerStates: {
       left: '你已退出',
@@ -154,7 +166,6 @@ export const chinese: Texts = {
     empty: '还没有会话。在上方输入名称，即可给对方发消息。',
     notes: '给自己的备忘',
     sections: { starred: '星标', groups: '群组', people: '联系人', others: '房间和草稿' },
-    nextUnread: '下一个未读会话',
     invalidName: '无法给这个名称发消息。',
     nothingOpen: '选择一个会话，或输入名称发起会话。'
   },
@@ -204,7 +215,11 @@ export const chinese: Texts = {
     newCount: n => `${number(n)} 条新消息`,
     newest: '最新消息',
     gap: '此处可能缺少消息',
-    notConnected: '连接后将显示更多消息。',
+    notOnDevice: {
+      all: '这些消息不在此设备上，连接后将显示。',
+      earlier: '更早的消息不在此设备上。',
+      later: '之后的消息不在此设备上。'
+    },
     notLoaded: '消息加载失败。',
     replyBelow: '你的消息在未读消息下方。',
     failedBelow: '你的消息未能发送，它在未读消息下方。',

@@ -43,7 +43,8 @@ const english = {
     actions: {
       find: 'Switch to a conversation',
       neighbour: 'Previous or next conversation',
-      unread: 'Previous or next unread one',
+      unread: 'Catch up: back, or to the next unread place',
+      page: 'Scroll the messages',
       search: 'Search messages',
       edit: 'Edit your last message',
       newLine: 'New line',
@@ -120,7 +121,8 @@ const chinese: typeof english = {
     actions: {
       find: '切换会话',
       neighbour: '上一个或下一个会话',
-      unread: '上一个或下一个未读会话',
+      unread: '查看未读：上一个或下一个',
+      page: '滚动消息',
       search: '搜索消息',
       edit: '编辑你的上一条消息',
       newLine: '换行',

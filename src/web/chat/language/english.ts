@@ -132,6 +132,18 @@ export const english = {
     }
   },
 
+  catchUp: {
+    start: 'Catch up',
+    next: 'Next:',
+    left: (n: number) => `${number(n)} more`,
+    last: 'Nothing else is unread.',
+    done: 'You have read everything.',
+    end: 'Stop catching up',
+    offScreen: 'Unread:',
+    firstUnread: (n: number) => `First of ${number(n)} unread`,
+    markRead: 'Mark as read'
+  },
+
   list: {
     title: 'Conversations',
     addUser: 'Switch user',
@@ -153,10 +165,12 @@ export const english = {
     markAllRead: 'Mark all as read',
     readAllQuestion: {
       title: 'Mark all as read?',
-      text: 'This includes all conversations and threads, on all your devices.',
+      text: (chats: number, threads: number) =>
+        `This includes ${count(chats, 'conversation')}` +
+        `${threads > 0 ? ` and ${count(threads, 'thread')}` : ''}. ` +
+        'It applies to all your devices, and cannot be undone.',
       action: 'Mark as read'
     },
-    allRead: 'Everything is marked as read',
     dissolved: 'Deleted',
     formerStates: {
       left: 'You have left',
@@ -175,7 +189,6 @@ export const english = {
       people: 'People',
       others: 'Rooms and drafts'
     },
-    nextUnread: 'Next unread conversation',
     invalidName: 'You cannot write to this name.',
     nothingOpen: 'Select a conversation, or enter a name to start one.'
   },
@@ -226,7 +239,11 @@ export const english = {
     newCount: (n: number) => `${number(n)} new`,
     newest: 'Newest messages',
     gap: 'Messages may be missing here',
-    notConnected: 'More messages are shown once you are connected.',
+    notOnDevice: {
+      all: 'These messages are not on this device. They are shown once you are connected.',
+      earlier: 'Earlier messages are not on this device.',
+      later: 'Later messages are not on this device.'
+    },
     notLoaded: 'The messages could not be loaded.',
     replyBelow: 'Your message is below the unread ones.',
     failedBelow: 'Your message was not sent. It is below the unread ones.',

@@ -63,6 +63,8 @@ const sessionErrors = new Set([
 const foreverMs = 2 ** 31 - 1
 /** Someone who signs in waits for an answer. */
 const signInTimeoutMs = 10_000
+/** The size of the messages that the browser keeps for reading without a network. */
+const messageStoreBytes = 8_388_608
 
 /** The user of this tab. */
 export class Account {
@@ -116,7 +118,7 @@ export class Account {
     const { entry, remembered, createClient } = this.#options
     await this.#signingOut
     const store = staysSignedIn ? undefined : new MemoryStore()
-    const client = createClient({ entry, store, passive: true, ...proof })
+    const client = createClient({ ...settingsOf(entry, store), ...proof })
     await connectFirst(client, proof)
     const user = { name: proof.user, uid: client.uid }
     if (staysSignedIn) remembered.add(user)
@@ -130,7 +132,7 @@ export class Account {
   /** Signs in for another page of this site, which finds the session in the store. */
   async storeSignIn(proof: Proof): Promise<void> {
     const { entry, remembered, createClient } = this.#options
-    const client = createClient({ entry, ...proof })
+    const client = createClient({ ...settingsOf(entry, undefined), ...proof })
     await connectFirst(client, proof)
     const user = { name: proof.user, uid: client.uid }
     remembered.add(user)
@@ -206,12 +208,7 @@ export class Account {
 
   #connect(session: Session): void {
     const { entry, createClient } = this.#options
-    const client = createClient({
-      entry,
-      user: session.user.name,
-      store: session.store,
-      passive: true
-    })
+    const client = createClient({ ...settingsOf(entry, session.store), user: session.user.name })
     this.#show(client, session)
     // The listener of `state` learns why it failed.
     client.connect({ timeoutMs: foreverMs }).catch(() => {})
@@ -228,7 +225,7 @@ export class Account {
       if (this.#current?.chat !== chat) return
       const code = status.error?.code ?? ''
       if (code === 'BANNED' && !session.store) {
-        // The page deletes the conversations of users whom it does not remember.
+        // The page deletes the files and counts of users whom it does not remember.
         this.#forgetUser()
         this.#options.remembered.remove(session.user)
       }
@@ -257,6 +254,11 @@ export class Account {
     this.unsentAtSignOut.value = 0
     this.screen.value = screen
   }
+}
+
+/** @param store of a shared computer, which keeps no messages. */
+function settingsOf(entry: string, store: MemoryStore | undefined) {
+  return { entry, store, passive: true, messageStoreBytes: store ? 0 : messageStoreBytes }
 }
 
 /** A password may have to wait for its turn. Other failures are reported after the usual time. */

@@ -26,6 +26,11 @@ function chatOfAnn(place: Destination = { kind: 'user', name: 'bob' }, drafts = 
   return { fake, chat, open, live, write }
 }
 
+function see(open: OpenConversation, msgid: number): void {
+  open.noteVisible(msgid, msgid, true)
+  open.markSeen()
+}
+
 describe('the chat of a user', () => {
   it('opens no conversation for a name that no user can have', () => {
     const { chat } = chatOfAnn()
@@ -71,7 +76,7 @@ describe('the chat of a user', () => {
     const { fake, open } = chatOfAnn()
     for (let msgid = 1; msgid <= 40; msgid++) {
       fake.receive('bob', 'burst')
-      if (msgid <= 10) open.markSeen(msgid)
+      if (msgid <= 10) see(open, msgid)
     }
     expect(open.firstToKeepVisible()).toBe(1)
     vi.advanceTimersByTime(1_000)
@@ -82,10 +87,10 @@ describe('the chat of a user', () => {
     const { open, live } = chatOfAnn()
     live.add('bob', 'read before')
     live.markRead()
-    open.markSeen(1)
+    see(open, 1)
     const markRead = vi.spyOn(live, 'markRead')
     live.change({ settings: { ...live.snapshot.settings, markedUnread: true } })
-    open.markSeen(1)
+    see(open, 1)
     expect(markRead).not.toHaveBeenCalled()
   })
 

@@ -20,7 +20,9 @@ import { OpenConversation, type ScrollPosition } from './open-conversation.ts'
 import { OpenRoom } from './open-room.ts'
 import { people } from './people/names.ts'
 import { People } from './people/people.ts'
+import { CatchUp, stopsOf } from './reading/catch-up.ts'
 import { Groups } from './search/groups.ts'
+import { inSections } from './sections.ts'
 import { keepUploads } from './unsent/kept-uploads.ts'
 import { UnsentWork } from './unsent/unsent-work.ts'
 
@@ -50,6 +52,21 @@ export class Chat {
   readonly open = signal<OpenConversation | OpenRoom | undefined>(undefined)
   /** A thread of the open conversation. */
   readonly thread = signal<OpenConversation | undefined>(undefined)
+  readonly catchUp = new CatchUp(
+    () => {
+      const listed = this.conversations.items.value
+      const inOrder = this.finder.wantsSections.value ? inSections(listed) : listed
+      return stopsOf(inOrder, this.threads.value)
+    },
+    () => {
+      const open = this.thread.value ?? this.open.value
+      return open?.kind === 'conversation' ? open.key : undefined
+    }
+  )
+  /** The unread mentions in all conversations and followed threads. */
+  readonly unreadMentions = computed(() =>
+    this.conversations.items.value.reduce((sum, one) => sum + this.countsOf(one).mentions, 0)
+  )
   /** The people of each open dialog that shows who is online. */
   readonly shownPeople = signal<readonly (readonly string[])[]>([])
   /** By session: when this page has learned of the user's last message, for slow mode. */
@@ -98,6 +115,7 @@ export class Chat {
       this.threads.value = threads
     })
     client.on('reset', () => this.#reload())
+    void this.#showStored()
     this.#effects = [
       this.connection.stop,
       ...(drafts.openFiles ? [keepUploads(this.uploads, drafts)] : []),
@@ -223,6 +241,17 @@ export class Chat {
       return false
     if (isFollowed || mentionsAll || content.mentions?.includes(this.uid)) return true
     return notify === 'all' && thread?.broadcast !== false
+  }
+
+  /** The cluster's answers need a connection, which begins after the store is open. */
+  async #showStored(): Promise<void> {
+    const { conversations, threads, blocked } = await this.client.stored()
+    if (conversations.length === 0 || this.client.status.state !== 'connecting') return
+    batch(() => {
+      this.conversations.showStored(conversations)
+      this.threads.value = threads
+      this.contacts.blocked.value = new Set(blocked)
+    })
   }
 
   /** The cluster was restored or replaced, and may lack messages that the page shows. */

@@ -53,11 +53,7 @@ export class ConversationList {
 
   /** Shows the list of an earlier run until the first page is read. */
   showStored(items: readonly Conversation[]): void {
-    // Version 1.1.0 has stored no level.
-    this.#stored.value = items.map(item => ({
-      ...item,
-      notify: item.notify ?? (item.settings.muted ? 'mentions' : 'all')
-    }))
+    this.#stored.value = items
   }
 
   /** Reads the first pages if they are missing, or continues after a failure. */

@@ -10,6 +10,7 @@ import type {
 import { t } from '../language/language.ts'
 import { mentionsIn, unknownMentions } from '../text/markdown.ts'
 import type { Connection } from './connection.ts'
+import type { ConversationList } from './conversation-list.ts'
 import type { Destination } from './destination.ts'
 import { type Draft, placeKey } from './draft.ts'
 import { PageError } from './explanation.ts'
@@ -47,8 +48,6 @@ export interface ScrollPosition {
   readonly offsetPx: number
 }
 
-type Stored = Pick<ConversationSnapshot, 'items' | 'group'>
-
 /** What the page adds to a conversation of the SDK: the draft, and what the user has seen. */
 export class OpenConversation {
   readonly kind = 'conversation'
@@ -66,9 +65,12 @@ export class OpenConversation {
   readonly broadcast = signal(false)
   /** The message to which the view scrolls next. Without an offset, it is highlighted. */
   readonly target = signal<{ msgid: number; offsetPx?: number | undefined } | undefined>(undefined)
-  readonly title = computed(
-    () => this.snapshot.value.group?.title || (this.live.group?.name ?? nameOf(this.peer ?? ''))
-  )
+  /** The view is below unread messages that the user has not seen, so none becomes read. */
+  readonly hasSkipped = signal(false)
+  readonly title = computed(() => {
+    const group = this.snapshot.value.group ?? this.#conversations.of(this.live.session)?.group
+    return group?.title || (this.live.group?.name ?? nameOf(this.peer ?? ''))
+  })
   /** The user is an admin or the owner of the group. */
   readonly isAdmin = computed(() => {
     const { group } = this.snapshot.value
@@ -93,15 +95,18 @@ export class OpenConversation {
   readonly #uploads: Uploads
   readonly #connection: Connection
   readonly #stops: (() => void)[]
-  #stored: Stored | undefined
+  readonly #conversations: ConversationList
   /** The last text whose mentions were looked up, also without success. */
   #lookedUp = ''
   /** The message to show once it is read. */
   #sought: { msgid: number; offsetPx: number | undefined; isAsked: boolean } | undefined
   #isLookingUp = false
   #isClosed = false
-  /** The newest msgid that this page has marked as read. */
+  /** No unread message up to this msgid has stayed outside the view. */
   #seenTo = 0
+  /** The newest msgid that this page has marked as read. */
+  #markedTo = 0
+  #newestVisible = 0
   /** The first msgid of each recent change that has brought messages of others. */
   #arrivals: { readonly msgid: number; readonly atMs: number }[] = []
 
@@ -115,6 +120,7 @@ export class OpenConversation {
       readonly connection: Connection
       readonly uploads: Uploads
       readonly drafts: UnsentWork
+      readonly conversations: ConversationList
     }
   ) {
     this.live = live
@@ -125,6 +131,7 @@ export class OpenConversation {
     this.#uploads = chat.uploads
     this.#connection = chat.connection
     this.#work = chat.drafts
+    this.#conversations = chat.conversations
     this.key = placeKey(live.session, live.root)
     const hide = chat.drafts.show(this.key)
     this.#subject = new KeptSubject(this.key, chat)
@@ -331,7 +338,9 @@ export class OpenConversation {
   /** Waits for the first range: a link opens the page before it is connected. */
   async #seek(): Promise<void> {
     const sought = this.#sought
-    if (!sought || sought.isAsked || !this.live.snapshot.loaded) return
+    const { loaded, isStored, items } = this.live.snapshot
+    if (!sought || sought.isAsked || !loaded) return
+    if (isStored && !items.some(({ msgid }) => msgid === sought.msgid)) return
     sought.isAsked = true
     await this.live.loadAround(sought.msgid)
     const at = this.live.snapshot.items.findIndex(({ msgid }) => msgid === sought.msgid)
@@ -342,19 +351,55 @@ export class OpenConversation {
     this.target.value = sought
   }
 
-  /** @param msgid the newest visible item */
-  markSeen(msgid: number): void {
+  /**
+   * A read cursor includes all earlier messages. So it follows the view only while no unread
+   * message lies above it (ADR 376).
+   * @param oldest the first item of which a part is visible
+   * @param newest the last item that is visible to its end
+   * @param isSeen whether the user looks at the page
+   */
+  noteVisible(oldest: number, newest: number, isSeen: boolean): void {
     // The view is about to leave these messages.
     if (this.isSeeking) return
-    const { loadedTo, hasNewer, items } = this.live.snapshot
+    const { unread, loadedTo } = this.snapshot.peek()
+    const isAbove = this.lacksUnread || (this.firstUnread() ?? oldest) < oldest
+    this.hasSkipped.value = unread > 0 && isAbove
     // An own message is shown after the range also if other messages lie between them.
-    const seenTo = Math.min(msgid, loadedTo)
+    this.#newestVisible = Math.min(newest, loadedTo)
+    if (isSeen && !this.hasSkipped.peek())
+      this.#seenTo = Math.max(this.#seenTo, this.#newestVisible)
+  }
+
+  /** Marks what `noteVisible` has found as read. */
+  markSeen(): void {
     // The first call also ends a mark as unread. Later ones end it only for further messages.
-    if (seenTo > this.#seenTo) {
-      this.#seenTo = seenTo
-      this.live.markRead(seenTo)
-    }
-    if (!hasNewer && msgid === items.at(-1)?.msgid) this.live.trim()
+    if (this.#seenTo <= this.#markedTo) return
+    this.#markedTo = this.#seenTo
+    this.live.markRead(this.#seenTo)
+    const { hasNewer, items } = this.live.snapshot
+    const isAtEnd = !hasNewer && this.#newestVisible === items.at(-1)?.msgid
+    if (isAtEnd) this.live.trim()
+  }
+
+  /** The user gives up the unread messages above the view. */
+  markSkipped(): void {
+    this.#seenTo = Math.max(this.#seenTo, this.#newestVisible)
+    this.hasSkipped.value = false
+    this.markSeen()
+  }
+
+  /** Whether there are unread messages before the range. */
+  get lacksUnread(): boolean {
+    const { hasOlder, items, unread, readTo } = this.snapshot.peek()
+    if (!hasOlder || (items[0]?.msgid ?? 0) <= Math.max(this.#seenTo, readTo)) return false
+    return items.filter(item => item.kind === 'message' && !item.own).length < unread
+  }
+
+  async showFirstUnread(): Promise<void> {
+    const readTo = Math.max(this.#seenTo, this.snapshot.peek().readTo)
+    if (this.lacksUnread) await this.live.loadAround(readTo + 1)
+    const msgid = firstOfOthers(this.live.snapshot, readTo)
+    if (msgid !== undefined) await this.scrollTo(msgid)
   }
 
   /** The msgid of the first unread message of the range. A visitor has none. */
@@ -379,15 +424,9 @@ export class OpenConversation {
     this.#arrivals = []
   }
 
-  /** Shows the items of an earlier run until the first range is read. */
-  showStored(stored: Stored): void {
-    if (this.live.snapshot.loaded) return
-    this.#stored = stored
-    this.#onChange(this.live.snapshot)
-  }
-
   close(): void {
     this.#isClosed = true
+    this.markSeen()
     for (const stop of this.#stops) stop()
     this.live.close()
   }
@@ -398,11 +437,7 @@ export class OpenConversation {
     if (msgid !== undefined) {
       this.#arrivals = [...this.#arrivals.filter(isRecent), { msgid, atMs: performance.now() }]
     }
-    // The messages may arrive before the state of the group.
-    const group = this.#stored?.group
-    if (snapshot.loaded) this.#stored = group && !snapshot.group ? { items: [], group } : undefined
-    if (group?.state === 'none' && snapshot.error?.code === 'NOT_MEMBER') this.#stored = undefined
-    this.snapshot.value = this.#stored ? withStored(snapshot, this.#stored) : snapshot
+    this.snapshot.value = snapshot
     void this.#seek()
   }
 
@@ -444,11 +479,6 @@ export class OpenConversation {
     const mentions = new Set(mentionsIn(text, [...byName.keys()]).map(name => byName.get(name)!))
     return mentions.size > 0 ? [...mentions].slice(0, maxMentions) : undefined
   }
-}
-
-function withStored(snapshot: ConversationSnapshot, stored: Stored): ConversationSnapshot {
-  const unsent = snapshot.items.filter(({ key }) => !stored.items.some(item => item.key === key))
-  return { ...snapshot, items: [...stored.items, ...unsent], group: snapshot.group ?? stored.group }
 }
 
 function firstOfOthers({ items }: ConversationSnapshot, after: number): number | undefined {

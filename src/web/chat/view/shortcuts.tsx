@@ -2,6 +2,8 @@ import { useLayoutEffect } from 'preact/hooks'
 import { t } from '../language/language.ts'
 import type { Chat } from '../model/chat.ts'
 import { placeOf } from '../model/destination.ts'
+import { catchUp } from './conversation/catch-up-bar.tsx'
+import { confirmAction } from './overlays/overlay.tsx'
 import { goTo, returnToList } from './page-state.ts'
 import type { SectionProps } from './settings/section-props.ts'
 import { showSettings } from './settings/settings.tsx'
@@ -27,7 +29,10 @@ function actionOf(event: KeyboardEvent, props: SectionProps): (() => void) | und
   const { key = '', altKey, shiftKey } = event
   const hasControl = event.ctrlKey || event.metaKey
   const step = { ArrowUp: -1, ArrowDown: 1 }[key]
-  if (altKey && !hasControl && step) return () => openNeighbour(props.chat, step, shiftKey)
+  if (altKey && !hasControl && step)
+    return () => (shiftKey ? catchUp : openNeighbour)(props.chat, step)
+  const pages = { PageUp: -1, PageDown: 1 }[key]
+  if (pages && !altKey && !hasControl && !shiftKey) return turnPage(event.target as Element, pages)
   if (key === 'Escape' && shiftKey && !altKey && !hasControl) return () => markAllRead(props.chat)
   if (altKey || !hasControl) return undefined
   if (key === ',') return () => showSettings(props)
@@ -37,8 +42,28 @@ function actionOf(event: KeyboardEvent, props: SectionProps): (() => void) | und
   return () => showView({ kind: 'search', words: '' })
 }
 
-function markAllRead({ client, notices }: Chat): void {
-  void notices.attempt(() => client.markAllRead(), t.list.allRead)
+/** It cannot be undone, so the user sees its extent first. */
+export function markAllRead({ client, catchUp, conversations, notices }: Chat): void {
+  const stops = catchUp.stops.peek()
+  if (stops.length === 0 && conversations.isComplete.peek()) {
+    notices.inform(t.catchUp.done)
+    return
+  }
+  const threads = stops.filter(({ place }) => place.thread).length
+  const { title, text, action } = t.list.readAllQuestion
+  const question = { title, action, text: text(stops.length - threads, threads) }
+  confirmAction(question, () => client.markAllRead())
+}
+
+/** The focus is mostly in the composer. Parts that can scroll themselves keep the keys. */
+function turnPage(focused: Element, pages: number): (() => void) | undefined {
+  const isLongText = focused.matches('textarea') && focused.scrollHeight > focused.clientHeight + 2
+  if (isLongText || focused.closest('.scroller, nav, .side-view, [popover]')) return undefined
+  const scroller = [
+    ...(focused.closest('.conversation') ?? document).querySelectorAll('.scroller')
+  ].at(-1)
+  // The pages overlap, so that no message is skipped.
+  return scroller && (() => scroller.scrollBy(0, pages * 0.85 * scroller.clientHeight))
 }
 
 function focusFinder(): void {
@@ -60,20 +85,14 @@ function focusFinder(): void {
   returnToList()
 }
 
-/**
- * The next conversation of the shown folder in this direction. After the last, the first. Unread
- * ones that notify come before muted ones.
- */
-export function openNeighbour(chat: Chat, step: number, onlyUnread: boolean): void {
+/** The next conversation of the shown folder in this direction. After the last, the first. */
+function openNeighbour(chat: Chat, step: number): void {
   const shown = chat.finder.found.peek().conversations
   const listed = step > 0 ? shown : shown.toReversed()
   const open = chat.open.peek()
   const at = listed.findIndex(
     ({ session }) => open?.kind === 'conversation' && session === open.live.session
   )
-  const others = [...listed.slice(at + 1), ...listed.slice(0, Math.max(at, 0))]
-  const firstWith = (count: 'notified' | 'unread') =>
-    others.find(other => chat.countsOf(other)[count] > 0)
-  const next = onlyUnread ? (firstWith('notified') ?? firstWith('unread')) : others[0]
+  const next = listed[at + 1] ?? listed[0]
   if (next) goTo(placeOf(next))
 }

@@ -15,7 +15,7 @@ const retryMs = 5_000
 /** Profiles in memory, and those that the browser keeps for a start without a network. */
 const knownMax = 20_000
 const storedMax = 200
-/** Less than that of the offline copy of the conversations, which needs the names. */
+/** Less than that of the stored conversations, which need the names. */
 const saveDelayMs = 200
 const storeKey = 'people'
 const teamKey = 'team'

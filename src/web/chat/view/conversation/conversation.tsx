@@ -13,6 +13,7 @@ import { lazy, lazyDialog } from '../lazy.tsx'
 import { showOverlay } from '../overlays/overlay.tsx'
 import { ProfileButton } from '../overlays/profile-button.tsx'
 import { hasKeyboard, returnToList } from '../page-state.ts'
+import { CatchUpBar } from './catch-up-bar.tsx'
 import { ConversationFooter } from './conversation-footer.tsx'
 import { showConversationMenu } from './conversation-menu.tsx'
 import type { ConversationProps } from './conversation-props.ts'
@@ -38,6 +39,7 @@ export function Conversation({ chat, open }: ConversationProps) {
       <Timer open={open} />
       {hasPins && <PinnedMessages chat={chat} open={open} />}
       <MessageList chat={chat} open={open} />
+      <CatchUpBar chat={chat} open={open} />
       <ConversationFooter chat={chat} open={open} />
     </main>
   )

@@ -27,7 +27,7 @@ export function MessageList({ chat, open }: ConversationProps) {
   const items = useComputed(() => open.snapshot.value.items)
   const unreadAfter = useComputed(() => open.snapshot.value.unreadAfter)
   const rows = useComputed(() => rowsOf(items.value, unreadAfter.value)).value
-  const { loaded, hasOlder, hasNewer, error, typing } = open.snapshot.value
+  const { loaded, hasOlder, hasNewer, error, typing, isStored } = open.snapshot.value
   const { scroller, atEnd, isReplyBelow, onScroll, toEnd, showReply } = useScrolling(
     { chat, open },
     rows
@@ -40,6 +40,7 @@ export function MessageList({ chat, open }: ConversationProps) {
   }, [isSending && newestOwn.key])
   const title = open.title.value
   const isRefused = refusals.has(error?.code ?? '')
+  const isOffline = chat.connection.interruption.value === 'disconnected'
   return (
     <div class="messages">
       <Scroller
@@ -54,9 +55,11 @@ export function MessageList({ chat, open }: ConversationProps) {
         {(isRefused || (loaded && !hasOlder && !open.live.root)) && (
           <Start chat={chat} open={open} />
         )}
-        {!isRefused && (!loaded || (hasOlder && error)) && <Loading chat={chat} open={open} />}
+        {!isRefused && (!loaded || (hasOlder && (error || isStored || isOffline))) && (
+          <Loading chat={chat} open={open} side={loaded ? 'earlier' : 'all'} />
+        )}
         <Rows chat={chat} open={open} rows={rows} />
-        {hasNewer && <Loading chat={chat} open={open} />}
+        {hasNewer && <Loading chat={chat} open={open} side="later" />}
         {loaded && !hasNewer && <OpenStreams chat={chat} open={open} />}
         {!hasNewer && typing.length > 0 && (
           <li class="typing" aria-hidden="true">
@@ -66,6 +69,7 @@ export function MessageList({ chat, open }: ConversationProps) {
           </li>
         )}
       </Scroller>
+      <Skipped open={open} />
       <ReplyBelow hasFailed={newestOwn?.state === 'failed'} isShown={isReplyBelow} />
       <ToEnd open={open} isHidden={atEnd} onClick={toEnd} />
     </div>
@@ -181,10 +185,11 @@ function Start({ chat, open }: ConversationProps) {
   )
 }
 
-/** Explains why messages are missing. */
-function Loading({ chat, open }: ConversationProps) {
+/** Explains which messages are missing, and why. */
+function Loading({ chat, open, side }: ConversationProps & { side: 'all' | 'earlier' | 'later' }) {
   if (chat.connection.status.value.state !== 'connected') {
-    return <li class="separator late">{t.conversation.notConnected}</li>
+    const text = t.conversation.notOnDevice[side]
+    return <li class={side === 'all' ? 'separator late' : 'separator event'}>{text}</li>
   }
   const { error } = open.snapshot.value
   if (!error) return <li class="separator late">{t.common.loading}</li>
@@ -210,6 +215,23 @@ function ReplyBelow({ hasFailed, isShown }: ReplyBelowProps) {
       {isShown.value && (
         <span>{hasFailed ? t.conversation.failedBelow : t.conversation.replyBelow}</span>
       )}
+    </p>
+  )
+}
+
+/** The user has jumped over unread messages, and returns to them or gives them up. */
+function Skipped({ open }: Pick<ConversationProps, 'open'>) {
+  const { unread, isStored } = open.snapshot.value
+  if (!open.hasSkipped.value || unread === 0 || (isStored && open.lacksUnread)) return null
+  return (
+    <p class="skipped">
+      <button type="button" onClick={() => open.showFirstUnread()}>
+        <DownIcon />
+        {t.catchUp.firstUnread(unread)}
+      </button>
+      <button type="button" class="text-button" onClick={() => open.markSkipped()}>
+        {t.catchUp.markRead}
+      </button>
     </p>
   )
 }

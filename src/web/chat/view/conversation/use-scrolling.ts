@@ -20,7 +20,7 @@ const markIntervalMs = 500
  */
 export function useScrolling({ chat, open }: ConversationProps, rows: readonly Row[]) {
   const { live } = open
-  const { loaded, loading, hasNewer } = open.snapshot.value
+  const { loaded, loading, hasNewer, isStored } = open.snapshot.value
   const scroller = useRef<HTMLElement>(null)
   /** The newest message of the conversation is visible. */
   const atEnd = useSignal(true)
@@ -28,45 +28,29 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
   const isPlaced = useSignal(false)
   /** The user has sent a message, and the view has stayed at unread messages above it. */
   const isReplyBelow = useSignal(false)
-  const markTimer = useRef<ReturnType<typeof setTimeout> | undefined>(undefined)
-  const markSeen = (): void => {
-    const { current } = scroller
-    if (!current || !isPlaced.peek() || !isAttentive.peek()) return
-    // The conversation may already have messages that are not rendered.
-    const newest = atEnd.peek() ? messagesOf(current).at(-1) : newestVisible(current)
-    if (newest) open.markSeen(Number(newest.dataset.msgid))
-  }
+  const { noteVisible, markSoon } = useMarks(open, scroller, isPlaced, atEnd)
   const onScroll = (): void => {
     // The browser delivers the event with the next frame, when the view may have ended.
     if (!scroller.current) return
     const { scrollTop, scrollHeight, clientHeight } = scroller.current
     const { hasNewer, error } = open.snapshot.peek()
     atEnd.value = -scrollTop < atEndPx && !hasNewer
+    noteVisible()
     if (!error) {
       if (-scrollTop < loadDistancePx) void live.loadNewer()
       if (scrollHeight - clientHeight + scrollTop < loadDistancePx) void live.loadOlder()
     }
-    if (atEnd.peek()) {
-      isReplyBelow.value = false
-      markSeen()
-    }
-    markTimer.current ??= setTimeout(() => {
-      markTimer.current = undefined
-      markSeen()
-    }, markIntervalMs)
+    if (atEnd.peek()) isReplyBelow.value = false
+    markSoon()
   }
   useLayoutEffect(() => {
     const resizes = new ResizeObserver(onScroll)
     resizes.observe(scroller.current!)
-    return () => {
-      resizes.disconnect()
-      clearTimeout(markTimer.current)
-    }
+    return () => resizes.disconnect()
   }, [])
+  useLayoutEffect(() => handleKeys(scroller.current!), [])
   useKeptPosition({ chat, open }, scroller, () => isPlaced.peek() && !open.isSeeking, atEnd)
-  useSignalEffect(() => {
-    if (isPlaced.value && isAttentive.value) untracked(markSeen)
-  })
+  const wasStored = useRef(false)
   // Measured before the new rows are in the document. Safari has no scroll anchoring.
   const anchor = useMemo(
     () => (atEnd.peek() || !scroller.current ? undefined : anchorOf(scroller.current)),
@@ -77,10 +61,12 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
     const { current } = scroller
     if (anchor?.element.isConnected) current!.scrollBy(0, topPx(anchor.element) - anchor.topPx)
     if (!isPlaced.peek()) revealAbove(current!, current!.querySelector('.separator.unread'))
-    else if (atEnd.peek()) revealAbove(current!, messageOf(current!, open.firstToKeepVisible()))
+    else if ((wasStored.current && !isStored) || (atEnd.peek() && !open.hasSkipped.peek()))
+      revealAbove(current!, messageOf(current!, open.firstToKeepVisible()))
+    wasStored.current = isStored
     onScroll()
     isPlaced.value = true
-  }, [rows, loaded])
+  }, [rows, loaded, isStored])
   // A short page does not fill the view, and then nothing scrolls.
   useLayoutEffect(onScroll, [loading, hasNewer])
   useLayoutEffect(() => {
@@ -93,7 +79,7 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
     scroller.current.scrollTo({ top: 0 })
     onScroll()
   }
-  /** Shows a new own message, unless that would skip unread ones and thereby mark them as read. */
+  /** Shows a new own message, unless that would skip unread ones. */
   const showReply = (): void => {
     const { current } = scroller
     const unread = messageOf(current!, open.firstUnread())
@@ -103,6 +89,71 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
     else void toEnd()
   }
   return { scroller, atEnd, isReplyBelow, onScroll, toEnd, showReply }
+}
+
+/** Tells the conversation which messages are visible, and when to mark them as read. */
+function useMarks(
+  open: OpenConversation,
+  scroller: RefObject<HTMLElement | null>,
+  isPlaced: Signal<boolean>,
+  atEnd: Signal<boolean>
+) {
+  const timer = useRef<ReturnType<typeof setTimeout> | undefined>(undefined)
+  const noteVisible = (): void => {
+    const { current } = scroller
+    if (!current || !isPlaced.peek()) return
+    // The conversation may already have messages that are not rendered.
+    const newest = atEnd.peek() ? messagesOf(current).at(-1) : newestVisible(current)
+    const oldest = oldestVisible(current)
+    if (oldest) open.noteVisible(msgidOf(oldest), newest ? msgidOf(newest) : 0, isAttentive.peek())
+  }
+  const mark = (): void => {
+    noteVisible()
+    open.markSeen()
+  }
+  const markSoon = (): void => {
+    if (atEnd.peek()) open.markSeen()
+    timer.current ??= setTimeout(() => {
+      timer.current = undefined
+      mark()
+    }, markIntervalMs)
+  }
+  useLayoutEffect(() => () => clearTimeout(timer.current), [])
+  useSignalEffect(() => {
+    if (isPlaced.value && isAttentive.value) untracked(mark)
+  })
+  return { noteVisible, markSoon }
+}
+
+/**
+ * The tab key enters the list at its first or last control, to which the browser would scroll. The
+ * focus goes to a visible message instead. The end key jumps without the browser's animation, in
+ * which the messages would count as seen. Returns a function that ends it.
+ */
+function handleKeys(scroller: HTMLElement): () => void {
+  const ended = new AbortController()
+  const options = { signal: ended.signal, capture: true }
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const { key, target } = event
+    const isInside = scroller.contains(target as Node)
+    if (key === 'End' && isInside && !(target as Element).matches('input, audio, video')) {
+      event.preventDefault()
+      scroller.scrollTo({ top: 0 })
+    }
+    if (key !== 'Tab' || (isInside && target !== scroller)) return
+    const { scrollTop } = scroller
+    const visible = newestVisible(scroller, '.message[data-msgid]')
+    const redirect = ({ target: focused }: FocusEvent): void => {
+      const message = (focused as Element).closest('li')
+      if (!visible || !message || message === visible) return
+      visible.querySelector<HTMLElement>('.message-actions')?.focus({ preventScroll: true })
+      scroller.scrollTop = scrollTop
+    }
+    scroller.addEventListener('focusin', redirect, { once: true })
+    setTimeout(() => scroller.removeEventListener('focusin', redirect))
+  }
+  document.addEventListener('keydown', onKeyDown, options)
+  return () => ended.abort()
 }
 
 /** Stores the position when the view ends, and returns to it in the next one. */
@@ -123,7 +174,7 @@ function useKeptPosition(
       if (!anchor) positions.delete(key)
       else {
         const offsetPx = element.getBoundingClientRect().bottom - anchor.topPx
-        positions.set(key, { msgid: Number(anchor.element.dataset.msgid), offsetPx })
+        positions.set(key, { msgid: msgidOf(anchor.element), offsetPx })
       }
     }
   }, [])
@@ -148,8 +199,10 @@ function showTarget(scroller: Element, { target }: OpenConversation): boolean {
 
 const topPx = (element: Element): number => element.getBoundingClientRect().top
 
-function messagesOf(scroller: Element): HTMLElement[] {
-  return [...scroller.querySelectorAll<HTMLElement>('[data-msgid]')]
+const msgidOf = ({ dataset }: HTMLElement): number => Number(dataset.msgid)
+
+function messagesOf(scroller: Element, selector = '[data-msgid]'): HTMLElement[] {
+  return [...scroller.querySelectorAll<HTMLElement>(selector)]
 }
 
 function messageOf(scroller: Element, msgid: number | undefined): Element | null {
@@ -168,7 +221,17 @@ function anchorOf(scroller: HTMLElement) {
 }
 
 /** The newest message that is visible to its end. */
-function newestVisible(scroller: HTMLElement): HTMLElement | undefined {
+function newestVisible(scroller: HTMLElement, selector?: string): HTMLElement | undefined {
   const { bottom } = scroller.getBoundingClientRect()
-  return messagesOf(scroller).findLast(message => message.getBoundingClientRect().bottom <= bottom)
+  return messagesOf(scroller, selector).findLast(
+    message => message.getBoundingClientRect().bottom <= bottom
+  )
+}
+
+/** The oldest message of which a part is visible. */
+function oldestVisible(scroller: HTMLElement): HTMLElement | undefined {
+  const top = topPx(scroller)
+  const messages = messagesOf(scroller)
+  const above = messages.findLastIndex(message => message.getBoundingClientRect().bottom <= top)
+  return messages[above + 1]
 }

@@ -29,7 +29,7 @@ interface Listed {
   readonly session: string
   readonly msgid: number
   /** Otherwise the row reads it. */
-  readonly message?: Message
+  readonly message?: Message | undefined
   readonly followed?: FollowedThread
 }
 
@@ -45,6 +45,14 @@ async function readRows(
   count: number
 ): Promise<readonly Listed[]> {
   if (kind === 'saved') return await new Personal(client).saved()
+  if (kind === 'threads' && client.status.state !== 'connected') {
+    return (await client.stored()).threads.map(({ message, ...followed }) => ({
+      session: followed.session,
+      msgid: followed.root,
+      followed,
+      message
+    }))
+  }
   if (kind === 'threads') {
     return (await client.threads()).map(followed => ({
       session: followed.session,
@@ -84,15 +92,6 @@ function useRead<T>(read: () => Promise<T>, inputs: readonly unknown[]) {
 
 const keyOf = ({ msgid, session }: Listed): string => `${msgid} ${session}`
 
-/** Changes with each new mention. */
-function mentionCount({ conversations, threads }: Chat): number {
-  const counts = [
-    ...conversations.items.value.map(({ unreadMentions }) => unreadMentions),
-    ...threads.value.map(({ mentions }) => mentions)
-  ]
-  return counts.reduce((sum, count) => sum + count, 0)
-}
-
 /** The user's threads, mentions or saved messages. */
 export function ListView({ chat, kind }: ListProps) {
   const texts = personalTexts()
@@ -101,7 +100,7 @@ export function ListView({ chat, kind }: ListProps) {
   const [opened, setOpened] = useState('')
   const news = {
     threads: () => chat.threads.value,
-    mentions: () => mentionCount(chat),
+    mentions: () => chat.unreadMentions.value,
     saved: () => saves.value
   }[kind]()
   const isConnected = chat.connection.status.value.state === 'connected'

@@ -2,6 +2,7 @@ import { t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'
 import { placeOfSession } from '../../model/destination.ts'
 import { Avatar } from '../avatar.tsx'
+import { CatchUpBar } from '../conversation/catch-up-bar.tsx'
 import { Header, Timer } from '../conversation/conversation.tsx'
 import { ConversationFooter } from '../conversation/conversation-footer.tsx'
 import type { ConversationProps } from '../conversation/conversation-props.ts'
@@ -60,6 +61,7 @@ export function ThreadView({ chat, open }: ConversationProps) {
       <Timer open={open} />
       {lacksRoot && <p class="message-timer">{t.message.originalMissing}</p>}
       <MessageList chat={chat} open={open} />
+      <CatchUpBar chat={chat} open={open} />
       <ConversationFooter chat={chat} open={open} />
     </Region>
   )

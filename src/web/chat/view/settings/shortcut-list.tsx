@@ -12,6 +12,7 @@ const keys: Record<
   find: [control, 'K'],
   neighbour: [alt, '↑ ↓'],
   unread: [alt, 'Shift', '↑ ↓'],
+  page: ['PgUp PgDn'],
   search: [control, 'Shift', 'F'],
   edit: ['↑'],
   newLine: ['Shift', 'Enter'],

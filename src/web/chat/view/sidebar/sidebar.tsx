@@ -12,6 +12,7 @@ import { hasOperators } from '../../model/search/query.ts'
 import { isolated } from '../../text/event-text.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { CallButtons } from '../calls/call-buttons.tsx'
+import { catchUp } from '../conversation/catch-up-bar.tsx'
 import { IconButton } from '../icon-button.tsx'
 import {
   ArchiveIcon,
@@ -29,7 +30,7 @@ import {
 } from '../icons.tsx'
 import { lazyDialog } from '../lazy.tsx'
 import { showMenu } from '../overlays/menu.tsx'
-import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
+import { showOverlay } from '../overlays/overlay.tsx'
 import {
   addressOf,
   goTo,
@@ -40,12 +41,13 @@ import {
 } from '../page-state.ts'
 import type { SectionProps } from '../settings/section-props.ts'
 import { showSettings } from '../settings/settings.tsx'
-import { openNeighbour } from '../shortcuts.tsx'
+import { markAllRead } from '../shortcuts.tsx'
 import { FirstSteps, newGroupStep, teamSteps } from '../team/first-steps.tsx'
 import { ConversationItem, DraftItem, RoomItem } from './conversation-item.tsx'
 import { Sections, useSections } from './sections.tsx'
 import { closeView, showView, sideView } from './shown-view.ts'
 import { SideView } from './side-view.tsx'
+import { UnreadSign } from './unread-sign.tsx'
 
 const OpenPlaceDialog = lazyDialog(
   async () => (await import('../group/group-forms.tsx')).OpenPlaceDialog
@@ -96,6 +98,7 @@ export function Sidebar({ account, chat }: SectionProps) {
       <FinderField chat={chat} isHidden={isSearch} />
       {!isSearch && <OwnLists chat={chat} />}
       {!showsView && <Conversations account={account} chat={chat} />}
+      {!showsView && <UnreadSign chat={chat} />}
       <SideView chat={chat} isHidden={!showsView} />
       <FirstSteps chat={chat} />
       <footer>
@@ -114,7 +117,11 @@ export function Sidebar({ account, chat }: SectionProps) {
 }
 
 function OwnLists({ chat }: { readonly chat: Chat }) {
-  const unread = chat.unreadReplies.value
+  const counts = {
+    threads: chat.unreadReplies.value,
+    mentions: chat.unreadMentions.value,
+    saved: 0
+  }
   return (
     <p class="own-lists">
       {(['threads', 'mentions', 'saved'] as const).map(kind => (
@@ -126,7 +133,9 @@ function OwnLists({ chat }: { readonly chat: Chat }) {
           onClick={() => (sideView.peek()?.kind === kind ? closeView() : showView({ kind }))}
         >
           {t.ownLists[kind]}{' '}
-          {kind === 'threads' && unread > 0 && <span class="badge">{unread}</span>}
+          {counts[kind] > 0 && (
+            <span class="badge">{counts[kind] > 99 ? '99+' : counts[kind]}</span>
+          )}
         </button>
       ))}
       <UnreadActions chat={chat} />
@@ -136,23 +145,11 @@ function OwnLists({ chat }: { readonly chat: Chat }) {
 
 /** Their room is reserved, so that nothing moves when they appear. */
 function UnreadActions({ chat }: { readonly chat: Chat }) {
-  const hasUnread =
-    chat.threads.value.some(({ unread }) => unread > 0) ||
-    chat.conversations.items.value.some(
-      ({ unread, settings, isRequest }) => !isRequest && (unread > 0 || settings.markedUnread)
-    )
+  const hasUnread = chat.catchUp.stops.value.length > 0
   return (
     <span class="unread-actions" data-shown={hasUnread}>
-      <IconButton
-        icon={DownIcon}
-        label={t.list.nextUnread}
-        onClick={() => openNeighbour(chat, 1, true)}
-      />
-      <IconButton
-        icon={CheckIcon}
-        label={t.list.markAllRead}
-        onClick={() => confirmAction(t.list.readAllQuestion, () => chat.client.markAllRead())}
-      />
+      <IconButton icon={DownIcon} label={t.catchUp.start} onClick={() => catchUp(chat)} />
+      <IconButton icon={CheckIcon} label={t.list.markAllRead} onClick={() => markAllRead(chat)} />
     </span>
   )
 }

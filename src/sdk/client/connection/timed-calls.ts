@@ -1,0 +1,44 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { CallOptions } from '../api.ts'
+import type { CallAnswer, CallKind } from '../calls.ts'
+import { callOptions } from '../client-arguments.ts'
+import type { ClientCore } from '../client-core.ts'
+import { aborted } from '../client-ended.ts'
+import { withTimeout } from '../promises.ts'
+
+const callTimeoutMs = 10_000
+
+/** Sends a request and resolves with its answer. Rejects with CANCELLED, TIMEOUT … */
+export function callOn<K extends CallKind>(
+  core: ClientCore,
+  kind: K,
+  payload: PayloadOf<K>,
+  { signal, timeoutMs = callTimeoutMs }: CallOptions
+): Promise<CallAnswer<K>> {
+  return new Promise((resolve, reject) => {
+    if (signal?.aborted) throw aborted(signal)
+    let end: ((error: RingsetError) => void) | undefined
+    const abort = (): void => end?.(aborted(signal!))
+    signal?.addEventListener('abort', abort)
+    end = core.request(kind, payload, timeoutMs, result => {
+      signal?.removeEventListener('abort', abort)
+      if (result instanceof RingsetError) reject(result)
+      else resolve(result as CallAnswer<K>)
+    })
+  })
+}
+
+/** Rejects with CANCELLED or TIMEOUT, as a call with these options does. */
+export async function waitFor(promise: Promise<void>, options: CallOptions): Promise<void> {
+  const { signal, timeoutMs = callTimeoutMs } = callOptions(options, 'options')
+  if (signal?.aborted) throw aborted(signal)
+  let abort = (): void => {}
+  const aborts = new Promise<never>((_, reject) => {
+    abort = () => reject(aborted(signal!))
+  })
+  signal?.addEventListener('abort', abort)
+  await withTimeout(Promise.race([promise, aborts]), timeoutMs).finally(() => {
+    signal?.removeEventListener('abort', abort)
+  })
+}

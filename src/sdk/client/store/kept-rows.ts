@@ -1,0 +1,104 @@
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import type { StoredValues } from './store.ts'
+
+/** The beginning of the keys of all that `MessageStore` keeps. */
+export const keptPrefix = 'kept/'
+
+interface Row {
+  readonly value: string
+  readonly sizeBytes: number
+  /** Above the limit, the row with the lowest rank is dropped first. */
+  readonly rank: number
+}
+
+/** The values that a store should have, within a limit of bytes, and how it differs from them. */
+export class KeptRows {
+  /** It falls while the store refuses the rows. */
+  limitBytes: number
+  sizeBytes = 0
+  readonly #rows = new Map<string, Row>()
+  /** What the store has, or is writing. */
+  #written = new Map<string, string>()
+  readonly #unsaved = new Set<string>()
+  /** The store has refused the last attempt to write rows. */
+  #wasRefused = false
+
+  constructor(limitBytes: number) {
+    this.limitBytes = limitBytes
+  }
+
+  get hasUnsaved(): boolean {
+    return this.#unsaved.size > 0
+  }
+
+  /** Undefined deletes the row. */
+  set(key: string, value: string | undefined, rank = 0): void {
+    const before = this.#rows.get(key)
+    if (before?.value === value) return
+    const sizeBytes = value === undefined ? 0 : platformBytes.encodedLength(key + value)
+    this.sizeBytes += sizeBytes - (before?.sizeBytes ?? 0)
+    if (value === undefined) this.#rows.delete(key)
+    else this.#rows.set(key, { value, sizeBytes, rank })
+    this.#unsaved.add(key)
+  }
+
+  clear(): void {
+    for (const key of this.#rows.keys()) this.set(key, undefined)
+  }
+
+  /** Drops rows until the others fit, and returns their keys. */
+  evict(): string[] {
+    if (this.sizeBytes <= this.limitBytes) return []
+    const dropped: string[] = []
+    for (const [key] of [...this.#rows].sort(([, a], [, b]) => a.rank - b.rank)) {
+      if (this.sizeBytes <= this.limitBytes) break
+      this.set(key, undefined)
+      dropped.push(key)
+    }
+    return dropped
+  }
+
+  /** The store has these values, which an earlier run or another tab has written. */
+  found(values: StoredValues): void {
+    const earlier = this.#written
+    this.#written = new Map([...values].filter(([key]) => key.startsWith(keptPrefix)))
+    for (const known of [earlier, this.#written, this.#rows])
+      for (const key of known.keys()) this.#unsaved.add(key)
+  }
+
+  /** The changes that make the store equal to the rows. */
+  takeChanges(): Map<string, string | undefined> {
+    const changes = new Map<string, string | undefined>()
+    for (const key of this.#unsaved) {
+      const value = this.#rows.get(key)?.value
+      if (value !== undefined && value === this.#written.get(key)) continue
+      changes.set(key, value)
+      if (value === undefined) this.#written.delete(key)
+      else this.#written.set(key, value)
+    }
+    this.#unsaved.clear()
+    return changes
+  }
+
+  /** Another tab writes the store. `found` must follow before this one does. */
+  skipChanges(): void {
+    this.#unsaved.clear()
+  }
+
+  accepted(): void {
+    this.#wasRefused = false
+  }
+
+  /**
+   * The store has refused a write. Returns the keys to delete from it. All rows are then written
+   * again, and if that fails too, half as many bytes.
+   */
+  refused(): string[] {
+    const keys = [...this.#written.keys()]
+    if (keys.length === 0) return keys
+    if (this.#wasRefused) this.limitBytes = Math.floor(this.sizeBytes / 2)
+    this.#wasRefused = true
+    this.found(new Map())
+    return keys
+  }
+}

@@ -1,0 +1,29 @@
+import { ByteReader, ByteWriter } from '@ringset/core/base/bytes.ts'
+import type { Codec } from '@ringset/core/base/fields.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+
+/** One character for each byte, because a store has only texts. */
+export function binaryText(bytes: Uint8Array): string {
+  let text = ''
+  for (const byte of bytes) text += String.fromCharCode(byte)
+  return text
+}
+
+/** The inverse of `binaryText`. */
+export function bytesOf(text: string): Buffer {
+  const bytes = platformBytes.allocate(text.length)
+  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i)
+  return bytes
+}
+
+/** A value in the encoding of the protocol, which later releases can read. */
+export function wireText<T>(codec: Codec<T>, value: T): string {
+  const writer = new ByteWriter(256)
+  codec.write(writer, value)
+  return binaryText(writer.finish())
+}
+
+/** Throws BAD_PACKET for a damaged text. */
+export function fromWireText<T>(codec: Codec<T>, text: string): T {
+  return codec.read(new ByteReader(bytesOf(text)))
+}

@@ -1,0 +1,123 @@
+import { computed, signal } from '@preact/signals'
+import {
+  type Conversation,
+  type FollowedThread,
+  notifiedCount,
+  notifiedReplies
+} from '@ringset/sdk/client'
+import { type Destination, placeOf } from '../destination.ts'
+import { placeKey } from '../draft.ts'
+
+/** The steps that `previous` can go back. */
+const trailMax = 100
+
+/** In the order in which they are read. `quiet`: the level of the conversation excludes them. */
+const kinds = ['direct', 'mention', 'thread', 'rest', 'quiet'] as const
+type Kind = (typeof kinds)[number]
+
+/** A conversation or a thread with unread messages. */
+export interface Stop {
+  /** See `placeKey`. */
+  readonly key: string
+  readonly kind: Kind
+  readonly conversation: Conversation
+  readonly place: Destination
+  /** The time of its newest message. */
+  readonly atMs: number
+}
+
+function kindOf(conversation: Conversation): Kind | undefined {
+  const { unread, unreadMentions, notify, settings, group } = conversation
+  if (unread === 0 && !settings.markedUnread) return undefined
+  if (notifiedCount(conversation) === 0 && !settings.markedUnread) return 'quiet'
+  if (!group) return 'direct'
+  return unreadMentions > 0 && notify !== 'nothing' ? 'mention' : 'rest'
+}
+
+/** All unread places, except requests: the user has not agreed to read those. */
+export function stopsOf(
+  conversations: readonly Conversation[],
+  threads: readonly FollowedThread[]
+): Stop[] {
+  const accepted = conversations.filter(({ isRequest }) => !isRequest)
+  const bySession = new Map(accepted.map(conversation => [conversation.session, conversation]))
+  const stops = accepted.flatMap((conversation): Stop | [] => {
+    const { session: key, atMs } = conversation
+    const kind = kindOf(conversation)
+    return kind ? { key, kind, conversation, place: placeOf(conversation), atMs } : []
+  })
+  for (const thread of threads.toSorted((a, b) => b.atMs - a.atMs)) {
+    const { session, root, unread, mentions, atMs } = thread
+    const conversation = bySession.get(session)
+    if (unread === 0 || conversation === undefined) continue
+    const isNotified = notifiedReplies(conversation.notify, thread) > 0
+    const kind = !isNotified ? 'quiet' : mentions > 0 ? 'mention' : 'thread'
+    const place = { ...placeOf(conversation), thread: root }
+    stops.push({ key: placeKey(session, root), kind, conversation, place, atMs })
+  }
+  return kinds.flatMap(kind => stops.filter(stop => stop.kind === kind))
+}
+
+/**
+ * Leads through all unread places in rounds (ADR 376). A place that the user leaves unread comes
+ * again only in the next round, so it cannot keep the user from the others.
+ */
+export class CatchUp {
+  readonly stops = computed(() => this.#readStops())
+  /** The unread places other than the open one. */
+  readonly others = computed(() => this.stops.value.filter(({ key }) => key !== this.#openKey()))
+  /** The user is at the place that the last step has opened. */
+  readonly isActive = computed(() => {
+    const last = this.#trail.value.at(-1)
+    return last !== undefined && last.key === this.#openKey()
+  })
+  /** Where `next` leads. */
+  readonly upcoming = computed(() => {
+    const others = this.others.value
+    return others.find(stop => !this.#isVisited(stop)) ?? others[0]
+  })
+  readonly #readStops: () => Stop[]
+  readonly #openKey: () => string | undefined
+  readonly #trail = signal<readonly Stop[]>([])
+  /** The places of this round, with the times of their newest messages at the visit. */
+  readonly #visited = signal<ReadonlyMap<string, number>>(new Map())
+
+  constructor(readStops: () => Stop[], openKey: () => string | undefined) {
+    this.#readStops = readStops
+    this.#openKey = openKey
+  }
+
+  /** The place to open; undefined if no other one is unread. */
+  next(): Stop | undefined {
+    const stop = this.upcoming.peek()
+    if (stop === undefined) return undefined
+    const unread = new Set(this.stops.peek().map(({ key }) => key))
+    const isNewRound = this.#isVisited(stop)
+    const visited = [...this.#visited.peek()].filter(([key]) => unread.has(key) && !isNewRound)
+    this.#visited.value = new Map(visited).set(stop.key, stop.atMs)
+    this.#trail.value = [...this.#trail.peek().slice(1 - trailMax), stop]
+    return stop
+  }
+
+  /** The place of the step before. Without one, the last unread place. */
+  previous(): Stop | undefined {
+    const trail = this.isActive.peek() ? this.#trail.peek().slice(0, -1) : []
+    const stop = trail.at(-1) ?? this.others.peek().at(-1)
+    if (stop === undefined) return undefined
+    // The next step returns to the place that the user leaves.
+    const left = this.#openKey()
+    this.#visited.value = new Map([...this.#visited.peek()].filter(([key]) => key !== left))
+    this.#trail.value = trail.length > 0 ? trail : [stop]
+    return stop
+  }
+
+  end(): void {
+    this.#trail.value = []
+  }
+
+  /** After a pause, a place with a further message has its turn again. */
+  #isVisited({ key, atMs }: Stop): boolean {
+    const visitedMs = this.#visited.value.get(key)
+    return visitedMs !== undefined && (this.isActive.value || atMs <= visitedMs)
+  }
+}

@@ -1,0 +1,144 @@
+import { once } from 'node:events'
+import { createServer, request } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { Browser, BrowserContext } from 'playwright-core'
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { launchBrowser, storedTexts } from '../support/browser.ts'
+import { Person } from '../support/page-person.ts'
+import { TestCluster } from '../support/test-cluster.ts'
+
+let cluster: TestCluster
+let browser: Browser
+let profile: BrowserContext
+let backend: LogicClient
+let ann: Person
+let entry: string
+let url: string
+let root: number
+const problems: string[] = []
+
+let isDown = false
+/** The offline mode of the browser does not cover all requests of a service worker. */
+const proxy = createServer((incoming, outgoing) => {
+  if (isDown) return void outgoing.destroy()
+  const { host, origin, ...headers } = incoming.headers
+  const options = { method: incoming.method, headers }
+  const forwarded = request(new URL(incoming.url!, entry), options, answer => {
+    answer.pipe(outgoing.writeHead(answer.statusCode!, answer.headers))
+  })
+  incoming.pipe(forwarded).on('error', () => outgoing.destroy())
+})
+
+const api = () => cluster.cluster.control.api
+const stored = () => storedTexts(ann.page)
+const write = (group: string, body: string | { text: string; thread: number }) =>
+  backend.append({ uid: 'bob', group, body })
+
+async function openTab(): Promise<Person> {
+  const page = await profile.newPage()
+  await page.goto(url)
+  return new Person(page)
+}
+
+async function setOffline(isOffline: boolean): Promise<void> {
+  isDown = isOffline
+  await profile.setOffline(isOffline)
+}
+
+beforeAll(async () => {
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}/`
+  ;[browser, cluster] = await Promise.all([
+    launchBrowser(),
+    TestCluster.startSmall({ cluster: { name: 'test', origins: [new URL(url).origin] } })
+  ])
+  entry = (await cluster.status()).entries[0]!.url
+  backend = cluster.logicClient()
+  for (const group of ['long', 'plans', 'club'])
+    await api().createGroup({ group, owner: 'bob', members: ['ann'] })
+  await Promise.all(Array.from({ length: 80 }, (_, i) => write('long', `Line ${i}.`)))
+  await write('club', 'Only for members')
+  root = (await write('plans', 'Where do we meet?')).msgid
+  await write('plans', { text: 'At the lake', thread: root })
+  await api().sendMessage({ from: 'carla', to: 'ann', text: 'Before the first sign-in' })
+  profile = await browser.newContext({ viewport: { width: 1280, height: 800 } })
+  profile.setDefaultTimeout(20_000)
+  profile.on('weberror', error => problems.push(`${error.error().stack}`))
+  ann = await openTab()
+  await ann.signIn('ann')
+  await ann.page.evaluate('navigator.serviceWorker.ready.then(() => {})')
+})
+afterAll(async () => {
+  await browser?.close()
+  proxy.close()
+  await cluster?.close()
+})
+afterEach(() => expect(problems.splice(0)).toEqual([]))
+
+it('conversations and threads that were never opened are readable offline', async () => {
+  for (const text of ['Line 40.', 'At the lake', 'Only for members'])
+    await expect.poll(stored).toContain(text)
+  const { msgid } = await write('plans', 'At nine')
+  await backend.edit({ uid: 'bob', group: 'plans', msgid, body: 'At ten' })
+  await backend.react({ uid: 'bob', group: 'plans', msgid, emoji: '🎉' })
+  await expect.poll(stored).toContain('At ten')
+  await write('plans', 'The last word')
+  await expect.poll(stored).toContain('The last word')
+  expect(await stored()).not.toContain('At nine')
+  await setOffline(true)
+  await ann.page.reload()
+  await ann.listed(/carla/).click()
+  await ann.sees('Before the first sign-in')
+  await ann.listed(/plans.*The last word/).click()
+  for (const text of ['Where do we meet?', 'At ten', '🎉', 'The last word']) await ann.sees(text)
+  await ann.choose(/^1 reply/)
+  await ann.sees('At the lake')
+  await ann.listed(/long/).click()
+  await ann.sees('Earlier messages are not on this device')
+  expect(await ann.violations()).toEqual([])
+})
+
+it('what was seen offline becomes read, but not the messages that the copy lacks', async () => {
+  await setOffline(false)
+  await ann.page.evaluate(`dispatchEvent(new Event('online'))`)
+  const unread = async () => {
+    const { conversations } = await api().listConversations({ uid: 'ann' })
+    return Object.fromEntries(conversations.map(({ session, unread }) => [session, unread]))
+  }
+  await expect.poll(unread).toMatchObject({ 'p2p/ann/carla': 0, 'group/plans': 0 })
+  await expect.poll(async () => (await unread())['group/long']).toBeLessThan(80)
+  expect((await unread())['group/long']).toBeGreaterThan(40)
+})
+
+it('the next tab takes over the copy, and deletes what the user can no longer read', async () => {
+  const first = ann
+  ann = await openTab()
+  await ann.listed(/club/).waitFor()
+  const { msgid } = await write('plans', 'The password')
+  await expect.poll(stored).toContain('The password')
+  await first.page.close()
+  await backend.recall({ uid: 'bob', group: 'plans', msgid })
+  await api().removeGroupMembers({ group: 'club', uids: ['ann'] })
+  await expect.poll(stored).not.toMatch(/The password|Only for members/)
+  expect(await stored()).toContain('At ten')
+})
+
+it('the copy of earlier releases is deleted', async () => {
+  await ann.page.evaluate(`caches.open('ringset user ${url} 1 ann').then(cache => Promise.all(
+    ['list', 'items%20group%2Fclub'].map(key => cache.put('stored?' + key, Response.json('Old copy')))
+  ))`)
+  expect(await stored()).toContain('Old copy')
+  await ann.page.reload()
+  await expect.poll(stored).not.toContain('Old copy')
+})
+
+it.for([
+  ['a sign-out by an operator', 'signOut'],
+  ['a ban', 'ban']
+] as const)('%s deletes all messages', async ([, change]) => {
+  if (change === 'ban') await ann.signIn('ann')
+  await expect.poll(stored).toContain('At ten')
+  await api()[`${change}User`]({ uid: 'ann' })
+  await expect.poll(stored).not.toMatch(/At ten|Line|The last word|first sign-in/)
+})

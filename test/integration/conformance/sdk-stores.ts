@@ -1,0 +1,98 @@
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { type ClientStore, createClient } from '@ringset/sdk/client/node/node.ts'
+import { onTestFinished } from 'vitest'
+import { FileStore } from '../../../src/sdk/client/node/file-store.ts'
+import { KeyValueStore } from '../../../src/sdk/client/react-native/key-value-store.ts'
+import { eventually } from '../../support/eventually.ts'
+import type { ShownConversation, ShownMessage, StoreAdapter } from './adapter.ts'
+
+type OpenStore = (folder: string) => ClientStore
+
+const timeoutMs = 30_000
+const settings = { messageStoreBytes: 1 << 20, startAt: 'newest', log: silentLog } as const
+
+/** Starts a client on a copy of the files, with an address that refuses connections. */
+async function shownOffline(uid: string, folder: string, open: OpenStore) {
+  const copy = mkdtempSync(join(tmpdir(), 'ringset-store-'))
+  cpSync(folder, copy, { recursive: true, filter: path => !path.includes('.lock') })
+  const addresses = ['tcp://127.0.0.1:1']
+  const client = createClient({ ...settings, uid, token: 'none', addresses, store: open(copy) })
+  client.connect().catch(() => {})
+  try {
+    await eventually('the connection fails', timeoutMs, () => client.status.error)
+    const shown: ShownConversation[] = []
+    for (const { session, unread } of (await client.stored()).conversations) {
+      const live = client.conversation(session)
+      void live.open()
+      await client.stored()
+      const { items, isStored, hasOlder } = live.snapshot
+      const messages = items.flatMap((item): ShownMessage | [] => {
+        if (item.kind === 'break') return { msgid: item.msgid, recalled: false }
+        return item.kind === 'message' ? { ...item, msgid: item.msgid! } : []
+      })
+      shown.push({ session, unread, messages, hasOlder: hasOlder || !isStored })
+    }
+    return shown
+  } finally {
+    await client.close()
+    rmSync(copy, { recursive: true })
+  }
+}
+
+function sdkStore(name: string, open: OpenStore): StoreAdapter {
+  return {
+    name,
+    async start({ uid, token, gateways: addresses }, folder) {
+      const files = open(folder)
+      let isKilled = false
+      const store: ClientStore = {
+        load: () => files.load(),
+        save: async changes => (isKilled ? undefined : await files.save(changes)),
+        clear: () => files.clear(),
+        close: async () => await files.close?.()
+      }
+      const client = createClient({ ...settings, uid, token, addresses, store })
+      onTestFinished(() => client.close())
+      const list = () => client.conversations({}, { timeoutMs })
+      client.on('conversation', () => {})
+      client.on('reset', list)
+      return {
+        online: async () => void (await client.connect().then(list)),
+        async readAll(session) {
+          const live = client.conversation(session)
+          await live.open()
+          await eventually('all is read', timeoutMs, async () => {
+            while (live.snapshot.hasNewer && !live.snapshot.isStored) await live.loadNewer()
+            await live.loadOlder()
+            const { loaded, isStored, hasOlder } = live.snapshot
+            return loaded && !isStored && !hasOlder
+          })
+          live.close()
+        },
+        shownOffline: () => shownOffline(uid, folder, open),
+        stop: () => client.close(),
+        kill() {
+          isKilled = true
+          return client.close()
+        }
+      }
+    }
+  }
+}
+
+export const nodeStore = sdkStore('node', folder => new FileStore(join(folder, 'client.json')))
+
+/** The store of React Native, on a storage with one file for each key. */
+export const nativeStore = sdkStore('native', folder => {
+  const pathOf = (key: string): string => join(folder, key)
+  const storage = {
+    getItem: async (key: string) =>
+      existsSync(pathOf(key)) ? readFileSync(pathOf(key), 'utf8') : null,
+    setItem: async (key: string, value: string) => writeFileSync(pathOf(key), value),
+    removeItem: async (key: string) => rmSync(pathOf(key), { force: true })
+  }
+  return new KeyValueStore(storage, 'client')
+})
