@@ -473,6 +473,7 @@ const homes = {
   'image-size': ['server/services/foundation/directory'],
   pino: ['server/node/observe'],
   hashring: ['core/protocol/table'],
+  'chrono-node': ['web/chat'],
   'linkify-it': ['web/chat'],
   'emoji-picker-element-data': ['web/chat', 'server/services/foundation/slack'],
   uplot: ['web/console'],

@@ -94,7 +94,7 @@ it('passes its tests against a cluster', async () => {
   await cluster.logicClient().serve({ echo }, { key })
   const { endpoint, keys } = push.subscription('gus')
   const env = { ...addresses(), PUSH_URL: endpoint, P256DH: keys.p256dh, AUTH: keys.auth }
-  expect(await dart(['test/cluster_test.dart'], env)).toMatch(/^(ok .*\n){4}$/)
+  expect(await dart(['test/cluster_test.dart'], env)).toMatch(/^(ok .*\n){5}$/)
 })
 
 /** A proxy that counts the requests and the bytes of both directions. */

@@ -22,6 +22,22 @@ export const groupMutants: readonly Mutant[] = [
     })
   },
   {
+    name: 'deferred-message-reads',
+    breaks: 'A deferred message moves the read cursor of its sender.',
+    noticedBy: ['groups'],
+    world: { groups: true, faults: [] },
+    tamper: () => ({
+      machine: machine => {
+        if (!(machine instanceof RouterMachine)) return machine
+        const { activities } = machine.groups
+        const touch = activities.touch.bind(activities)
+        activities.touch = row =>
+          touch(Object.assign(row, { sentTo: row.deferred.pop() ?? row.sentTo }))
+        return machine
+      }
+    })
+  },
+  {
     name: 'recalled-reply-is-counted',
     breaks: 'A reply stays in the index of its thread after its recall.',
     noticedBy: ['groups'],

@@ -44,6 +44,18 @@ export const messageMutants: readonly Mutant[] = [
     tamper: forgetsWithLeader
   },
   {
+    name: 'permit-ignored',
+    breaks: 'A message is stored although its permit was used or revoked.',
+    noticedBy: ['permits'],
+    world: { permits: true, users: 2, backends: 0, faults: [] },
+    tamper: () => ({
+      machine: machine => {
+        if (machine instanceof RouterMachine) machine.permits.isOpen = () => true
+        return machine
+      }
+    })
+  },
+  {
     name: 'sequence-again',
     breaks: 'The position of a sequence is kept only in memory.',
     noticedBy: ['sequences'],

@@ -7,6 +7,7 @@ import {
   Onboarding,
   Personal,
   Push,
+  Schedule,
   SecondFactor
 } from '@ringset/sdk/client/node/node.ts'
 import { isoCBOR } from '@simplewebauthn/server/helpers'
@@ -50,6 +51,11 @@ export async function personalize(client: BasicClient, endpoint: PushEndpoint): 
     to: '07:00',
     timeZone: 'Asia/Shanghai'
   })
+  // The first reminder leaves a permit, and the second one keeps its content.
+  const schedule = new Schedule(client)
+  await schedule.remind({ text: 'now' }, { atMs: Date.now() })
+  await eventually('the reminder', 20_000, async () => (await schedule.list()).length === 0)
+  await schedule.remind({ text: 'next year' }, { atMs: Date.now() + 365 * 86_400_000 })
   await new Push(client).subscribe(endpoint.subscription('phone'))
   await client.updatePrivacy({ firstMessage: 'request' })
   await client.showPresence(false)

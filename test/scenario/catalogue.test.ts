@@ -263,7 +263,8 @@ const plain = {
   newcomers: 0,
   mixed: false,
   tenants: false,
-  handlers: false
+  handlers: false,
+  permits: false
 }
 
 function run(scenario: Scenario, seed: number): SimVerdict {

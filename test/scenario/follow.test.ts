@@ -7,6 +7,7 @@ import { expect, it } from 'vitest'
 const off = {
   rooms: false,
   handlers: false,
+  permits: false,
   journal: false,
   groups: false,
   amendments: false,

@@ -79,7 +79,7 @@ export class ClientHarness {
   }
 
   /** @param heartbeatMaxMs the longest interval that the gateway accepts. */
-  online(heartbeatMaxMs = 60_000): Dialed {
+  online(heartbeatMaxMs = 60_000, takesDeferred?: boolean): Dialed {
     const link = this.open()
     const bounds = { heartbeatMinMs: 1_000, heartbeatMaxMs, reconnectMs: 2_000, restoredEra: 0 }
     const welcome = {
@@ -89,6 +89,7 @@ export class ClientHarness {
       bodyLimitBytes: 99,
       clusterId: 7,
       position,
+      takesDeferred,
       ...bounds
     }
     link.events.onPacket(packet('CONNECTED', welcome))

@@ -41,6 +41,7 @@ export const calm: Partial<Swarm> = {
   newcomers: 0,
   rooms: false,
   handlers: false,
+  permits: false,
   journal: false,
   groups: false,
   amendments: false,

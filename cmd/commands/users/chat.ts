@@ -1,6 +1,7 @@
 import { createInterface, type Interface } from 'node:readline'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { BasicClient, Message, MessageUpdate } from '@ringset/sdk/client/api.ts'
+import { Bots, slashCommandIn } from '@ringset/sdk/client/bots/bots.ts'
 import { isArchiveFailure } from '@ringset/sdk/client/conversations/page-before.ts'
 import type { GroupEvent } from '@ringset/sdk/client/groups/group-api.ts'
 import type { Command } from 'commander'
@@ -38,6 +39,7 @@ async function chat(options: ConversationOptions): Promise<void> {
   await asUser(options.as, 'chat', options, {
     listener: showMessage,
     onChange: showChange,
+    usesEntry: true,
     work: async (client, lost) => {
       const page = await client.history(session, { newest: shownAtStart }).catch(error => {
         if (!isArchiveFailure(error) || error.facts.archivedTo === undefined) throw error
@@ -65,10 +67,14 @@ async function talk(screen: Interface, client: BasicClient, session: string): Pr
   const sending = new Set<Promise<void>>()
   screen.prompt()
   for await (const line of screen) {
-    if (line.trim() !== '') {
+    const command = slashCommandIn(line)
+    if (command !== undefined && !(await isDeclared(client, session, command))) {
+      const text = `no bot here has the command /${command}; begin with // to send it as a text`
+      above(screen, paint(`not sent (${text}): ${line}`, 'red'))
+    } else if (line.trim() !== '') {
       const send = async (): Promise<void> => {
         requireDecoded(line)
-        await client.send(session, line, { timeoutMs })
+        await client.send(session, unescaped(line), { timeoutMs })
       }
       const sent = send()
         .catch((error: unknown) => {
@@ -82,6 +88,17 @@ async function talk(screen: Interface, client: BasicClient, session: string): Pr
     screen.prompt()
   }
   await Promise.all(sending)
+}
+
+/** False also if the commands cannot be read. */
+async function isDeclared(client: BasicClient, session: string, name: string): Promise<boolean> {
+  const commands = await new Bots(client).commands(session).catch(() => [])
+  return commands.some(command => command.name === name)
+}
+
+/** Two slashes before the name of a command stand for one. */
+function unescaped(line: string): string {
+  return line.startsWith('//') && slashCommandIn(line.slice(1)) ? line.slice(1) : line
 }
 
 /** Prints above the input line. */

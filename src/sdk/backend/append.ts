@@ -54,6 +54,11 @@ export interface AppendOptions extends MemberPlace {
   /** The notice completes an earlier one, and does not count as unread. Needs feature level 4. */
   readonly uncounted?: boolean
   /**
+   * The user has not just written the message, so it does not mark the earlier ones as read. Needs
+   * feature level 7.
+   */
+  readonly deferred?: boolean
+  /**
    * Idempotency key: repeated calls with the same key, from any process, append one message.
    * The router remembers the last 255 keys of a user in a session.
    */
@@ -89,6 +94,7 @@ const appendFields = rules.fields({
   type: rules.optional(rules.oneOf(sentTypes)),
   notice: rules.optional(rules.flag),
   uncounted: rules.optional(rules.flag),
+  deferred: rules.optional(rules.flag),
   deviceId: rules.optional(rules.text(hardLimits.deviceIdBytes)),
   clientMsgId: rules.optional(rules.integer(0))
 })
@@ -149,8 +155,12 @@ export class AppendIdentity {
     if (checked.notice !== true) rules.uid(uid, 'append.uid')
     const session = sessionAt(uid, checked, 'append')
     const plain = contentHeader(session, encoded)
-    const { notice, uncounted } = checked
-    const marks = (notice || uncounted) && { notice, ...(uncounted && { uncounted }) }
+    const { notice, uncounted, deferred } = checked
+    const marks = (notice || uncounted || deferred) && {
+      ...(notice && { notice }),
+      ...(uncounted && { uncounted }),
+      ...(deferred && { deferred })
+    }
     const header = marks ? { ...(plain ?? plainHeader), ...marks } : plain
     const place = { session, uid, ...encoded, header }
     if (deviceId === undefined && clientMsgId === undefined) return { ...place, ...this.#ids(key) }

@@ -200,6 +200,28 @@ describe('staying connected', () => {
     expect(second!.payload).toEqual(first!.payload)
   })
 
+  it.each([true, undefined])('marks messages that have waited, if the cluster can (%s)', takes => {
+    const harness = new ClientHarness()
+    const add = (session: string): void => {
+      harness.outbox.add(new Outgoing(session, 0, Buffer.from('x'), 60_000, () => {}))
+      harness.core.pump()
+    }
+    const marks = () => harness.take(harness.last, 'SEND').map(one => one.payload.header?.deferred)
+    add('group/first')
+    const link = harness.online(60_000, takes)
+    expect(marks()).toEqual([undefined])
+    link.events.onClose(undefined)
+    add('group/offline')
+    harness.pass(1_000)
+    harness.online(60_000, takes)
+    add('group/online')
+    const refused = harness.last.sent.at(-1)!
+    expect(marks()).toEqual([takes, takes, undefined])
+    harness.error(harness.last, refused, 'SET_UNAVAILABLE')
+    harness.pass(1_000)
+    expect(marks()).toEqual([takes])
+  })
+
   it('reconnects to the last reported gateways', () => {
     const harness = new ClientHarness()
     const { events } = harness.online()

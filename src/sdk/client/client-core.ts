@@ -2,6 +2,7 @@ import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { MessageOrder } from '@ringset/core/protocol/message-order.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { isContent, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import { type Packet, packet, priorities } from '@ringset/core/protocol/packets/packet.ts'
 import { type CallKind, type CallResult, Calls } from './calls.ts'
 import type { AddressBook } from './connection/address-book.ts'
@@ -56,6 +57,9 @@ export class ClientCore {
   #redirects = 0
   #tokenRefused = false
   #wasConnected = false
+  /** An attempt to connect has failed. */
+  #hasWaited = false
+  #takesDeferred = false
   #editWindowMs: number | undefined
   #connSeq: number
   #sequence = 0
@@ -386,6 +390,8 @@ export class ClientCore {
   }
 
   #onConnected(welcome: PayloadOf<'CONNECTED'>): void {
+    if (this.#wasConnected || this.#hasWaited) this.#outbox.deferAll()
+    this.#takesDeferred = welcome.takesDeferred === true
     this.#wasConnected = true
     this.#queuedAs = undefined
     this.#editWindowMs = welcome.editWindowMs || undefined
@@ -437,6 +443,7 @@ export class ClientCore {
     const nowMs = this.#env.nowMs()
     const { sending, visible, idle } = this.#delay.nextMs(error)
     this.#attemptAtMs = { sending: nowMs + sending, visible: nowMs + visible, idle: nowMs + idle }
+    this.#hasWaited = true
     this.#enterState('waiting', error)
   }
 
@@ -492,7 +499,9 @@ export class ClientCore {
   readonly #nextSequence = (): number => ++this.#sequence
 
   readonly #sendOne = (item: Outgoing, order: MessageOrder, now: number): boolean => {
-    const { clientMsgId, session, type, header, body, sequence } = item
+    const { clientMsgId, session, type, body, sequence } = item
+    const deferred = item.isDeferred && this.#takesDeferred && isContent(item)
+    const header = deferred ? { ...(item.header ?? plainHeader), deferred } : item.header
     const send = { clientMsgId, session, type, header, body, order }
     this.#acknowledge()
     const request = packet('SEND', send)

@@ -151,7 +151,8 @@ function notifyOf(sources: EventSources, session: string, message: Message): voi
   const { events, conversations } = sources
   if (message.header?.importedAtMs || !sources.notifies()) return
   const received = new ReceivedMessage(session, message)
-  if (received.from === sources.uid() || received.type === 'break' || received.recalled) return
+  const isOwn = received.from === sources.uid() && !received.isReminder
+  if (isOwn || received.type === 'break' || received.recalled) return
   const notify = (): void => void events.emit('notify', received)
   void conversations.notifies(received).then(wanted => {
     if (wanted === 'ifFollowed')

@@ -60,6 +60,10 @@ export interface Message {
    * cannot forge, edit or recall one.
    */
   readonly isNotice: boolean
+  /** A notice of `Schedule` in the user's own notes. It is unread, although `from` the user. */
+  readonly isReminder?: boolean | undefined
+  /** It was scheduled, or has waited in an outbox. It marks nothing as read for its sender. */
+  readonly isDeferred?: boolean | undefined
   /** Set for the history of another system. A program should not answer such a message. */
   readonly importedAtMs?: number | undefined
   /** Time at which the home set of the session accepted the message; ms since 1970. */

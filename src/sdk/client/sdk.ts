@@ -3,6 +3,7 @@ export { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error
 export { RingsetError } from '@ringset/core/base/errors.ts'
 export { withAsciiDomain } from '@ringset/core/base/host-port.ts'
 export { streamAnnouncement } from '@ringset/core/protocol/calls/call-types.ts'
+export * from '@ringset/core/protocol/content/schedule-types.ts'
 export { slowModeSeconds } from '@ringset/core/protocol/group-settings.ts'
 export {
   levelInForce,
@@ -29,4 +30,5 @@ export type * from './live/live-api.ts'
 export { Push, readPush } from './push/push.ts'
 export type * from './push/push-api.ts'
 export type * from './rooms/room-api.ts'
+export * from './schedule/schedule.ts'
 export { type ClientStore, MemoryStore, type StoredValues } from './store/store.ts'

@@ -118,6 +118,8 @@ export interface Swarm extends ClusterShape {
   readonly journal: boolean
   /** Devices also send requests to instances of handlers, which are killed and frozen. */
   readonly handlers: boolean
+  /** A service sends messages with permits, and cancels some of them. */
+  readonly permits: boolean
   /** Further users have groups. */
   readonly groups: boolean
   /** A group becomes large with its third member. */
@@ -172,6 +174,7 @@ export const withRollback = {
   backends: 0,
   rooms: false,
   handlers: false,
+  permits: false,
   groups: false,
   amendments: false,
   retention: false
@@ -296,6 +299,7 @@ function drawFeatures(seed: number) {
     rollback: 'none' as const,
     rooms: new Prng(seed, 'rooms').below(3) === 0,
     handlers: new Prng(seed, 'services').below(4) === 0,
+    permits: new Prng(seed, 'permits').below(4) === 0,
     journal: new Prng(seed, 'journal').below(2) === 0,
     groups: new Prng(seed, 'groups').below(3) === 0,
     largeGroups: new Prng(seed, 'large').below(2) === 0,

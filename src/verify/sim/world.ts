@@ -36,6 +36,7 @@ import { SimBackend } from './users/sim-backend.ts'
 import { SimDevice } from './users/sim-device.ts'
 import { SimExporter } from './users/sim-exporter.ts'
 import { SimHandlers } from './users/sim-handlers.ts'
+import { SimScheduler } from './users/sim-scheduler.ts'
 
 /** The cluster and users of one seed. It contains the complete state of a simulation. */
 export class World {
@@ -67,6 +68,7 @@ export class World {
   readonly handlers: SimHandlers | undefined
   amender: SimAmender | undefined
   exporter: SimExporter | undefined
+  scheduler: SimScheduler | undefined
   rollback: Rollback | undefined
   readonly sessions: string[] = []
   readonly #membersOf = new Map<string, readonly string[]>()
@@ -92,6 +94,7 @@ export class World {
       ...defaultShape,
       rooms: false,
       handlers: false,
+      permits: false,
       journal: false,
       groups: false,
       amendments: false,
@@ -125,6 +128,7 @@ export class World {
     if (this.swarm.amendments || this.swarm.retention)
       backends.push(this.#addAmender(this.nodes.length + backends.length))
     if (this.swarm.journal) backends.push(this.#addExporter(this.nodes.length + backends.length))
+    if (this.swarm.permits) backends.push(this.#addScheduler(this.nodes.length + backends.length))
     const nextIndex = this.nodes.length + backends.length
     this.handlers = this.swarm.handlers ? new SimHandlers(this, nextIndex) : undefined
     this.network.connect([...this.nodes, ...backends, ...(this.handlers?.processes ?? [])])
@@ -206,6 +210,14 @@ export class World {
     return new SimProcess(this, { index, id: 'exporter', endpoints: [endpoint] }, process => {
       this.exporter = new SimExporter(process.env(endpoint), this.swarm)
       process.roles.set(endpoint, this.exporter)
+    })
+  }
+
+  #addScheduler(index: number): SimProcess {
+    const endpoint = 'control/scheduler'
+    return new SimProcess(this, { index, id: 'scheduler', endpoints: [endpoint] }, process => {
+      this.scheduler = new SimScheduler(this, process.env(endpoint))
+      process.roles.set(endpoint, this.scheduler)
     })
   }
 

@@ -105,9 +105,19 @@ export class GroupTraffic {
     this.#options.history.add('members', 'ok', 'group.device', null, { uid, device: deviceId })
   }
 
-  received(device: GroupDevice, { session, msgid, from, text, content }: Message): void {
+  received(
+    device: GroupDevice,
+    { session, msgid, from, text, content, isDeferred }: Message
+  ): void {
     const mentions = [...(content?.mentions ?? [])]
-    this.#record(device, session, { msgid, kind: 'content', from, id: text, mentions })
+    this.#record(device, session, {
+      msgid,
+      kind: 'content',
+      from,
+      id: text,
+      mentions,
+      deferred: isDeferred
+    })
   }
 
   receivedEvent(device: GroupDevice, event: GroupEvent): void {

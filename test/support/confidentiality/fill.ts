@@ -10,7 +10,8 @@ import {
   Files,
   Onboarding,
   Personal,
-  Push
+  Push,
+  Schedule
 } from '@ringset/sdk/client/node/node.ts'
 import { post } from '../entry-harness.ts'
 import { RawMqtt } from '../mqtt.ts'
@@ -50,6 +51,7 @@ export class Filler {
     const ban = [removed.uid, `acme-${this.#mark('roomBan', 'ban', room)}`]
     await this.#api.updateRoom({ room: room.name, keep: 50, ban, exact: true })
     await this.#addContacts()
+    await this.#addSchedule()
     await this.#api.sendMessage({ from: blocked.uid, to: victim, text: 'hello' })
     await this.#victim.block(blocked.uid)
     await Promise.all([pair, ...groups].map(place => this.#writeMessages(place)))
@@ -142,6 +144,21 @@ export class Filler {
     const blocked = `acme-${this.#mark('contact', 'blocked user')}`
     await this.#api.sendMessage({ from: blocked, to: victim, text: 'hello' })
     await this.#victim.block(blocked)
+  }
+
+  /** The generated requests change or cancel the two items without a marker. */
+  async #addSchedule(): Promise<void> {
+    const { pair, ids } = this.#world
+    const schedule = new Schedule(this.#victim)
+    const time = { atMs: Date.now() + 86_400_000 }
+    await schedule.send(pair.session, this.#mark('scheduled', 'scheduled message'), time)
+    const about = {
+      session: `p2p/${victim}/acme-${this.#mark('scheduled', 'reminded peer')}`,
+      msgid: 1
+    }
+    await schedule.remind({ text: this.#mark('scheduled', 'reminder'), about }, time)
+    ids.changed = (await schedule.send(pair.session, 'a', time)).id
+    ids.cancelled = (await schedule.remind({ text: 'a' }, time)).id
   }
 
   async #addMqttSession(): Promise<void> {

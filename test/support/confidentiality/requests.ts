@@ -107,6 +107,8 @@ const values: Readonly<Record<string, Values>> = {
   media: always({ isMuted: false, video: 'off', feed: 0 }),
   exact: always(true),
   source: always('slack'),
+  atMs: () => [Date.now() + 86_400_000],
+  about: optional(({ place, session }) => [{ session, msgid: place.targets[0]!.msgid }]),
 
   'SEND.type': always(0),
   'SEND.order': always(undefined),
@@ -172,6 +174,10 @@ const values: Readonly<Record<string, Values>> = {
       ({ place }) => [place.callId]
     ])
   ),
+  'POST /v1/scheduled/messages.id': () => [`${++lastNumber}`],
+  'POST /v1/scheduled/reminders.id': () => [`${++lastNumber}`],
+  'POST /v1/scheduled/change.id': ({ world }) => [world.ids.changed],
+  'POST /v1/scheduled/cancel.id': ({ world }) => [world.ids.cancelled],
   'GET /console/api/user.name': always(victim),
   'GET /console/api/group.name': named,
   'GET /console/api/group-members.name': ({ place }) => [`group=${place.name}`],
@@ -195,6 +201,8 @@ const values: Readonly<Record<string, Values>> = {
   'DeleteBot.uid': always(victimBot),
   'InviteAccount.uid': always('acme-new'),
   'RevokeTeamLink.id': ({ world }) => [world.ids.teamLink],
+  'UpdateScheduled.id': ({ world }) => [world.ids.changed],
+  'CancelScheduled.id': ({ world }) => [world.ids.cancelled],
   'EndCall.id': ({ place }) => [place.callId],
   prefix: optional(always('acme-'))
 }
@@ -208,7 +216,8 @@ const plainFields = new Set(
   description open archived former firstPosition lastPosition messageCount skipped schemes
   sdkVersion environment rotates deviceKey deviceName ifNew isSaved hours link url download hasVideo
   number hasEncoder hasFailed pieces received action generation feed sdp showsText type
-  disposition expires reader deviceClass poller passive typing clientId knownChecksum`.split(/\s+/)
+  disposition expires reader deviceClass poller passive typing clientId knownChecksum
+  deferred localTime timeZone`.split(/\s+/)
 )
 
 /** The holder of such a secret is no outsider, so the requests have a wrong one or none. */

@@ -133,6 +133,8 @@ const rules = {
   contact: { user: () => false, scopes: [...ofUsers, 'messages:read', 'users:read'] },
   /** What only its owner sees: devices, the names of webhooks, the signalling of a call. */
   personal: { user: () => false, scopes: [...ofUsers, 'users:read'] },
+  /** A reminder, or a message before its time. Its later readers must not see it yet. */
+  scheduled: { user: () => false, scopes: [...ofUsers, 'messages:read'] },
   botAddress: { user: () => false, scopes: ['bots'] },
   /** Keys, links, passwords and renewal secrets, and recalled texts. No answer has them again. */
   secret: { user: () => false, scopes: [] },

@@ -80,7 +80,7 @@ export class World {
   }
   readonly anonymous = person('an anonymous caller', '', 'stranger')
   /** Ids of the victim's things that belong to no place. */
-  readonly ids = { signIn: 0, teamLink: 'none' }
+  readonly ids = { signIn: 0, teamLink: 'none', changed: 'none', cancelled: 'none' }
   readonly test: TestCluster
   readonly push: PushEndpoint
   readonly ports: Ports

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { Files } from '@ringset/sdk/client/files/files.ts'
+import { Schedule } from '@ringset/sdk/client/node/node.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { expect } from 'vitest'
 import { PgBouncer, Postgres, WebhookReceiver } from '../receivers.ts'
@@ -53,6 +54,8 @@ export class Life {
   }
   #backup!: { readonly directory: string; readonly model: Model }
   #archiveCopy!: { readonly putBack: () => void; readonly owner: Site }
+  /** The site in which the scheduled message was written. */
+  #scheduledAt!: Site
   #names = 0
 
   constructor(seed: number) {
@@ -70,6 +73,9 @@ export class Life {
     await this.#addSite(this.#model.sets)
     await (await this.#site.client('ann')).group('team').create({ members: ['bob', 'guest'] })
     await this.#bots.start()
+    const atMs = Date.now() + 86_400_000
+    await new Schedule(await this.#site.client('ann')).send(team, 'tomorrow', { atMs })
+    this.#scheduledAt = this.#site
     await this.chat()
     await this.importExport()
     await this.check()
@@ -136,6 +142,7 @@ export class Life {
     }
     await expectModel(this.#model, await this.#site.client('ann'))
     await this.#bots.check()
+    await this.#checkSchedule(this.#site)
     expect(JSON.stringify(this.#webhook.events)).not.toContain('stray')
     expect(
       await this.#postgres.query("SELECT text FROM ringset.messages WHERE text = 'stray'")
@@ -153,6 +160,7 @@ export class Life {
     const stored = () => readdirSync(this.#filesFolder, { recursive: true }).join()
     const ann = await trial.client('ann')
     await expectModel(this.#model, ann, true)
+    await this.#checkSchedule(trial)
     await ann.send(team, 'stray')
     await trial.erase('bob')
     for (const { file, isRecalled } of this.#model.sent) {
@@ -246,6 +254,14 @@ export class Life {
     for (const site of this.#sites) await site.close()
     await Promise.all([this.#pooler?.close(), this.#postgres.close(), this.#webhook.close()])
     rmSync(this.#folder, { recursive: true, force: true })
+  }
+
+  /** The scheduled message outlasts each event. After a restore it needs a confirmation. */
+  async #checkSchedule(site: Site): Promise<void> {
+    const items = await new Schedule(await site.client('ann')).list()
+    expect(items.map(({ content, error }) => [content.text, error])).toEqual([
+      ['tomorrow', site === this.#scheduledAt ? undefined : 'SCHEDULE_RESTORED']
+    ])
   }
 
   #pick<T>(items: readonly T[]): T {

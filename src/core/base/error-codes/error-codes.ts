@@ -8,6 +8,7 @@ import { handlerErrors } from './handler-errors.ts'
 import { pushErrors } from './push-errors.ts'
 import { requestErrors } from './request-errors.ts'
 import { roomErrors } from './room-errors.ts'
+import { scheduleErrors } from './schedule-errors.ts'
 import { serverErrors } from './server-errors.ts'
 
 /** Every code by name, in the order of the documentation. */
@@ -16,6 +17,7 @@ export const errorCodes = {
   ...groupErrors,
   ...roomErrors,
   ...conversationErrors,
+  ...scheduleErrors,
   ...accountErrors,
   ...fileErrors,
   ...directoryErrors,

@@ -47,6 +47,10 @@ export function checkMessage(message: Pick<Message, 'type' | 'header' | 'body'>)
   }
   if (header.uncounted && (!header.notice || header.thread))
     throw new RingsetError('BAD_PACKET', 'only a notice of the main timeline can be uncounted')
+  if ((header.deferred || header.permit) && kind !== messageKinds.content)
+    throw new RingsetError('BAD_PACKET', 'only content can be deferred or have a permit')
+  if (header.reminder && (!header.notice || header.thread || header.uncounted))
+    throw new RingsetError('BAD_PACKET', 'only a counted notice can be a reminder')
   if (header.previewOf && kind !== messageKinds.edit)
     throw new RingsetError('BAD_PACKET', 'only an edit can add a preview')
   if (

@@ -161,7 +161,9 @@ export const kinds = {
       restoredEra: added(uint(), 0),
       /** How long after sending a user may edit or recall a message; 0 or none: no limit. */
       editWindowMs: added(optional(uint()), undefined),
-      isRolledBack
+      isRolledBack,
+      /** The cluster accepts `deferred` in the header of a message. */
+      takesDeferred: added(optional(bool()), undefined)
     })
   ),
   REDIRECT: kind(18, struct({ addresses })),

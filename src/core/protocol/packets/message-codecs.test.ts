@@ -22,7 +22,10 @@ function valuesOf<T>(layout: Codec<T>): T[] {
     bytes: () => Buffer.alloc(number(), 7),
     // A valid message header of any length.
     raw: length =>
-      Buffer.alloc(length, Buffer.from([1, 2, 3, 0, 1, 0, 1, 1, 0, 0, 0, 0, 1, 1, 0, 0, 0])),
+      Buffer.alloc(
+        length,
+        Buffer.from([1, 2, 3, 0, 1, 0, 1, 1, 0, 0, 0, 0, 1, 1, 0, 0, 0, 1, 1, 0])
+      ),
     beginSized: () => 0,
     endSized() {}
   }

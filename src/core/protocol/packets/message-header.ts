@@ -1,6 +1,17 @@
 import { ByteReader } from '#base/bytes.ts'
 import { RingsetError } from '#base/errors.ts'
-import { bool, type Field, list, optional, record, struct, text, u8, uint } from '#base/fields.ts'
+import {
+  bool,
+  type Field,
+  id48,
+  list,
+  optional,
+  record,
+  struct,
+  text,
+  u8,
+  uint
+} from '#base/fields.ts'
 import { fileLimits } from '../files.ts'
 import {
   type MessageStatus,
@@ -98,6 +109,15 @@ export interface MessageHeader {
   readonly onBehalfOf?: string | undefined
   /** A notice that completes an earlier one, such as the end of a call. From level 4 on. */
   readonly uncounted?: boolean | undefined
+  /**
+   * The content was written some time before it was sent, so it does not show that its sender has
+   * read the earlier messages. From level 7 on.
+   */
+  readonly deferred?: boolean | undefined
+  /** The home stores the message only if it can use up this permit (ADR 380). From level 7 on. */
+  readonly permit?: number | undefined
+  /** A notice in a user's own notes that is unread for that user. From level 7 on. */
+  readonly reminder?: boolean | undefined
   /** The encoded fields of a newer release. They are kept when the message is encoded again. */
   readonly unknownFields?: Buffer
 }
@@ -120,7 +140,10 @@ const rareFields = {
   importedAtMs: optional(uint()),
   previewOf: optional(record({ asOf: uint(), editedAtMs: uint() })),
   onBehalfOf: optional(text(64)),
-  uncounted: bool()
+  uncounted: bool(),
+  deferred: bool(),
+  permit: optional(id48()),
+  reminder: bool()
 }
 const rareNames = Object.keys(rareFields) as (keyof typeof rareFields)[]
 

@@ -63,6 +63,9 @@ it('the stored keys of the collections do not change', () => {
     s/local-push-keys/
     u/saved-message/
     u/quiet-hours/
+    u/scheduled/
+    u/scheduled-part/
+    s/permit/
     u/mqtt-session/
     u/mqtt-cursors/
     u/local-entry/

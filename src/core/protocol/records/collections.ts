@@ -9,6 +9,7 @@ import { importRecords } from './import-records.ts'
 import { indexRecords } from './index-records.ts'
 import { operatorRecords } from './operator-records.ts'
 import { personalRecords } from './personal-records.ts'
+import { scheduleRecords } from './schedule-records.ts'
 import { teamRecords } from './team-records.ts'
 
 /** All collections of records. Access and the export of a user follow from this list. */
@@ -22,6 +23,7 @@ export const collections = [
   callRecords,
   pushRecords,
   personalRecords,
+  scheduleRecords,
   mqttRecords,
   indexRecords,
   operatorRecords

@@ -56,7 +56,9 @@ export const featureLevels = {
   /** The routing table has the stable version of each handler. */
   stableVersions: 7,
   /** Commands and packets of moves name several slots, and all slots may move at once. */
-  batches: 7
+  batches: 7,
+  /** The fields `deferred`, `permit` and `reminder` of a message, and so the schedule. */
+  deferredMessages: 7
 } as const
 
 /** The highest feature level that this program knows. */

@@ -216,10 +216,11 @@ export class Logic implements Role {
     const routingKey = checkedKeyOf(session, uid)
     if (body.length > this.#options.bodyLimitBytes) throw new RingsetError('BODY_TOO_LARGE')
     checkMessage(message)
-    const { notice, rewritten, previewOf, onBehalfOf } = message.header ?? plainHeader
+    const { notice, rewritten, previewOf, onBehalfOf, permit } = message.header ?? plainHeader
     if (notice || rewritten) throw new RingsetError('UNSUPPORTED_MESSAGE')
     // A device could change a text without the mark of an edit, or use the quota of another user.
-    if ((previewOf ?? onBehalfOf) && !isFrom(from, 'control')) throw new RingsetError('FORBIDDEN')
+    if ((previewOf ?? onBehalfOf ?? permit) && !isFrom(from, 'control'))
+      throw new RingsetError('FORBIDDEN')
     return routingKey
   }
 

@@ -1,6 +1,7 @@
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { answer, type Packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { reconnectWindowMs } from './connections/drain.ts'
 import type { TransferOptions } from './transfer-options.ts'
 
@@ -49,6 +50,7 @@ export function welcomeOf(
     editWindowMs: limits.editWindowMs,
     clusterId: Number.parseInt(clusterId, 16),
     restoredEra: origin?.era ?? 0,
+    takesDeferred: hasLevel(env.table().table, featureLevels.deferredMessages) || undefined,
     reconnectMs: reconnectWindowMs(connections)
   }
 }

@@ -18,6 +18,11 @@ export interface SlashCommand {
   readonly description: string
 }
 
+/** The name of the command with which a text begins. A path such as `/etc/hosts` is no command. */
+export function slashCommandIn(text: string): string | undefined {
+  return /^\s*\/(\p{L}[^\s/]*)(?:\s|$)/u.exec(text)?.[1]
+}
+
 export interface IncomingWebhook {
   readonly id: string
   readonly name: string

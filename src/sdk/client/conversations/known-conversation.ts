@@ -35,7 +35,7 @@ export class KnownConversation {
   group: GroupSummary | undefined
   /** The list and the received messages cover the session up to this msgid. */
   latestMsgid = 0
-  /** In a group, sending moves the read cursor. */
+  /** In a group, sending moves the read cursor, unless the message is deferred. */
   sentTo = 0
   /** The application has listed the conversation, or expects an event for it. */
   isShown = false
@@ -130,8 +130,8 @@ export class KnownConversation {
       return follows && isExact && !(event && changesMembership(event, uid))
     }
     if (isThreadOnly(message)) return follows
-    if (from === uid) {
-      if (isGroup(session)) this.sentTo = msgid
+    if (from === uid && !header?.reminder) {
+      if (isGroup(session) && !header?.deferred) this.sentTo = msgid
       // An answer accepts a request.
       if (this.state.isRequest) this.state = { ...this.state, isRequest: false }
     } else if (msgid > latest && this.#newer.length < newerMax && !header?.uncounted) {

@@ -41,6 +41,8 @@ export class ReceivedMessage extends DecodedBody implements Delivery {
   readonly atMs: number
   readonly attempt: number
   readonly isNotice: boolean
+  readonly isReminder: boolean | undefined
+  readonly isDeferred: boolean | undefined
   readonly importedAtMs: number | undefined
   readonly thread: Delivery['thread']
   readonly mentionsAll: boolean
@@ -58,6 +60,8 @@ export class ReceivedMessage extends DecodedBody implements Delivery {
     this.attempt = attempt
     this.importedAtMs = message.header?.importedAtMs
     this.isNotice = message.header?.notice === true
+    this.isReminder = message.header?.reminder
+    this.isDeferred = message.header?.deferred
     this.thread = message.header?.thread
     this.mentionsAll = message.header?.mentionsAll === true
     this.replies = message.header?.replies

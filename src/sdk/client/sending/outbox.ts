@@ -67,6 +67,8 @@ export class Outgoing extends OrderedMessage implements WheelEntry {
   /** 0 while it waits for its first transmission. */
   sequence = 0
   failures = 0
+  /** It has waited, so its sender may not have seen the messages before it. */
+  isDeferred = false
   /** The last error after which the message is sent again. */
   refusedWith: ErrorCode | undefined
   /** Called when `refusedWith` has changed. */
@@ -285,6 +287,7 @@ export class Outbox {
       this.#makeDue(item)
       return true
     }
+    item.isDeferred = true
     const limitMs = isOutage(code, retryAfterMs) ? outageMsPerMessage * this.unacked : maxBackoffMs
     const ownMs = Math.min(backoffMs(item.failures++, minBackoffMs, maxBackoffMs), limitMs)
     this.#queues.get(item.session)!.window.failed(item, 'backoff')
@@ -304,6 +307,11 @@ export class Outbox {
       queue.window.restart()
       this.#due.add(queue)
     }
+  }
+
+  /** The present messages have waited for a connection. */
+  deferAll(): void {
+    for (const item of this.items()) item.isDeferred = true
   }
 
   /** Handles deadlines and retries. Returns true when `pump` must be called. */
@@ -383,6 +391,7 @@ export class Outbox {
     }
     // While earlier messages are acknowledged, this one is probably in a queue behind them.
     const repeatAtMs = this.#queues.get(item.session)!.progressAtMs + this.#options.repeatMs
+    item.isDeferred = true
     if (item.phase !== 'sent' || nowMs >= repeatAtMs) this.#makeDue(item)
     else this.#wake(item, Math.min(repeatAtMs, item.deadlineAtMs))
   }

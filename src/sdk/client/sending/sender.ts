@@ -142,6 +142,7 @@ export class Sender {
     for (const unsent of this.#unsent?.restore(values) ?? []) {
       const item = this.#newItem(unsent, Number.POSITIVE_INFINITY)
       item.outlastsFailure = unsent.outlastsFailure
+      item.isDeferred = true
       if (unsent.failure === undefined) this.#add(item)
       else {
         this.items.add(item)

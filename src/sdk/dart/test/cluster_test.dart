@@ -218,9 +218,28 @@ Future<void> signIns(Directory _) async {
   await fails(first.signIn(user: 'gus'), ErrorCode.clientClosed);
 }
 
+Future<void> lateMessage(Directory _) async {
+  final (hal, ida) = await (online('hal'), online('ida')).wait;
+  const train = ConversationId.group('train');
+  await hal.api.createGroup(group: 'train', members: ['ida']);
+  final (halChat, idaChat) = (hal.chat(train), ida.chat(train));
+  ida.pause();
+  await idaChat.send('from the tunnel');
+  await halChat.send('where are you?', mentions: ['ida']);
+  await halChat.hasText('where are you?');
+  ida.resume();
+  await idaChat.shows((one) => one.latest?.text == 'from the tunnel');
+  final listed = idaChat.snapshots.value.conversation!;
+  same([listed.unread, listed.unreadMentions], [1, 1]);
+  await idaChat.send('here');
+  await idaChat.shows((one) => one.unread == 0);
+  await closeAll([hal, ida]);
+}
+
 void main() => runTests({
   'two users with receipts, typing, presence, amendments and settings': twoUsers,
   'a group with files, a thread and a removal': groups,
   'a client reads and writes without a network, and pauses': offline,
+  'a message from the outbox marks nothing as read': lateMessage,
   'a device is replaced, and its sign-in is revoked': signIns,
 });

@@ -1,6 +1,7 @@
 import { version } from '@ringset/core/base/version.ts'
 import { arbiterEndpoint } from '@ringset/core/protocol/endpoint.ts'
 import { importRecords } from '@ringset/core/protocol/records/import-records.ts'
+import { scheduleRecords } from '@ringset/core/protocol/records/schedule-records.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { AllowedPages } from '@ringset/net/clients/allowed-pages.ts'
 import { shareDescriptors } from '#config/descriptors.ts'
@@ -89,10 +90,18 @@ export class EntryPoints {
       this.#servers.push(server)
     }
     if (config.nodes.some(({ roles }) => roles.some(({ role }) => role === 'entry'))) return
-    // Without entry points, the API servers delete expired records and complete their imports.
+    // Without entry points, the API servers delete expired records and run their own tasks.
     const { handleImportTasks } = await import('#services/features/import/erased-users.ts')
-    handleImportTasks(await administration.context())
-    this.#handleDueRecords(parts, routes, [importRecords.write.name])
+    const { ScheduleTasks } = await import('#services/features/schedule/schedule-tasks.ts')
+    const context = await administration.context()
+    handleImportTasks(context)
+    new ScheduleTasks(context).handle()
+    const tasks = [importRecords.write, scheduleRecords.item, scheduleRecords.permit]
+    this.#handleDueRecords(
+      parts,
+      routes,
+      tasks.map(({ name }) => name)
+    )
   }
 
   async #startEntries(

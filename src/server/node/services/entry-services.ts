@@ -7,6 +7,7 @@ import { fileService } from '#services/features/files/file-routes.ts'
 import { handleImportTasks } from '#services/features/import/erased-users.ts'
 import { LinkPreviews } from '#services/features/personal/link-previews.ts'
 import { personalService } from '#services/features/personal/personal.ts'
+import { scheduleService } from '#services/features/schedule/schedule-routes.ts'
 import { defaultGroups } from '#services/features/team/default-groups.ts'
 import type { ChangeSettings } from '#services/features/team/new-team.ts'
 import { teamService } from '#services/features/team/team.ts'
@@ -54,6 +55,7 @@ export function entryServices(
     }),
     ({ routes }) => void routes.app.addHook('onClose', () => parser.close()),
     personalService(new LinkPreviews(context, parser), clock.wallMs),
+    scheduleService(context),
     fileService(openFiles(parts, routes), examine, new Bots(context)),
     botService(context, parser),
     callService(context),

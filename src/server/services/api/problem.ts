@@ -38,7 +38,8 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
     'ACCOUNT_NOT_FOUND',
     'GROUP_NOT_FOUND',
     'MESSAGE_NOT_FOUND',
-    'FILE_NOT_FOUND'
+    'FILE_NOT_FOUND',
+    'SCHEDULED_NOT_FOUND'
   ],
   409: [
     'IDEMPOTENCY_KEY_IN_USE',

@@ -35,6 +35,11 @@ const rules: { readonly [Name in MethodName]?: readonly [readonly Principal[], O
   leaveGroup: [both, 'uid'],
 
   searchMessages: [user, 'uid'],
+  scheduleMessage: [user, 'from'],
+  createReminder: [user, 'uid'],
+  listScheduled: [user, 'uid'],
+  updateScheduled: [user, 'uid'],
+  cancelScheduled: [user, 'uid'],
   createGroup: [user, 'owner'],
   joinGroup: [user, 'uid'],
   listGroupReaders: [user, ''],

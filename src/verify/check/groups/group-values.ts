@@ -16,6 +16,8 @@ const entry = z.object({
   /** Of a reply: its root, and whether the main timeline shows it too. */
   thread: position.optional(),
   broadcast: z.boolean().optional(),
+  /** Of content that does not move the read cursor of its sender. */
+  deferred: z.boolean().optional(),
   /** Of a recall: the msgid of its target. */
   recalls: position.optional(),
   /** Of an event. `history`, `joining` and `reading`: only if the event sets them. */

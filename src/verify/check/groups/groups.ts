@@ -219,14 +219,15 @@ function stateProblem(model: GroupModel, state: GroupValue<'group.state'>): stri
   if (readTo < Math.max(implied, readMin) || readTo > Math.max(implied, readMax)) {
     return `has read up to ${readTo}; expected ${readMin} to ${readMax}, and at least ${implied}`
   }
-  const unread = content.filter(({ msgid }) => msgid > readTo)
+  const unread = content.filter(({ msgid, from }) => msgid > readTo && from !== uid)
   const recalledAt = (end: number) =>
     new Set(model.entries.map(entry => entry.msgid <= end && entry.recalls))
   const recalled = recalledAt(latest)
   // Recalls after the end of a membership count too, as soon as the set has them.
   const everRecalled = recalledAt(Number.POSITIVE_INFINITY)
   const ownReplies = model.entries.filter(
-    ({ from, thread, msgid }) => from === uid && thread !== undefined && msgid <= latest
+    ({ from, thread, msgid, deferred }) =>
+      from === uid && !deferred && thread !== undefined && msgid <= latest
   )
   const answersTo = ({ thread, msgid }: GroupEntry) =>
     ownReplies.filter(own => own.thread === thread && own.msgid > msgid)
@@ -267,7 +268,7 @@ function mainTimeline(model: GroupModel, latest: number): GroupEntry[] {
 }
 
 function sentTo(entries: readonly GroupEntry[], uid: string): number {
-  return entries.findLast(({ from }) => from === uid)?.msgid ?? 0
+  return entries.findLast(({ from, deferred }) => from === uid && !deferred)?.msgid ?? 0
 }
 
 /** The model assumes that members make no choice about following. */
@@ -294,7 +295,9 @@ function threadProblem(model: GroupModel, seen: GroupValue<'group.thread'>): str
   if (readTo < Math.max(implied, seen.readMin) || readTo > Math.max(implied, seen.readMax)) {
     return `a cursor in the range, and at least ${implied}`
   }
-  const later = all.filter(({ msgid }) => cause && msgid > readTo && replies.includes(msgid))
+  const later = all.filter(
+    ({ msgid, from }) => cause && from !== uid && msgid > readTo && replies.includes(msgid)
+  )
   const { mainMin = 0, mainMax = Number.POSITIVE_INFINITY } = seen
   const mainSentTo = sentTo(mainTimeline(model, latest), uid)
   // A broadcast is also read by the cursor of the main timeline.

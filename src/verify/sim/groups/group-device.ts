@@ -85,6 +85,7 @@ export class GroupDevice implements ClientEnd {
   #outbox: Outbox | undefined
   #run = 0
   #changes = 0
+  #sends = 0
   // On its disk:
   readonly #cursors = new Map<string, number>()
   #position: Position | undefined
@@ -392,6 +393,8 @@ export class GroupDevice implements ClientEnd {
       keyId,
       { header }
     )
+    // The outbox itself defers messages only after faults.
+    item.isDeferred = this.#sends++ % 4 === 3
     this.#outbox!.add(item)
     this.#core!.pump()
   }
@@ -502,7 +505,8 @@ function entryOf(message: Message): GroupEntry {
         kind: 'content',
         mentions: [...header.mentions],
         thread: header.thread?.root,
-        broadcast: header.thread?.broadcast
+        broadcast: header.thread?.broadcast,
+        deferred: header.deferred
       }
     case messageKinds.membership: {
       const { action, uids, owner, settings } = decodeGroupEvent(body)

@@ -313,6 +313,13 @@ export const chinese: Texts = {
   },
 
   notNotified: names => `未通知：${names}`,
+  later: {
+    title: '提醒和定时消息',
+    remind: '提醒我',
+    remindHint: '设置只有你能看到的提醒',
+    send: '定时发送',
+    unsent: '有一条定时消息未能发送。'
+  },
   ownLists: { threads: '话题', mentions: '提及', saved: '收藏' },
   messageMenu: {
     replyInThread: '在话题中回复',

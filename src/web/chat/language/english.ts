@@ -344,6 +344,13 @@ export const english = {
   },
 
   notNotified: (names: string) => `Not notified: ${names}`,
+  later: {
+    title: 'Reminders and scheduled messages',
+    remind: 'Remind me',
+    remindHint: 'Set a reminder that only you see',
+    send: 'Send later',
+    unsent: 'A scheduled message was not sent.'
+  },
   ownLists: { threads: 'Threads', mentions: 'Mentions', saved: 'Saved' },
   messageMenu: {
     replyInThread: 'Reply in thread',

@@ -232,12 +232,16 @@ export class Chat {
   }
 
   /** True if the page draws the user's attention to a new message. */
-  #isWanted({ from, session, content, thread, mentionsAll }: Message): boolean {
+  #isWanted({ from, session, content, thread, mentionsAll, isReminder }: Message): boolean {
     const isFollowed = this.threads.value.some(
       other => other.session === session && other.root === thread?.root
     )
     const notify = this.conversations.of(session)?.notify ?? 'all'
-    if (from === this.uid || this.contacts.blocked.value.has(from) || notify === 'nothing')
+    if (
+      (from === this.uid && !isReminder) ||
+      this.contacts.blocked.value.has(from) ||
+      notify === 'nothing'
+    )
       return false
     if (isFollowed || mentionsAll || content.mentions?.includes(this.uid)) return true
     return notify === 'all' && thread?.broadcast !== false

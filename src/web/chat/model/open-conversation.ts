@@ -241,16 +241,8 @@ export class OpenConversation {
     this.unreached.value = undefined
     const mentions = this.#mentionsIn(text)
     if (subject?.action === 'edit') return await this.#sendEdit(subject, { text, mentions })
-    const { session, root: thread } = this.live
-    const broadcast = this.broadcast.peek() || undefined
-    const mentionsAll = (this.mayAlert && this.namesOfAllIn(text).length > 0) || undefined
-    const parts = {
-      mentions,
-      replyTo: subject?.item.msgid,
-      thread,
-      broadcast,
-      mentionsAll
-    }
+    const { session } = this.live
+    const parts = this.#partsOf(text)
     await this.#notices.attempt(() => {
       if (this.hasFiles) this.#uploads.send(session, { text, ...parts })
       // The item of the message shows a later failure.
@@ -258,11 +250,35 @@ export class OpenConversation {
         this.live
           .send(Object.values(parts).some(Boolean) ? { text, ...parts } : text)
           .catch(() => {})
-      this.broadcast.value = false
-      this.#draft.text = ''
-      this.endSubject()
+      this.#clearDraft()
       void this.#noteUnreached(text, parts)
     })
+  }
+
+  /** Gives the draft, without its files, to `take`. It stays in the composer if that rejects. */
+  async handOverDraft(take: (content: Content) => Promise<unknown>): Promise<void> {
+    const text = this.#draft.message.peek()
+    const unknown = this.#unknownMentions(text)
+    if (unknown.length > 0) await this.#lookUp(unknown)
+    await take({ text, ...this.#partsOf(text) })
+    this.live.setTyping(false)
+    if (text === this.#draft.message.peek()) this.#clearDraft()
+  }
+
+  #partsOf(text: string) {
+    return {
+      mentions: this.#mentionsIn(text),
+      replyTo: this.subject.peek()?.item.msgid,
+      thread: this.live.root,
+      broadcast: this.broadcast.peek() || undefined,
+      mentionsAll: (this.mayAlert && this.namesOfAllIn(text).length > 0) || undefined
+    }
+  }
+
+  #clearDraft(): void {
+    this.broadcast.value = false
+    this.#draft.text = ''
+    this.endSubject()
   }
 
   async #sendEdit(subject: Subject, edited: Pick<Content, 'text' | 'mentions'>): Promise<void> {

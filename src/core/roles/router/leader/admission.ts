@@ -106,7 +106,11 @@ export class Admission {
    * has this information; elsewhere the result is false.
    */
   isBanned(from: EndpointId, uid: string): boolean {
-    if (actorOf(from) !== 'user') return false
+    return actorOf(from) === 'user' && this.hasBan(uid)
+  }
+
+  /** Whether this set owns the slot of the user, and has a ban of that user. */
+  hasBan(uid: string): boolean {
     const { env, machine, rows } = this.#parts
     const slot = env.table().slotOf(uid)
     if (machine.ownership.state(rows, slot) !== 'owned') return false

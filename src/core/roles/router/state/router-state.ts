@@ -16,6 +16,7 @@ import { Groups } from './groups/groups.ts'
 import { isPresent, type Member } from './groups/member.ts'
 import { Journal } from './journal/journal.ts'
 import { Ownership } from './ownership.ts'
+import { Permits } from './records/permits.ts'
 import { type RecordListener, Records } from './records/records.ts'
 import { Retention } from './retention/retention.ts'
 import { StoredBytes } from './retention/stored-bytes.ts'
@@ -105,6 +106,7 @@ export class RouterState {
   readonly storedBytes: StoredBytes
   readonly erasures: Erasures
   readonly records: Records
+  readonly permits: Permits
   readonly orders: StoredOrders
   /** Index of the entry that is being applied, or that was applied last; 0 after a start. */
   index = 0
@@ -147,6 +149,7 @@ export class RouterState {
     this.storedBytes = new StoredBytes(catalog, this.ownership)
     this.erasures = new Erasures(catalog, this.ownership)
     this.records = new Records(catalog, this.keys, listener)
+    this.permits = new Permits(this.records)
     this.orders = new StoredOrders(this)
   }
 

@@ -34,6 +34,10 @@ final class Sender {
   /// The lanes with a request or a pause. A lane is a session, or the key of a read cursor.
   final _busy = <String>{};
   final _sending = <int>{};
+
+  /// The messages that were written while online, and have not failed. The others are deferred:
+  /// they do not mark the messages that have arrived in the meantime as read.
+  final _fresh = <int>{};
   final _failures = <String, int>{};
 
   /// The read cursors that the server has, and that the list does not show yet.
@@ -48,6 +52,7 @@ final class Sender {
   set isOnline(bool isOnline) {
     if (isOnline == (_online != null)) return;
     _online?.cancel();
+    _fresh.clear();
     _online = isOnline ? Cancellation() : null;
     pump();
   }
@@ -63,6 +68,7 @@ final class Sender {
       if (rows.length >= _outboxMax) {
         throw const RingsetException(ErrorCode.overloaded, 'the outbox has $_outboxMax messages');
       }
+      if (_online != null) _fresh.add(outgoing.id);
       final number = int.parse(rows.keys.lastOrNull ?? '0') + 1;
       return _replica.outbox['$number'.padLeft(16, '0')] = outgoing;
     });
@@ -73,6 +79,7 @@ final class Sender {
     final key = _keyOf(outgoing);
     if (key == null || _sending.contains(outgoing.id)) return false;
     if (_replica.outbox[key]!.msgid != null) return false;
+    _fresh.remove(outgoing.id);
     _replica.outbox[key] = null;
     return true;
   });
@@ -110,6 +117,9 @@ final class Sender {
         pause = await request();
         _failures.remove(lane);
       } catch (error) {
+        _fresh.removeAll(
+          _replica.outbox.rows.values.where((one) => one.session == lane).map((one) => one.id),
+        );
         pause = backoff(_failures[lane] = (_failures[lane] ?? 0) + 1, coded(error));
       }
       _requests--;
@@ -130,6 +140,7 @@ final class Sender {
       'from': _replica.device.uid,
       'session': outgoing.session,
       'clientId': outgoing.id,
+      if (!_fresh.remove(outgoing.id)) 'deferred': true,
       if (isPlain) 'text': outgoing.text else 'content': content,
     };
     _sending.add(outgoing.id);

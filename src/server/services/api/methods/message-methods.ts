@@ -5,6 +5,7 @@ import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
 import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
 import { searchLimits } from '@ringset/core/protocol/packets/user-data-kinds.ts'
 import { checkUid, namesOfSession } from '@ringset/core/protocol/session.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
 import { emojiRule } from '@ringset/sdk/client/conversations/amendments.ts'
@@ -36,9 +37,12 @@ function bodyOf({ text, content, data }: Pick<SendRequest, 'text' | 'content' | 
   return oneOf<unknown>({ text, content, data }) as Body
 }
 
-async function send(request: SendRequest, { actor }: Call, key: string | undefined) {
+async function send(request: SendRequest, { actor, table }: Call, key: string | undefined) {
   const { from: uid, notice, clientId } = request
-  const message = { uid, session: sessionAt(uid, request), body: bodyOf(request), notice }
+  // An outbox must be able to send before the upgrade is finalized.
+  const deferred =
+    request.deferred === true && hasLevel(table().table, featureLevels.deferredMessages)
+  const message = { uid, session: sessionAt(uid, request), body: bodyOf(request), notice, deferred }
   if (clientId !== undefined) {
     // Routers treat these ids as keys, which belong to the user and not to a device.
     const clientMsgId = firstKeyId + inRange('clientId', clientId, 1, firstKeyId - 1)

@@ -8,6 +8,7 @@ import { importMethods } from './import-methods.ts'
 import { messageMethods } from './message-methods.ts'
 import { profileMethods } from './profile-methods.ts'
 import { roomMethods } from './room-methods.ts'
+import { scheduleMethods } from './schedule-methods.ts'
 import { smsMethods } from './sms-methods.ts'
 import { syncMethods } from './sync-methods.ts'
 import { userMethods } from './user-methods.ts'
@@ -16,6 +17,7 @@ export const methods: Methods = {
   ...userMethods,
   ...accountMethods,
   ...messageMethods,
+  ...scheduleMethods,
   ...conversationMethods,
   ...syncMethods,
   ...botMethods,

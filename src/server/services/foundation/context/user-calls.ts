@@ -21,7 +21,7 @@ import type { ShownText, UserGateway, UserRequest } from './user-gateway.ts'
 
 type Own<Options> = Omit<Options, 'uid'>
 /** The fields of a header that services may send, and devices may not. */
-type ServiceFields = Pick<MessageHeader, 'onBehalfOf' | 'previewOf'>
+type ServiceFields = Pick<MessageHeader, 'onBehalfOf' | 'previewOf' | 'permit'>
 
 /**
  * What a service does for one user. The calls are like those of `LogicClient`, but they reject with

@@ -180,7 +180,9 @@ export class Records {
         const { owner, key, version } = record
         const { collection } = parseRecordKey(key)
         const lane = `${setId}/${this.#handlers.has(collection) ? collection : ''}`
-        lanes.add(lane, JSON.stringify([owner, key, version]), () => handle(collection, record))
+        lanes.add(lane, owner, JSON.stringify([owner, key, version]), () =>
+          handle(collection, record)
+        )
       }
       found += records.length
       after = next

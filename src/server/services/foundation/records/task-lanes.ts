@@ -1,3 +1,5 @@
+import { FairQueue } from '@ringset/core/base/collections/fair-queue.ts'
+
 /** Tasks of one lane that run at once. */
 const dueConcurrency = 8
 /** Running and waiting tasks of one lane. Further ones stay due, and are found again. */
@@ -6,7 +8,8 @@ const laneTasksMax = 2_000
 interface Lane {
   /** Of the running and the waiting tasks. */
   readonly ids: Set<string>
-  readonly waiting: (() => Promise<void>)[]
+  /** The owners take turns, so that many tasks of one owner do not delay those of the others. */
+  readonly waiting: FairQueue<() => Promise<void>>
   readonly workers: Set<Promise<void>>
 }
 
@@ -15,16 +18,20 @@ export class TaskLanes {
   readonly #lanes = new Map<string, Lane>()
 
   /** Has no effect if the lane has this id, or is full. @param task never rejects. */
-  add(name: string, id: string, task: () => Promise<void>): void {
-    const lane: Lane = this.#lanes.get(name) ?? { ids: new Set(), waiting: [], workers: new Set() }
+  add(name: string, owner: string, id: string, task: () => Promise<void>): void {
+    const lane: Lane = this.#lanes.get(name) ?? {
+      ids: new Set(),
+      waiting: new FairQueue(1),
+      workers: new Set()
+    }
     const { ids, waiting, workers } = lane
     this.#lanes.set(name, lane)
     if (ids.has(id) || ids.size >= laneTasksMax) return
     ids.add(id)
-    waiting.push(() => task().finally(() => ids.delete(id)))
+    waiting.add(owner, () => task().finally(() => ids.delete(id)), 1)
     if (workers.size === dueConcurrency) return
     const work = async (): Promise<void> => {
-      while (waiting.length > 0) await waiting.shift()!()
+      while (waiting.size > 0) await waiting.take()!()
       workers.delete(worker)
     }
     const worker = work()

@@ -5,6 +5,7 @@ import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hook
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { Draft } from '../../model/draft.ts'
+import { PageError } from '../../model/explanation.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
 import { mentionOf, nameOf, namesOfAll, searchedNames } from '../../model/people/names.ts'
 import { endsInCodeBlock } from '../../text/code-blocks.ts'
@@ -12,7 +13,8 @@ import { bestMatches, completionAt, groupNameAt, shortcodeAt } from '../../text/
 import { Avatar, Name } from '../avatar.tsx'
 import { EmojiButton } from '../emoji/emoji-button.tsx'
 import { shortcodes } from '../emoji/shortcodes.ts'
-import { SendIcon } from '../icons.tsx'
+import { IconButton } from '../icon-button.tsx'
+import { ClockIcon, SendIcon } from '../icons.tsx'
 import { hasKeyboard } from '../page-state.ts'
 import { useMemberSearch, usePeopleSearch } from '../use-people-search.ts'
 import { FormatButtons, takeFormatKey } from './format-buttons.tsx'
@@ -26,6 +28,10 @@ interface ComposerProps {
   readonly draft: Draft
   readonly limitBytes: number
   readonly onSend: () => unknown
+  /** Asks for the time at which the draft is sent. */
+  readonly onSendLater?: (() => void) | undefined
+  /** The text replaces that of a message, so it is never a command. */
+  readonly isEdit?: boolean
   /** The users who can be mentioned. */
   readonly names?: readonly string[] | undefined
   /** In a large group, it is searched for further ones. */
@@ -66,11 +72,12 @@ export function Composer(props: ComposerProps) {
     completion.moveCaret(field.current!.selectionEnd)
     props.onInput?.()
   }
+  const submit = useCommandCheck(props)
   const isTooLong = draft.sizeBytes.value > limitBytes
   const isEmpty = (): boolean => draft.message.value === '' && !props.hasFiles
   const send = (event: Event): void => {
     event.preventDefault()
-    if (!isEmpty() && !props.mustWait && draft.sizeBytes.value <= limitBytes) props.onSend()
+    if (!isEmpty() && !props.mustWait && draft.sizeBytes.value <= limitBytes) submit(props.onSend)
     field.current!.value = draft.text
     field.current!.focus()
   }
@@ -101,12 +108,37 @@ export function Composer(props: ComposerProps) {
         onClick={completion.close}
         onBlur={completion.close}
       />
+      {props.onSendLater && !props.isEdit && !isEmpty() && !isTooLong && (
+        <IconButton
+          icon={ClockIcon}
+          label={t.later.send}
+          onClick={() => submit(props.onSendLater!)}
+        />
+      )}
       {props.tools}
       {(isEmpty() && props.idleAction) || (
         <SendButton isDisabled={isEmpty() || isTooLong || !!props.mustWait} />
       )}
     </form>
   )
+}
+
+/** Returns a function that calls its argument, unless the draft is a command or looks like one. */
+function useCommandCheck(props: ComposerProps): (send: () => unknown) => void {
+  const isRunning = useRef(false)
+  const run = async (send: () => unknown): Promise<void> => {
+    const { runCommand } = await import('../later/run-command.tsx').catch(() => {
+      throw new PageError(t.common.notLoaded)
+    })
+    await runCommand(props, send)
+  }
+  return async send => {
+    if (props.isEdit || !/^\s*\/\p{L}/u.test(props.draft.message.peek())) return void send()
+    if (isRunning.current) return
+    isRunning.current = true
+    await props.chat.notices.attempt(() => run(send))
+    isRunning.current = false
+  }
 }
 
 /** On touch screens and in a block of code, the return key begins a new line. */
@@ -180,7 +212,7 @@ function useCommands({ chat, session, draft }: ComposerProps, typed: string): Ch
       .then(({ commandsOf }) => commandsOf(chat, session))
       .then(setCommands, () => {})
   }, [isWanted])
-  return commands
+  return [...commands, { name: 'remind', bot: '', description: t.later.remindHint }]
     .map(({ name, bot, description }) => ({ text: `/${name}`, uid: bot, description }))
     .filter(({ text }) => typed !== '' && text !== typed && text.startsWith(typed))
 }
@@ -299,7 +331,11 @@ function useCompletion(props: ComposerProps, insert: (text: string, start: numbe
           onMouseDown={event => event.preventDefault()}
           onClick={() => choose(choice)}
         >
-          {choice.uid ? <Avatar name={choice.uid} /> : !signs && <Avatar name="@" kind="group" />}
+          {choice.uid ? (
+            <Avatar name={choice.uid} />
+          ) : (
+            !signs && <Avatar name={choice.text[0]!} kind="group" />
+          )}
           <ChoiceLabel {...choice} />
         </button>
       ))}

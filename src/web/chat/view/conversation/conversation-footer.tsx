@@ -9,10 +9,10 @@ import { Attach } from '../files/attach.tsx'
 import { untilText } from '../format.ts'
 import { IconButton } from '../icon-button.tsx'
 import { CloseIcon, EditIcon, MicrophoneIcon, ReplyIcon } from '../icons.tsx'
-import { lazy } from '../lazy.tsx'
+import { lazy, lazyDialog } from '../lazy.tsx'
 import { isChangeable } from '../message/message-menu.tsx'
 import { placeholderOf, previewOf } from '../message/message-text.tsx'
-import { confirmAction } from '../overlays/overlay.tsx'
+import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
 import { Composer } from './composer.tsx'
 import { blockItem } from './conversation-menu.tsx'
 import type { ConversationProps } from './conversation-props.ts'
@@ -31,6 +31,9 @@ const KeptDraft = lazy(
 const SlowModeNote = lazy(
   async () => (await import('../personal/draft-notes.tsx')).SlowModeNote,
   () => null
+)
+const SendLaterDialog = lazyDialog(
+  async () => (await import('../later/later-dialogs.tsx')).SendLaterDialog
 )
 const Recorder = lazy(async () => (await import('../files/recorder.tsx')).Recorder)
 const OutsiderNote = lazy(async () => (await import('./outsider-note.tsx')).OutsiderNote)
@@ -128,7 +131,9 @@ function Writing({ chat, open }: ConversationProps) {
       offersAll={!!live.group && open.mayAlert && subject?.action !== 'edit'}
       session={live.session}
       subject={subject}
+      isEdit={subject?.action === 'edit'}
       onSend={() => open.sendDraft()}
+      onSendLater={() => showOverlay(<SendLaterDialog chat={chat} open={open} />)}
       onInput={() => live.setTyping(subject?.action !== 'edit' && draft.message.value !== '')}
       onKeyDown={event => onComposerKey(event, { chat, open })}
     >

@@ -1,4 +1,5 @@
 import { type Signal, useComputed } from '@preact/signals'
+import { scheduleNotices } from '@ringset/sdk/client'
 import type { ComponentChildren, Ref } from 'preact'
 import { useLayoutEffect, useMemo } from 'preact/hooks'
 import { t } from '../../language/language.ts'
@@ -12,6 +13,7 @@ import { Avatar } from '../avatar.tsx'
 import { OpenStreams } from '../bots/open-streams.tsx'
 import { dayText, timeText } from '../format.ts'
 import { DownIcon } from '../icons.tsx'
+import { lazy } from '../lazy.tsx'
 import { Message } from '../message/message.tsx'
 import { showDates } from './conversation-menu.tsx'
 import type { ConversationProps } from './conversation-props.ts'
@@ -125,16 +127,27 @@ export function Rows({ chat, open, rows }: RowsProps) {
         </button>
       </li>
     ) : (
-      <Separator key={row.key} row={row} uid={chat.uid} />
+      <Separator key={row.key} row={row} chat={chat} />
     )
   )
 }
 
-function Separator({ row, uid }: { readonly row: Exclude<Row, MessageRow>; readonly uid: string }) {
+const LaterNotice = lazy(async () => (await import('../later/later-list.tsx')).LaterNotice)
+const laterTypes: readonly unknown[] = Object.values(scheduleNotices)
+
+function Separator({ row, chat }: { readonly row: Exclude<Row, MessageRow>; readonly chat: Chat }) {
+  const { uid } = chat
   if (row.kind === 'day') return <li class="separator">{dayText(row.atMs, Date.now())}</li>
   if (row.kind === 'unread') return <li class="separator unread">{t.conversation.newMessages}</li>
   if (row.kind === 'notice') {
     const { msgid, atMs, recalled, text, from } = row.item
+    if (laterTypes.includes(row.item.content.customType)) {
+      return (
+        <li class="separator system" data-msgid={msgid}>
+          <LaterNotice chat={chat} item={row.item} />
+        </li>
+      )
+    }
     const call = callText(row.item)
     if (call) {
       const caller =

@@ -19,6 +19,9 @@ const readByMembers = 100
 
 const ReactDialog = lazyDialog(async () => (await import('../emoji/emoji-picker.tsx')).ReactDialog)
 const ForwardDialog = lazyDialog(async () => (await import('./message-dialogs.tsx')).ForwardDialog)
+const RemindDialog = lazyDialog(
+  async () => (await import('../later/later-dialogs.tsx')).RemindDialog
+)
 const ReadByDialog = lazyDialog(async () => (await import('./message-dialogs.tsx')).ReadByDialog)
 
 /** @param open undefined in a room */
@@ -77,6 +80,11 @@ function referencesTo(
       label: t.messageMenu.save,
       icon: icons.ArchiveIcon,
       run: async () => (await import('../personal/lists.tsx')).save(chat, session, item.msgid!)
+    },
+    {
+      label: t.later.remind,
+      icon: icons.ClockIcon,
+      run: () => showOverlay(<RemindDialog chat={chat} about={{ session, msgid: item.msgid! }} />)
     },
     {
       label: t.messageMenu.copyLink,

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import type { MessageItem } from '@ringset/sdk/client'
+import { type MessageItem, scheduleNotices } from '@ringset/sdk/client'
 import type { ComponentChildren } from 'preact'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
@@ -48,7 +48,8 @@ export function placeholderOf(message: Shown): string | undefined {
 
 /** The beginning of a message in one line. */
 export function previewOf(message: Shown): string {
-  const { files = [] } = message.content
+  const { files = [], customType } = message.content
+  if (customType === scheduleNotices.unsent) return t.later.unsent
   const parts = [files.length > 0 && filesText(files), withEmoji(plainText(message.text))]
   return placeholderOf(message) ?? callText(message) ?? parts.filter(Boolean).join(' · ')
 }

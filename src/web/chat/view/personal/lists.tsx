@@ -73,7 +73,7 @@ async function readRows(
 }
 
 /** The last result stays while the next one is read. */
-function useRead<T>(read: () => Promise<T>, inputs: readonly unknown[]) {
+export function useRead<T>(read: () => Promise<T>, inputs: readonly unknown[]) {
   const [result, setResult] = useState<{ value?: T; failure?: string }>()
   useEffect(() => {
     let isCurrent = true
@@ -146,11 +146,19 @@ interface RowProps {
   readonly chat: Chat
   readonly row: Listed
   /** The user has opened it last. */
-  readonly isOpen: boolean
-  onOpen(): void
+  readonly isOpen?: boolean
+  onOpen?(): void
 }
 
-function ListedMessage({ chat, row, isOpen, onOpen }: RowProps) {
+/** The name of the group or of the other user. */
+export function placeTitle(chat: Chat, session: string): string {
+  const place = placeOfSession(chat.uid, session)
+  const listed = chat.conversations.of(session)
+  return place.kind === 'user' ? labelOf(place.name) : listed ? titleOf(listed) : place.name
+}
+
+/** A message as the user may read it now. */
+export function ListedMessage({ chat, row, isOpen, onOpen }: RowProps) {
   const { session, msgid, followed } = row
   const texts = personalTexts()
   const read = async () =>
@@ -158,13 +166,21 @@ function ListedMessage({ chat, row, isOpen, onOpen }: RowProps) {
     (await chat.client.history(session, { from: msgid, limit: 1 })).messages.find(
       message => message.msgid === msgid
     )
-  const result = useRead(read, [followed?.latest])
+  const membership = chat.conversations.of(session)?.group?.state
+  const [updates, setUpdates] = useState(0)
+  useEffect(
+    () =>
+      chat.client.on('update', update => {
+        if (update.session === session && update.target === msgid) setUpdates(update.msgid)
+      }),
+    [session, msgid]
+  )
+  const result = useRead(read, [followed?.latest, updates, membership])
   const message = result?.value
   const place = placeOfSession(chat.uid, session)
-  const listed = chat.conversations.of(session)
   const atMs = followed?.atMs || message?.atMs
   const show = (): void => {
-    onOpen()
+    onOpen?.()
     goTo(
       followed
         ? { ...place, thread: msgid }
@@ -177,9 +193,7 @@ function ListedMessage({ chat, row, isOpen, onOpen }: RowProps) {
       : `${shown.from ? labelOf(shown.from) : t.common.notice}: ${previewOf(shown)}`
   return (
     <button type="button" class="listed-message" aria-current={isOpen || undefined} onClick={show}>
-      <b dir="auto">
-        {place.kind === 'user' ? labelOf(place.name) : listed ? titleOf(listed) : place.name}
-      </b>
+      <b dir="auto">{placeTitle(chat, session)}</b>
       <small>{atMs && agoText(atMs, Date.now())}</small>
       <span class="listed-text" dir="auto">
         {message ? textOf(message) : result ? (result.failure ?? texts.unavailable) : '…'}

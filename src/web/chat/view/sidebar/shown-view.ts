@@ -4,6 +4,7 @@ import { isNarrow, placeInAddress, returnToList } from '../page-state.ts'
 
 type View =
   | { readonly kind: 'threads' | 'mentions' | 'saved' }
+  | { readonly kind: 'later' }
   | { readonly kind: 'search'; readonly words: string; readonly range?: SearchRange }
 
 /** What the sidebar shows instead of the conversations. It stays while the user opens its items. */

@@ -7,13 +7,14 @@ import { lazy } from '../lazy.tsx'
 import { closeView, sideView } from './shown-view.ts'
 
 const ListView = lazy(async () => (await import('../personal/lists.tsx')).ListView)
+const LaterView = lazy(async () => (await import('../later/later-list.tsx')).LaterView)
 const SearchView = lazy(async () => (await import('../search/search-view.tsx')).SearchView)
 
 export function SideView({ chat, isHidden }: { readonly chat: Chat; readonly isHidden: boolean }) {
   useLayoutEffect(() => closeView, [chat])
   const view = sideView.value
   if (!view) return null
-  const title = view.kind === 'search' ? t.search.title : t.ownLists[view.kind]
+  const title = { ...t.ownLists, search: t.search.title, later: t.later.title }[view.kind]
   const close = (): void => {
     closeView()
     requestAnimationFrame(() =>
@@ -33,6 +34,8 @@ export function SideView({ chat, isHidden }: { readonly chat: Chat; readonly isH
       </header>
       {view.kind === 'search' ? (
         <SearchView key={view} chat={chat} {...view} />
+      ) : view.kind === 'later' ? (
+        <LaterView chat={chat} />
       ) : (
         <ListView key={view} chat={chat} kind={view.kind} />
       )}

@@ -18,6 +18,7 @@ import {
   ArchiveIcon,
   BackIcon,
   CheckIcon,
+  ClockIcon,
   DownIcon,
   EditIcon,
   MessageIcon,
@@ -107,6 +108,11 @@ export function Sidebar({ account, chat }: SectionProps) {
           {nameOf(uid)}
         </span>
         <CallButtons chat={chat} place={p2pSession(uid, uid)} />
+        <IconButton
+          icon={ClockIcon}
+          label={t.later.title}
+          onClick={() => showView({ kind: 'later' })}
+        />
         <button type="button" class="secondary" onClick={() => showSettings({ account, chat })}>
           <SettingsIcon />
           {t.settings.title}

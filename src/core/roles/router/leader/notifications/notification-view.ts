@@ -75,8 +75,11 @@ export class NotificationView {
     this.#mentions = participant.mentions() ?? []
     this.#state = state
     this.#threads = state.threadsVersion ? threadsOf(parts, participant, uid) : undefined
-    // A user who writes has seen the earlier messages.
-    this.#seenTo = Math.max(state.readTo, state.settings?.clearedTo ?? 0, participant.sentTo)
+    // A user who writes has seen the earlier messages, unless the message is deferred.
+    const { sentTo, row } = participant
+    const hasWritten =
+      sentTo > state.readTo && !readMessage(parts.rows, row, sentTo)?.header?.deferred
+    this.#seenTo = Math.max(hasWritten ? sentTo : state.readTo, state.settings?.clearedTo ?? 0)
     this.#readInThreads = this.#threads?.readBroadcasts(this.#seenTo)
     const ofUser = state.userLevel?.notify ?? 'all'
     const isOfGroup = isGroup(state.session)
@@ -214,7 +217,8 @@ export class NotificationView {
     if (step === 'answered' || step === 'ended' || this.#ringingOf(message) === 'over')
       return undefined
     const { from, header } = message
-    const isUnwanted = from === '' || from === this.#uid || header?.withheld || header?.importedAtMs
+    const isOwn = from === this.#uid && !header?.reminder
+    const isUnwanted = from === '' || isOwn || header?.withheld || header?.importedAtMs
     return isUnwanted || blocks(this.#parts, this.#uid, from) ? undefined : message
   }
 }

@@ -156,7 +156,8 @@ export class Notifier {
       uids.push(...(header?.mentions ?? []).filter(uid => this.#subscribers.has(uid)))
     }
     for (const uid of uids) {
-      if (uid !== sender || withdraws) this.#watch(uid, session, from, options.delayMs)
+      if (uid !== sender || withdraws || header?.reminder)
+        this.#watch(uid, session, from, options.delayMs)
     }
   }
 

@@ -13,6 +13,7 @@ import {
 import { hardLimits, type ReadState } from '#protocol/packets/layouts.ts'
 import {
   isContent,
+  type MessageHeader,
   messageBytes,
   messageKinds,
   plainHeader
@@ -176,11 +177,7 @@ export class Requests {
     // Logic clients send requests here directly, so no logic has checked the message.
     checkMessage(payload)
     checkGroupFields(this.#with.parts, payload)
-    const { header } = payload
-    const isOfService = header && (header.previewOf ?? header.onBehalfOf ?? header.uncounted)
-    if (isOfService && !hasLevel(this.#with.parts.env.table().table, featureLevels.serviceFields)) {
-      throw new RingsetError('FEATURE_DISABLED')
-    }
+    if (payload.header !== undefined) this.#checkLaterFields(payload, payload.header)
     if (!this.#admitted(from, request, route.slot)) return
     const noRoom = this.#with.admission.room()
     if (noRoom !== undefined) {
@@ -200,6 +197,21 @@ export class Requests {
     const reads = this.#with.plans.readFor(from, payload, route)
     this.#appends.add(uid, { from, request, route, atMs, reads }, costBytes)
     this.hasWork = true
+  }
+
+  /** Throws FEATURE_DISABLED for a field of a header that needs a higher level, and BAD_PACKET. */
+  #checkLaterFields({ session, uid }: PayloadOf<'APPEND'>, header: MessageHeader): void {
+    const { table } = this.#with.parts.env.table()
+    const isOfService = header.previewOf ?? header.onBehalfOf ?? header.uncounted
+    const isDeferred = header.deferred ?? header.permit ?? header.reminder
+    if (
+      (isOfService && !hasLevel(table, featureLevels.serviceFields)) ||
+      (isDeferred && !hasLevel(table, featureLevels.deferredMessages))
+    ) {
+      throw new RingsetError('FEATURE_DISABLED')
+    }
+    if (header.reminder && session !== p2pSession(uid, uid))
+      throw new RingsetError('BAD_PACKET', 'a reminder belongs in the notes of its user')
   }
 
   /** Like `#routeOf`. In a group, a back end needs no user for a notice, an edit or a recall. */
@@ -267,7 +279,11 @@ export class Requests {
     if (!this.#admitted(from, request, route.slot)) return
     const payload = withMarkedRecall(this.#with.parts, route.slot, request.payload)
     const isExempt = isBackEnd(from)
-    const isBanned = this.#with.admission.isBanned(from, payload.uid)
+    const { admission } = this.#with
+    // An erased user is banned. A reminder has a text of its user, and must not follow the erasure.
+    const isBanned = payload.header?.reminder
+      ? admission.hasBan(payload.uid)
+      : admission.isBanned(from, payload.uid)
     const refusal = isBanned ? 'BANNED' : isExempt ? undefined : this.#quotaRefusal(payload, route)
     if (refusal !== undefined) {
       this.#with.replies.error(from, request, refusal)

@@ -271,6 +271,10 @@ function executeAppend(
   if (outOfTurn) return commandError(outOfTurn)
   const verdict = judge(state, entry, row, sent, archived)
   if (typeof verdict === 'string') return commandError(verdict)
+  const permit = sent.headerEnd - sent.kindStart >= permitHeaderBytes ? permitOf(sent) : undefined
+  if (permit !== undefined && !state.permits.isOpen(rows, row, permit, uidOf(sent))) {
+    return commandError('DUPLICATE_EXPIRED')
+  }
   const mayHaveFiles = sent.headerEnd - sent.kindStart >= fileLimits.idBytes
   const attach = mayHaveFiles ? attachment(state, entry, row, sent) : undefined
   if (attach === false) return commandError('FILE_NOT_ATTACHABLE')
@@ -285,6 +289,7 @@ function executeAppend(
   const stored = verdict === undefined ? laid : judgedRow(laid, verdict)
   applyMessage(state, entry, row, localMembers, msgid, stored)
   attach?.(msgid)
+  if (permit !== undefined) state.permits.use(entry, row, permit, msgid)
   if (kind === messageKinds.content) state.history.count(rows, targetSets.length > 0)
   state.dedup.add(seen, clientMsgId, msgid, order?.window ?? defaultWindow)
   if (order) advanceStream(streams, order, wallMs)
@@ -292,6 +297,13 @@ function executeAppend(
   if (streams !== seen) state.dedup.save(streams)
   announce(state, entry, row, stored, targetSets, kind === messageKinds.content)
   return { msgid, duplicate: false, atMs: wallMs }
+}
+
+/** A header with a permit has at least one byte for each earlier field. */
+const permitHeaderBytes = 20
+
+function permitOf(sent: Append): number | undefined {
+  return messageIn(layTimelineRow(0, 0, 0, sent)).header?.permit
 }
 
 function isMarkedRecall(sent: Append): boolean {
@@ -403,7 +415,9 @@ function duplicateResult(
   const again = messageIn(layTimelineRow(msgid, first.atMs, ordinal, sent))
   // The leader marks a recall by what it knows of the target at that time.
   const isRecall = again.header?.kind === messageKinds.recall
-  const header = isRecall ? { ...again.header!, notice: first.header?.notice } : again.header
+  const notice = (isRecall ? first : again).header?.notice
+  // An outbox marks a message as deferred when it has waited, also after its first attempt.
+  const header = { ...(again.header ?? plainHeader), notice, deferred: first.header?.deferred }
   // Another device of the user may repeat an idempotency key.
   const repeated = marked({ ...again, header, deviceId: first.deviceId }, first.header ?? {})
   const isErased = isRecalled(first) || first.header?.kind === messageKinds.hidden

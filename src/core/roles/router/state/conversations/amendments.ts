@@ -258,12 +258,12 @@ function applyToPins(amended: AmendedRow, { msgid, header }: Message, viewers: n
 function addErased(amended: AmendedRow, session: string, target: Message | undefined): void {
   if (target === undefined || !isRecalled(target) || target.header!.withheld === true) return
   if (isUncounted(target)) return
-  amended.erased = withErased(amended.erased, target.msgid, recipientsOf(session, target.from))
+  amended.erased = withErased(amended.erased, target.msgid, recipientsOf(session, target))
 }
 
-/** The `viewers` for which a message of this sender can be unread. */
-export function recipientsOf(session: string, from: string): number {
-  return isGroup(session) ? allViewers : allViewers & ~viewerBit(session, from)
+/** The `viewers` for which a message can be unread. */
+export function recipientsOf(session: string, { from, header }: Message): number {
+  return isGroup(session) || header?.reminder ? allViewers : allViewers & ~viewerBit(session, from)
 }
 
 /**

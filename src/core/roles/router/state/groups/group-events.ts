@@ -37,6 +37,9 @@ export interface GroupRows {
 export const formerMembersPerShard = 256
 export const formerMembersPerBucket = 32
 
+/** Of more unread deferred messages of one member, the oldest count as unread for that member. */
+export const deferredMax = 1_000
+
 /**
  * In a page or a batch, the size of an event counts this many times, because a copy writes rows for
  * each of its users.
@@ -97,9 +100,14 @@ function countContent({ groups, rows, group }: GroupRows, message: Message): voi
   const { msgid, from, header } = message
   if (groups.member(rows, group, from) !== undefined) {
     const sender = groups.activity(rows, group, from)
-    // A piece of a base may already have brought the msgid of a later message of this sender.
-    const sentTo = Math.max(msgid, sender.sentTo)
-    groups.activities.touch(Object.assign(sender, { sentTo, mentions: [] }))
+    if (header?.deferred) {
+      const earlier = sender.deferred.filter(id => id < msgid)
+      sender.deferred = [...earlier, msgid].slice(-deferredMax)
+    } else {
+      // A piece of a base may already have brought the msgid of a later message of this sender.
+      Object.assign(sender, { sentTo: Math.max(msgid, sender.sentTo), mentions: [], deferred: [] })
+    }
+    groups.activities.touch(sender)
   }
   for (const uid of header?.mentions ?? []) {
     if (uid === from || !isPresent(groups.member(rows, group, uid))) continue

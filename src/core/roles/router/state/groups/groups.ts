@@ -93,10 +93,12 @@ interface ShardRow extends Row {
 
 /** What the messages of a group say about one member. */
 export interface ActivityRow extends Row {
-  /** The member's newest content message. */
+  /** The member's newest content message that is not deferred. */
   sentTo: number
   /** The newest messages after `sentTo` that mention the member, ascending. */
   mentions: number[]
+  /** The member's newest deferred messages after `sentTo`, ascending. They are not unread. */
+  deferred: number[]
   /** The time of the member's newest content message in slow mode; 0 = none. */
   pacedAtMs: number
 }
@@ -123,6 +125,8 @@ export interface OutsiderRow extends Row {
 const outsiderFields = struct({ excludedUntilMs: uint(), requestedAtMs: uint() })
 const shardList = list(u8())
 const activityFields = struct({ sentTo: uint(), mentions: list(uint()) })
+const msgidList = list(uint())
+const noActivity = () => ({ sentTo: 0, mentions: [], deferred: [], pacedAtMs: 0 })
 const noRoster = () => ({ shards: [], isLarge: false, area: 0 })
 const stagedFields = struct({ first: uint(), next: uint(), area: uint(), atMs: uint() })
 const nothingStaged = { first: 0, next: 0, area: 0, atMs: 0 }
@@ -202,15 +206,18 @@ export class Groups {
       version: 1,
       move: 'derived',
       of: rowOwners.session,
-      extraBytes: row => 8 * row.mentions.length,
-      blank: key => ({ key, dirty: false, sentTo: 0, mentions: [], pacedAtMs: 0 }),
+      extraBytes: row => 8 * (row.mentions.length + row.deferred.length),
+      blank: key => ({ key, dirty: false, ...noActivity() }),
       read: (row, reader) => {
         Object.assign(row, activityFields.read(reader))
         if (reader.remaining > 0) row.pacedAtMs = reader.varint()
+        if (reader.remaining > 0) row.deferred = msgidList.read(reader)
       },
       write: (row, writer) => {
-        if (row.sentTo + row.mentions.length + row.pacedAtMs > 0) activityFields.write(writer, row)
-        if (row.pacedAtMs > 0) writer.varint(row.pacedAtMs)
+        const hasMore = row.pacedAtMs + row.deferred.length > 0
+        if (hasMore || row.sentTo + row.mentions.length > 0) activityFields.write(writer, row)
+        if (hasMore) writer.varint(row.pacedAtMs)
+        if (row.deferred.length > 0) msgidList.write(writer, row.deferred)
       }
     })
     this.homes = new SlotTable<HomeRow>(catalog, {
@@ -425,7 +432,7 @@ export class Groups {
       return
     this.threads.forget(rows, group, uid)
     const activity = this.activity(noRows, group, uid)
-    this.activities.touch(Object.assign(activity, { sentTo: 0, mentions: [], pacedAtMs: 0 }))
+    this.activities.touch(Object.assign(activity, noActivity()))
   }
 
   /** Deletes all derived rows. Those of a large roster follow later: see `replaced`. */

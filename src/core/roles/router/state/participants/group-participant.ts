@@ -76,7 +76,7 @@ export class GroupParticipant implements Participant {
     return latestFor(this.member, this.row.latest)
   }
 
-  /** Joining and sending move the read cursor, without a change of its row. */
+  /** Joining and sending move the read cursor without a change of its row; `deferred` does not. */
   get readTo(): number {
     return Math.max(this.#listing.readTo, this.sentTo, lastInterval(this.member).from)
   }
@@ -102,16 +102,23 @@ export class GroupParticipant implements Participant {
     const all = ordinalAt(this.#rows, row, latest) - ordinalAt(this.#rows, row, readTo)
     const omitted = threads.countOmitted(this.#rows, row, Math.max(readTo + 1, row.first), latest)
     // Ordinals may repeat after a break.
-    return Math.max(all - omitted, 0)
+    return Math.max(all - omitted - this.#ownUnread().length, 0)
   }
 
   mentions(): number[] {
     const { row, readTo, latest } = this
     if (readTo >= latest) return []
     const ofAll = this.#tables.groups.threads.mentions.get(this.#rows, row, allMembers)
+    const own = this.#activity.deferred
     return [...new Set([...this.#activity.mentions, ...ofAll.map(({ msgid }) => msgid)])]
-      .filter(id => id > readTo && id >= row.first && id <= latest)
+      .filter(id => id > readTo && id >= row.first && id <= latest && !own.includes(id))
       .sort((a, b) => a - b)
+  }
+
+  /** The member's own messages above the cursor. */
+  #ownUnread(): number[] {
+    const { row, readTo, latest } = this
+    return this.#activity.deferred.filter(id => id > readTo && id >= row.first && id <= latest)
   }
 
   preview(): Preview {

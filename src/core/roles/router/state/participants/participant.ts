@@ -13,7 +13,7 @@ export interface ReadProgress {
   readonly latest: number
   /** The read cursor. */
   readonly readTo: number
-  /** The user's own newest content message; 0 for none. */
+  /** The user's own newest content message; 0 for none. In a group it is not a deferred one. */
   readonly sentTo: number
   /** The number of content messages of others above the cursor. */
   unread(): number

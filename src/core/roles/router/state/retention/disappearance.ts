@@ -60,11 +60,17 @@ export function applyDisappearance(
     }
     amendments.expire(rows, row, msgid)
     groups.threads.remove(rows, row, message)
+    if (header?.deferred && isGroup(row.session)) {
+      // The runs below omit the message for all members, so its sender must not omit it again.
+      const sender = groups.activity(rows, row, from)
+      sender.deferred = sender.deferred.filter(id => id !== msgid)
+      groups.activities.touch(sender)
+    }
     if (header?.withheld === true || countErased(erased, msgid, msgid) > 0) continue
     // In a conversation of two, an uncounted notice was never unread. In a group, it was omitted
     // from the count only until now, so it needs a stub in the runs.
     if (isUncounted(message) && !isGroup(row.session)) continue
-    runs = withErased(runs, ordinalOf(message)!, recipientsOf(row.session, from))
+    runs = withErased(runs, ordinalOf(message)!, recipientsOf(row.session, message))
   }
   retention.timers.putStubs(rows, row, runs)
 }

@@ -1,4 +1,5 @@
 import { decodeMessage } from '#protocol/content/stored-message.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
 import { isContent, isUncounted } from '#protocol/packets/message-header.ts'
 import { positionOf } from '#protocol/session.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
@@ -15,6 +16,14 @@ export const examinedMax = 512
  */
 export function isContact({ state }: SessionRow, position: number): boolean {
   return state.members[1 - position]!.sent > 0
+}
+
+/**
+ * The position of the member as whose message this one counts; −1 for none. In a user's own notes,
+ * the user has position 0. A reminder counts for position 1, so that it is unread.
+ */
+export function senderPosition(session: string, { from, header }: Message): number {
+  return header?.reminder ? 1 : positionOf(session, from)
 }
 
 /**
@@ -51,7 +60,7 @@ function countPeer(
     if (found === undefined) return { count, reached: to }
     const message = decodeMessage(found.row)
     const isCounted = isContent(message) && !message.header?.withheld && !isUncounted(message)
-    if (isCounted && positionOf(session, message.from) === 1 - position) count++
+    if (isCounted && senderPosition(session, message) === 1 - position) count++
     reached = found.msgid
   }
   return { count, reached }

@@ -103,11 +103,10 @@ export class FollowedThreads {
           msgid >= row.first && msgid <= row.latest && msgid > clearedTo && mayRead(member, msgid)
       )
     // A mention does not skip the replies of a thread that the member has chosen to follow.
-    const seenTo = isChosen
-      ? replies.findLast(reply => reply.from === member.uid)?.msgid
-      : involved?.seenTo
+    const seenTo = isChosen ? this.#lastOwn(replies, mark.readTo) : involved?.seenTo
     const readTo = Math.max(mark?.readTo ?? 0, seenTo ?? 0, repliedTo, lastInterval(member).from)
-    const later = following ? replies.filter(({ msgid }) => msgid > readTo) : []
+    const isLater = ({ msgid, from }: Reply): boolean => msgid > readTo && from !== member.uid
+    const later = following ? replies.filter(isLater) : []
     const broadcasts = new Set(groups.threads.broadcastsAmong(rows, row, later).map(msgidOf))
     const mainReadTo =
       broadcasts.size > 0 ? GroupParticipant.of(this.#state, rows, row, this.#user)!.readTo : 0
@@ -144,9 +143,11 @@ export class FollowedThreads {
     }
     const read = [...cursors].flatMap(([root, markedTo]) => {
       const replies = threads.replies.get(this.#rows, this.#row, root)
-      const listedTo = replies.findLast(({ from }) => from === this.#user.uid)?.msgid ?? 0
-      const sentTo = Math.max(listedTo, this.#repliedTo(root))
-      return replies.filter(({ msgid }) => msgid > after && msgid <= Math.max(markedTo, sentTo))
+      const readTo = Math.max(markedTo, this.#lastOwn(replies, after), this.#repliedTo(root))
+      // The count of the main timeline already omits the member's own deferred broadcasts.
+      return replies.filter(
+        ({ msgid, from }) => msgid > after && msgid <= readTo && from !== this.#user.uid
+      )
     })
     return new Set(threads.broadcastsAmong(this.#rows, this.#row, read).map(msgidOf))
   }
@@ -191,6 +192,15 @@ export class FollowedThreads {
     return true
   }
 
+  /** The member's last reply after a msgid that is not deferred, or 0. */
+  #lastOwn(replies: readonly Reply[], after: number): number {
+    const isPosition = ({ msgid, from }: Reply): boolean =>
+      from === this.#user.uid &&
+      msgid > after &&
+      !readMessage(this.#rows, this.#row, msgid)?.header?.deferred
+    return replies.findLast(isPosition)?.msgid ?? 0
+  }
+
   /**
    * The member's last reply, or 0. The list of replies loses one that is recalled or has
    * disappeared, but the involvement keeps its msgid as `seenTo`.
@@ -202,7 +212,7 @@ export class FollowedThreads {
     if (seenTo === last) return seenTo
     const message = readMessage(this.#rows, this.#row, seenTo)
     const isOwnReply = message?.from === this.#user.uid && message.header?.thread?.root === root
-    return isOwnReply && isContent(message) ? seenTo : 0
+    return isOwnReply && isContent(message) && !message.header?.deferred ? seenTo : 0
   }
 
   /**

@@ -111,8 +111,9 @@ function involve(
   const known = involvements.get(rows, group, uid).find(entry => entry.root === root)
   const last = uid === from || header!.mentions.includes(uid) ? msgid : root
   if (known !== undefined && last <= known.last) return false
-  // A writer has seen the thread. For a member who is new to it, only this reply is unread.
-  const seenTo = uid === from ? msgid : (known?.seenTo ?? msgid - 1)
+  // A writer has seen the thread, unless the reply is deferred. For a member who is new to the
+  // thread, the earlier replies are not unread.
+  const seenTo = uid === from && !header!.deferred ? msgid : (known?.seenTo ?? msgid - 1)
   // While the mentions of one user are the only cause, a block of that user can hide the thread.
   const by = uid !== from && uid !== author && (known?.by ?? from) === from ? from : ''
   involvements.update(rows, group, uid, all =>

@@ -274,6 +274,104 @@ final class Api {
     if (following case final value?) 'following': value,
   }, (_) {}, hasEffects: true);
 
+  /// Schedules a message. It is sent once, as if the user sent it then: bans, blocks, the rules of
+  /// the group and hooks apply. After a refusal it stays in the list, and the user gets a notice.
+  ///
+  /// * [to]: The uid of the recipient.
+  /// * [group]: The name of a group.
+  /// * [session]: The id of a conversation.
+  /// * [text]: A plain text of at most 64 KiB.
+  /// * [content]: A text with mentions, files or other parts.
+  /// * [atMs]: The time, at most 366 days ahead.
+  /// * [localTime]: Instead of `atMs`: a time on the clocks of `timeZone`, such as
+  /// `2027-03-28T09:00`. A time that daylight saving time skips moves forward by the gap. Of a
+  /// repeated time, the first one counts.
+  /// * [timeZone]: With `localTime`: a name such as `Europe/Berlin`.
+  Future<ScheduledId> scheduleMessage({
+    String? to,
+    String? group,
+    String? session,
+    String? text,
+    Content? content,
+    int? atMs,
+    String? localTime,
+    String? timeZone,
+  }) => _call('schedule-message', {
+    if (to case final value?) 'to': value,
+    if (group case final value?) 'group': value,
+    if (session case final value?) 'session': value,
+    if (text case final value?) 'text': value,
+    if (content case final value?) 'content': value.toJson(),
+    if (atMs case final value?) 'atMs': value,
+    if (localTime case final value?) 'localTime': value,
+    if (timeZone case final value?) 'timeZone': value,
+  }, ScheduledId.fromJson, hasEffects: true);
+
+  /// Sets a reminder. It arrives once, as an unread notice in the user's own notes.
+  ///
+  /// * [text]: What the reminder says.
+  /// * [about]: The message to which it refers. The reminder has none of its text.
+  /// * [atMs]: The time, at most 366 days ahead.
+  /// * [localTime]: Instead of `atMs`: a time on the clocks of `timeZone`, such as
+  /// `2027-03-28T09:00`. A time that daylight saving time skips moves forward by the gap. Of a
+  /// repeated time, the first one counts.
+  /// * [timeZone]: With `localTime`: a name such as `Europe/Berlin`.
+  Future<ScheduledId> createReminder({
+    String? text,
+    MessageRef? about,
+    int? atMs,
+    String? localTime,
+    String? timeZone,
+  }) => _call('create-reminder', {
+    if (text case final value?) 'text': value,
+    if (about case final value?) 'about': value.toJson(),
+    if (atMs case final value?) 'atMs': value,
+    if (localTime case final value?) 'localTime': value,
+    if (timeZone case final value?) 'timeZone': value,
+  }, ScheduledId.fromJson, hasEffects: true);
+
+  /// Lists the reminders and scheduled messages of a user that wait or have failed. A key with a
+  /// tenant gets only those within the tenant.
+  Future<ListScheduledResponse> listScheduled() => _call('list-scheduled', {
+  }, ListScheduledResponse.fromJson, hasEffects: false);
+
+  /// Changes the time or the content of a reminder or a scheduled message. One that has failed
+  /// waits again. If it is too late, the problem is `ALREADY_SENT`.
+  ///
+  /// * [id]: Its id.
+  /// * [text]: Replaces the whole content by a plain text.
+  /// * [content]: Replaces the content of a message.
+  /// * [atMs]: The time, at most 366 days ahead.
+  /// * [localTime]: Instead of `atMs`: a time on the clocks of `timeZone`, such as
+  /// `2027-03-28T09:00`. A time that daylight saving time skips moves forward by the gap. Of a
+  /// repeated time, the first one counts.
+  /// * [timeZone]: With `localTime`: a name such as `Europe/Berlin`.
+  Future<void> updateScheduled({
+    required String id,
+    String? text,
+    Content? content,
+    int? atMs,
+    String? localTime,
+    String? timeZone,
+  }) => _call('update-scheduled', {
+    'id': id,
+    if (text case final value?) 'text': value,
+    if (content case final value?) 'content': value.toJson(),
+    if (atMs case final value?) 'atMs': value,
+    if (localTime case final value?) 'localTime': value,
+    if (timeZone case final value?) 'timeZone': value,
+  }, (_) {}, hasEffects: true);
+
+  /// Cancels a reminder or a scheduled message. After a success it is never sent. If it is too
+  /// late, the problem is `ALREADY_SENT`.
+  ///
+  /// * [id]: Its id.
+  Future<void> cancelScheduled({
+    required String id,
+  }) => _call('cancel-scheduled', {
+    'id': id,
+  }, (_) {}, hasEffects: true);
+
   /// Finds the messages that a user may read and that contain all words, the newest first. Words
   /// match as a whole, without case and accents; Chinese matches anywhere. A key with a tenant
   /// gets only messages of conversations within the tenant.

@@ -299,6 +299,18 @@ extension type const ErrorCode(String name) {
   /// The search has no word, or an invalid position.
   static const badSearch = ErrorCode('BAD_SEARCH');
 
+  /// The user has no reminder or scheduled message with this id.
+  static const scheduledNotFound = ErrorCode('SCHEDULED_NOT_FOUND');
+
+  /// The reminder or scheduled message has already been sent.
+  static const alreadySent = ErrorCode('ALREADY_SENT');
+
+  /// The scheduled message could not be sent within a day after its time.
+  static const scheduleMissed = ErrorCode('SCHEDULE_MISSED');
+
+  /// The scheduled message is from a backup, and may have been sent, changed or cancelled since.
+  static const scheduleRestored = ErrorCode('SCHEDULE_RESTORED');
+
   /// The link was already used, has expired, or was replaced by a newer one.
   static const invitationInvalid = ErrorCode('INVITATION_INVALID');
 

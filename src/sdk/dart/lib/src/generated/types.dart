@@ -1058,6 +1058,27 @@ final class ListReactorsResponse {
   };
 }
 
+/// The reminders and scheduled messages of a user.
+final class ListScheduledResponse {
+  /// Creates a value from its fields.
+  const ListScheduledResponse({
+    this.items = const [],
+  });
+
+  /// Reads the JSON form of the server API.
+  factory ListScheduledResponse.fromJson(Json json) => ListScheduledResponse(
+    items: json['items'] == null ? const [] : List.unmodifiable((json['items'] as List<Object?>).map((e) => Scheduled.fromJson(e as Json))),
+  );
+
+  /// At most 300, the earliest first.
+  final List<Scheduled> items;
+
+  /// The JSON form of the server API.
+  Json toJson() => {
+    if (items.isNotEmpty) 'items': [for (final e in items) e.toJson()],
+  };
+}
+
 /// The threads that a user follows.
 final class ListThreadsResponse {
   /// Creates a value from its fields.
@@ -1188,6 +1209,33 @@ final class Message {
     if (thread case final value?) 'thread': value,
     if (broadcast case final value?) 'broadcast': value,
     if (replies case final value?) 'replies': value.toJson(),
+  };
+}
+
+/// Names a message.
+final class MessageRef {
+  /// Creates a value from its fields.
+  const MessageRef({
+    required this.session,
+    required this.msgid,
+  });
+
+  /// Reads the JSON form of the server API.
+  factory MessageRef.fromJson(Json json) => MessageRef(
+    session: json['session'] as String,
+    msgid: json['msgid'] as int,
+  );
+
+  /// The id of its conversation.
+  final String session;
+
+  /// Its position.
+  final int msgid;
+
+  /// The JSON form of the server API.
+  Json toJson() => {
+    'session': session,
+    'msgid': msgid,
   };
 }
 
@@ -1344,6 +1392,97 @@ final class Replies {
   Json toJson() => {
     'count': count,
     if (uids.isNotEmpty) 'uids': uids,
+  };
+}
+
+/// A reminder or a scheduled message that has not been sent.
+final class Scheduled {
+  /// Creates a value from its fields.
+  const Scheduled({
+    required this.id,
+    required this.kind,
+    required this.state,
+    required this.atMs,
+    required this.session,
+    required this.content,
+    this.about,
+    this.error,
+  });
+
+  /// Reads the JSON form of the server API.
+  factory Scheduled.fromJson(Json json) => Scheduled(
+    id: json['id'] as String,
+    kind: json['kind'] as String,
+    state: json['state'] as String,
+    atMs: json['atMs'] as int,
+    session: json['session'] as String,
+    content: Content.fromJson(json['content'] as Json),
+    about: json['about'] == null ? null : MessageRef.fromJson(json['about'] as Json),
+    error: json['error'] == null ? null : json['error'] as String,
+  );
+
+  /// For `UpdateScheduled` and `CancelScheduled`.
+  final String id;
+
+  /// What it is. One of `message`, `reminder`.
+  final String kind;
+
+  /// A message that has `failed` stays until it is changed or cancelled. One of `waiting`,
+  /// `failed`.
+  final String state;
+
+  /// Its time.
+  final int atMs;
+
+  /// The conversation of a message. For a reminder, the user's own notes.
+  final String session;
+
+  /// Its text and other parts.
+  final Content content;
+
+  /// The message to which a reminder refers.
+  final MessageRef? about;
+
+  /// Why it has failed: the code of an error, such as `NOT_MEMBER`.
+  final String? error;
+
+  /// The JSON form of the server API.
+  Json toJson() => {
+    'id': id,
+    'kind': kind,
+    'state': state,
+    'atMs': atMs,
+    'session': session,
+    'content': content.toJson(),
+    if (about case final value?) 'about': value.toJson(),
+    if (error case final value?) 'error': value,
+  };
+}
+
+/// A reminder or a message that is scheduled.
+final class ScheduledId {
+  /// Creates a value from its fields.
+  const ScheduledId({
+    required this.id,
+    required this.atMs,
+  });
+
+  /// Reads the JSON form of the server API.
+  factory ScheduledId.fromJson(Json json) => ScheduledId(
+    id: json['id'] as String,
+    atMs: json['atMs'] as int,
+  );
+
+  /// For `UpdateScheduled` and `CancelScheduled`.
+  final String id;
+
+  /// Its time.
+  final int atMs;
+
+  /// The JSON form of the server API.
+  Json toJson() => {
+    'id': id,
+    'atMs': atMs,
   };
 }
 

@@ -1,0 +1,25 @@
+import { refusal } from './error-code-entry.ts'
+
+/** Errors of reminders and scheduled messages. No gateway sends them. */
+export const scheduleErrors = {
+  SCHEDULED_NOT_FOUND: refusal(
+    961,
+    'The user has no reminder or scheduled message with this id.',
+    'List them again. The cluster remembers one that was sent or cancelled for a day.'
+  ),
+  ALREADY_SENT: refusal(
+    962,
+    'The reminder or scheduled message has already been sent.',
+    'Edit or recall the message instead.'
+  ),
+  SCHEDULE_MISSED: refusal(
+    963,
+    'The scheduled message could not be sent within a day after its time.',
+    'Give it a new time, or cancel it.'
+  ),
+  SCHEDULE_RESTORED: refusal(
+    964,
+    'The scheduled message is from a backup, and may have been sent, changed or cancelled since.',
+    'Change it to confirm it, or cancel it.'
+  )
+} as const

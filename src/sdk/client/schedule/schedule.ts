@@ -1,0 +1,111 @@
+import * as rules from '@ringset/core/protocol/arguments.ts'
+import type { Content } from '@ringset/core/protocol/content/content-types.ts'
+import type {
+  MessageRef,
+  Scheduled,
+  ScheduleTime
+} from '@ringset/core/protocol/content/schedule-types.ts'
+import type { BasicClient } from '../api.ts'
+import { sessionOf } from '../client-arguments.ts'
+import type { CallOptions, Recipient } from '../message-api.ts'
+import { freshKeyId, idOfKey } from '../sending/message-key.ts'
+
+export interface ScheduleOptions extends CallOptions {
+  /** Idempotency key: further calls with it have no effect, until a day after the item ends. */
+  readonly key?: string | undefined
+}
+
+/** A reminder has a text, refers to a message, or both. */
+export interface Reminder {
+  readonly text?: string | undefined
+  /** The reminder has none of its text, so a recall or a loss of access needs no second step. */
+  readonly about?: MessageRef | undefined
+}
+
+/**
+ * Reminders and scheduled messages. The cluster sends each one once, also while all devices are
+ * off. The client needs an entry point, and the cluster feature level 7. Calls reject as
+ * `client.request` does.
+ */
+export class Schedule {
+  readonly #client: Pick<BasicClient, 'request' | 'uid'>
+
+  constructor(client: Pick<BasicClient, 'request' | 'uid'>) {
+    this.#client = client
+  }
+
+  /**
+   * Schedules a message. It is sent with the permissions that the user has at its time. After a
+   * refusal it stays in `list`, and the user's own notes get a notice.
+   * @param body its `fields` cannot have bytes.
+   * @throws BODY_TOO_LARGE, FILE_NOT_ATTACHABLE, STORAGE_QUOTA_EXCEEDED, BAD_REQUEST for a time
+   * that is not within the next 366 days, and refusals such as NOT_MEMBER
+   */
+  async send(
+    to: Recipient | string,
+    body: string | Content,
+    time: ScheduleTime,
+    options?: ScheduleOptions
+  ): Promise<Pick<Scheduled, 'id' | 'atMs'>> {
+    const session = sessionOf(this.#client.uid, to, 'send.to')
+    return await this.#add('messages', { session, ...fieldsOf(body), ...time }, options)
+  }
+
+  /**
+   * Sets a reminder. It arrives in the user's own notes, as an unread message with `isReminder`.
+   * @throws like `send`
+   */
+  remind(
+    { text, about }: Reminder,
+    time: ScheduleTime,
+    options?: ScheduleOptions
+  ): Promise<Pick<Scheduled, 'id' | 'atMs'>> {
+    const ref = about && { session: about.session, msgid: about.msgid }
+    return this.#add('reminders', { text, about: ref, ...time }, options)
+  }
+
+  /** The items that wait or have failed, the earliest first. */
+  list(options?: CallOptions): Promise<Scheduled[]> {
+    return this.#client.request('GET', 'scheduled', options)
+  }
+
+  /**
+   * Changes the time, the whole content, or both. A message that has failed waits again.
+   * @throws ALREADY_SENT, SCHEDULED_NOT_FOUND, and like `send`
+   */
+  async change(
+    id: string,
+    { body, time }: { readonly body?: string | Content; readonly time?: ScheduleTime },
+    options?: CallOptions
+  ): Promise<void> {
+    await this.#post('change', { id, ...(body !== undefined && fieldsOf(body)), ...time }, options)
+  }
+
+  /**
+   * If it resolves, the item is never sent.
+   * @throws ALREADY_SENT, SCHEDULED_NOT_FOUND
+   */
+  async cancel(id: string, options?: CallOptions): Promise<void> {
+    await this.#post('cancel', { id }, options)
+  }
+
+  async #add(path: string, fields: object, { key, ...options }: ScheduleOptions = {}) {
+    const id = key === undefined ? freshKeyId() : idOfKey(rules.key(key, 'options.key'))
+    const body = { ...fields, id: id.toString(36) }
+    return await this.#post<Pick<Scheduled, 'id' | 'atMs'>>(path, body, options)
+  }
+
+  #post<T>(path: string, body: object, options: CallOptions | undefined): Promise<T> {
+    return this.#client.request('POST', `scheduled/${path}`, { ...options, body, idempotent: true })
+  }
+}
+
+function fieldsOf(body: string | Content): object {
+  if (typeof body === 'string') return { text: body }
+  // JSON would change bytes into an object with a field for each of them.
+  JSON.stringify(body, function (this: Record<string, unknown>, name, value) {
+    if (this[name] instanceof Uint8Array) throw rules.invalid('body', 'without bytes', this[name])
+    return value
+  })
+  return { content: body }
+}

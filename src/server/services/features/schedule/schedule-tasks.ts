@@ -1,0 +1,171 @@
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { isFinalRefusal } from '@ringset/core/base/errors.ts'
+import { encodeBody } from '@ringset/core/protocol/content/content.ts'
+import type { Content } from '@ringset/core/protocol/content/content-types.ts'
+import { scheduleNotices } from '@ringset/core/protocol/content/schedule-types.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import {
+  type ScheduledRecord,
+  scheduleLimits
+} from '@ringset/core/protocol/records/schedule-records.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
+import { taskRetryMs } from '../../foundation/records/records.ts'
+import { hasEnded, ScheduleStore, type StoredItem, turnOf } from './schedule-store.ts'
+
+/** A message is tried again for this time while the hook fails. */
+const hookPatienceMs = 600_000
+/** The longest pause of an item that waits for a takeover, or for the end of a ban. */
+const pauseMaxMs = 86_400_000
+/** The search for an earlier message passes at most this many that have been cancelled. */
+const predecessorsMax = 16
+
+/** Whether a message may have been sent, changed or cancelled since the backup of a restore. */
+export function isFromBackup(item: ScheduledRecord, table: RoutingTable | undefined): boolean {
+  return item.kind === 'message' && table !== undefined && item.clusterId !== table.clusterId
+}
+
+/** The notice of a reminder. It names the message, and has none of its text. */
+export function reminderContent(
+  id: string,
+  { about }: Pick<ScheduledRecord, 'about'>,
+  { text }: Content
+): Content {
+  const fields = { id, ...about }
+  return { text: `⏰ ${text}`.trim(), customType: scheduleNotices.reminder, fields }
+}
+
+function unsentContent({ key: id, value: { session, error = '' } }: StoredItem): Content {
+  const reason = errorCodes[error as ErrorCode]?.summary ?? error
+  const text = `A scheduled message was not sent. ${reason}`
+  return { text, customType: scheduleNotices.unsent, fields: { id, session, error } }
+}
+
+/**
+ * Sends the reminders and the scheduled messages that are due (ADR 380). A task may run any number
+ * of times, also in several processes at once. Each run first settles the attempt before it.
+ */
+export class ScheduleTasks {
+  readonly #context: ServiceContext
+  readonly #store: ScheduleStore
+
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#store = new ScheduleStore(context.records)
+  }
+
+  /** Makes this process run the tasks. */
+  handle(): void {
+    this.#store.handlePermits()
+    this.#context.records.onDue(this.#store.items, item => this.#run(item))
+  }
+
+  /** An item is deleted if this resolves without a write, which only an ended one must do. */
+  async #run(item: StoredItem): Promise<void> {
+    if (hasEnded(item.value)) return
+    const msgid = await this.#store.settle(item)
+    if (msgid > 0) await this.#finish(item, msgid)
+    else if (!isProduction(this.#context.table().table)) await this.#pause(item)
+    else if (item.value.state === 'failed') await this.#notify(item, unsentContent(item))
+    else {
+      const [content] = await this.#store.contents([item])
+      if (content === undefined) await this.#pause(item)
+      else if (item.value.kind === 'message') await this.#send(item, content)
+      else await this.#notify(item, reminderContent(item.key, item.value, content))
+    }
+  }
+
+  async #send(due: StoredItem, body: Content): Promise<void> {
+    const { asUser, table, clock } = this.#context
+    if (isFromBackup(due.value, table().table)) return await this.#fail(due, 'SCHEDULE_RESTORED')
+    const lateMs = clock.wallMs() - due.value.atMs
+    if (lateMs > scheduleLimits.lateMs) return await this.#fail(due, 'SCHEDULE_MISSED')
+    if (await this.#followsAnother(due)) {
+      const waitedMs = clock.wallMs() - turnOf(due.value)
+      return await this.#pause(due, Math.min(waitedMs / 4, taskRetryMs))
+    }
+    const { session } = due.value
+    await this.#attempt(
+      due,
+      permit => asUser(due.owner).append({ session, body, deferred: true }, { permit }),
+      (item, code) =>
+        code === 'HOOK_FAILED' && lateMs < hookPatienceMs
+          ? this.#pause(item)
+          : this.#fail(item, code)
+    )
+  }
+
+  /** Adds a notice to the user's own notes. For a banned user, it waits until the ban ends. */
+  #notify(due: StoredItem, content: Content): Promise<void> {
+    const { owner: uid } = due
+    const append = (permit: number) =>
+      this.#context.asBackend().request(uid, 'APPEND', {
+        ...encodeBody(content, 'content'),
+        uid,
+        session: p2pSession(uid, uid),
+        deviceId: 'schedule',
+        clientMsgId: firstKeyId + permit,
+        header: { ...plainHeader, notice: true, reminder: true, permit }
+      })
+    return this.#attempt(due, append, item => this.#pause(item))
+  }
+
+  /** Rejects after a temporary error, so that the task runs again. */
+  async #attempt(
+    due: StoredItem,
+    append: (permit: number) => Promise<{ readonly msgid: number }>,
+    onRefusal: (item: StoredItem, code: ErrorCode) => Promise<void>
+  ): Promise<void> {
+    const item = await this.#store.begin(due)
+    if (item === undefined) return
+    const result = await append(item.value.permit!).catch(error => {
+      if (isFinalRefusal(error)) return error.code
+      throw error
+    })
+    const msgid = typeof result === 'string' ? await this.#store.settle(item) : result.msgid
+    if (msgid > 0) await this.#finish(item, msgid)
+    // A change or a cancellation has revoked the permit. If it fails, the item is tried again.
+    else if (result !== 'DUPLICATE_EXPIRED') await onRefusal(item, result as ErrorCode)
+  }
+
+  /** A failed item has sent its notice, and stays without a due time. */
+  async #finish(item: StoredItem, msgid: number): Promise<void> {
+    const { kind, state, atMs } = item.value
+    const { metrics, clock } = this.#context
+    if (state === 'failed') await this.#store.update(item, { permit: undefined }, 0)
+    else if (await this.#store.end(item, { state: 'sent', msgid })) {
+      metrics.count(kind === 'message' ? 'scheduled_sent_total' : 'reminders_sent_total')
+      metrics.observe('scheduled_delay_ms', Math.max(clock.wallMs() - atMs, 0))
+    }
+  }
+
+  async #fail(due: StoredItem, error: ErrorCode): Promise<void> {
+    const fields = { state: 'failed', error, permit: undefined } as const
+    const item = await this.#store.update(due, fields, this.#context.clock.wallMs() + taskRetryMs)
+    if (item === undefined) return
+    this.#context.metrics.count('scheduled_failed_total')
+    await this.#notify(item, unsentContent(item))
+  }
+
+  /** By default the pause grows with the delay, so that an item that waits long costs little. */
+  async #pause(item: StoredItem, pauseMs?: number): Promise<void> {
+    const nowMs = this.#context.clock.wallMs()
+    const backoffMs = Math.min(Math.max((nowMs - item.value.atMs) / 4, taskRetryMs), pauseMaxMs)
+    await this.#store.update(item, { permit: undefined }, nowMs + (pauseMs ?? backoffMs))
+  }
+
+  /** Whether an earlier message with the same conversation and time is still waiting. */
+  async #followsAnother({ owner, value }: StoredItem): Promise<boolean> {
+    let { after } = value
+    for (let i = 0; after !== undefined && i < predecessorsMax; i++) {
+      const earlier = (await this.#store.items.get(owner, after.id))?.value
+      if (earlier?.atMs !== value.atMs || earlier.writtenAtMs >= value.writtenAtMs) return false
+      if (earlier.state !== 'cancelled') return earlier.state === 'waiting'
+      after = earlier.after
+    }
+    return false
+  }
+}

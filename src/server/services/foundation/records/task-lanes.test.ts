@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest'
+import { TaskLanes } from './task-lanes.ts'
+
+it('the tasks of one owner do not delay that of another', async () => {
+  const lanes = new TaskLanes()
+  const begun: string[] = []
+  for (const [i, owner] of [...Array<string>(300).fill('ann'), 'bob'].entries()) {
+    lanes.add('lane', owner, `${i}`, async () => void begun.push(owner))
+  }
+  await lanes.ended()
+  expect(begun).toHaveLength(301)
+  expect(begun.indexOf('bob')).toBeLessThan(10)
+})

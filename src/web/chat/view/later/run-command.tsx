@@ -1,0 +1,58 @@
+import { slashCommandIn } from '@ringset/sdk/client'
+import { t } from '../../language/language.ts'
+import { laterTexts } from '../../language/later-texts.ts'
+import type { Chat } from '../../model/chat.ts'
+import type { Draft } from '../../model/draft.ts'
+import { PageError } from '../../model/explanation.ts'
+import { commandsOf } from '../bots/commands.ts'
+import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
+import { changeSchedule, isSchedulable, momentText } from './later-calls.ts'
+import { RemindDialog } from './later-dialogs.tsx'
+
+/** Chinese needs no space after the name. */
+const remindPattern = /^\s*\/(?:remind(?![a-z])|提醒)/i
+
+interface Typed {
+  readonly chat: Chat
+  readonly draft: Draft
+  /** Undefined in a room, which has no bots. */
+  readonly session?: string | undefined
+}
+
+/**
+ * Handles a draft that begins with a slash. Only a command of a bot in the conversation is sent
+ * without a question.
+ * @param send sends or schedules the draft as a message.
+ */
+export async function runCommand(
+  { chat, draft, session }: Typed,
+  send: () => unknown
+): Promise<void> {
+  const text = draft.message.peek()
+  // A reminder is private, so no bot can take its command.
+  if (remindPattern.test(text)) return await remind(chat, draft, text)
+  const name = slashCommandIn(text)
+  const commands = name && session ? await commandsOf(chat, session).catch(() => undefined) : []
+  // The user may have changed the text meanwhile.
+  if (text !== draft.message.peek()) return
+  if (name === undefined || commands?.some(command => command.name === name)) send()
+  else confirmAction(laterTexts().unknownCommand(name, commands !== undefined), () => void send())
+}
+
+async function remind(chat: Chat, draft: Draft, typed: string): Promise<void> {
+  const { parseReminder } = await import('../../text/reminder-phrase.ts').catch(() => {
+    throw new PageError(t.common.notLoaded)
+  })
+  const phrase = typed.replace(remindPattern, '').trim()
+  const { atMs, text } = parseReminder(phrase, new Date())
+  const clear = (): void => {
+    if (draft.message.peek() === typed) draft.text = ''
+  }
+  // The dialog also makes it clear that a reminder is for no other user or group.
+  if (atMs === undefined || !isSchedulable(atMs) || text === '' || /^[@#]/.test(phrase)) {
+    return showOverlay(<RemindDialog chat={chat} text={text} atMs={atMs} onSet={clear} />)
+  }
+  await changeSchedule(chat, schedule => schedule.remind({ text }, { atMs }))
+  clear()
+  chat.notices.inform(laterTexts().reminderSet(momentText(atMs)))
+}
