@@ -47,6 +47,7 @@ const layers = {
     'core/protocol/table',
     'core/protocol',
     'server/config',
+    'server/services/foundation/callers',
     'core/roles/route',
     'core/roles/transfer',
     'sdk/client',
@@ -58,6 +59,7 @@ const layers = {
   ],
   'server/services/foundation/users': [
     'core/base',
+    'core/protocol/table',
     'core/protocol',
     'server/services/foundation/context',
     'server/services/foundation/records'

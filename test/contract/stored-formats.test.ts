@@ -585,6 +585,17 @@ routerScript.push(
   step('forgetSlots', { slots: batch, epoch: 82, keys: [batchRow.key] })
 )
 
+const guestValue = Buffer.from('{"sinceMs":1,"untilMs":1900000000000,"invitedBy":"root"}')
+const guestRecord = { value: guestValue, dueAtMs: 0, isTask: false }
+routerScript.push(
+  step('writeRecords', {
+    ...ann,
+    owner: 'ann',
+    id: 80,
+    changes: [{ key: 'u/local-guest/ann', version: 0, content: guestRecord }]
+  })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

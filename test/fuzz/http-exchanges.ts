@@ -126,6 +126,7 @@ const consoleReads = Object.keys({
   'all-people': 0,
   groups: 0,
   'team-links': 0,
+  guests: 0,
   calls: 0,
   choices: 0,
   user: 0,

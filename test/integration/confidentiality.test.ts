@@ -3,9 +3,12 @@
  * outsider. See "Confidentiality" in docs/internals/testing.md. The tests build on each other.
  */
 
+import { isDeepStrictEqual } from 'node:util'
 import { groupChoices } from '@ringset/core/protocol/group-settings.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { hasEffects } from '@ringset/server/services/api/dispatcher.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { unansweredKinds } from '../support/access-probes.ts'
 import { Device, portsOf } from '../support/confidentiality/device.ts'
 import { Filler } from '../support/confidentiality/fill.ts'
 import { declaredOperations, type Operation } from '../support/confidentiality/operations.ts'
@@ -79,6 +82,10 @@ function scenesOf(caller: Caller, operation: Operation, places: Place[], joins: 
 const isJoin = ({ name }: Operation, { change }: { change?: unknown }): boolean =>
   name === 'JoinGroup' || (change as { action: string } | undefined)?.action === 'join'
 
+const isLeave = ({ name }: Operation, { change }: { change?: unknown }, scene: Scene): boolean =>
+  scene.caller.joined.has(scene.place) &&
+  (name === 'LeaveGroup' || (change as { action: string } | undefined)?.action === 'leave')
+
 /** The ports of one family take turns. A long run uses all of them for each request. */
 async function attack(
   caller: Caller,
@@ -90,6 +97,8 @@ async function attack(
     for (const scene of scenesOf(caller, operation, places, joins)) {
       for (const request of requestsOf(operation, scene)) {
         if (isJoin(operation, request) !== joins) continue
+        // A guest could not return to the group.
+        if (caller.relation === 'guest' && isLeave(operation, request, scene)) continue
         // The event of a join can arrive before its answer.
         if (joins && mayJoin(scene)) caller.joined.add(scene.place)
         for (const port of isLongRun ? all : [all[++turn % all.length]!]) {
@@ -102,9 +111,12 @@ async function attack(
 }
 
 const mayJoin = ({ caller, place }: Scene): boolean =>
-  place.settings?.joining === 'open' && isActive(place) && caller.relation !== 'removed'
+  place.settings?.joining === 'open' &&
+  isActive(place) &&
+  !['removed', 'guest'].includes(caller.relation)
 
-const readingRoutes = /^GET |\/(profiles|profile-picture|find-\w+|streams|commands|list|sync)$/
+const readingRoutes =
+  /^GET |\/(profiles|profile-picture|find-\w+|streams|commands|list|sync|groups-with-guests)$/
 const changingKinds = /^(SEND|ROOM_SEND|GROUP_CHANGE|RETENTION|SETTINGS|PRIVACY|VISIBILITY)$/
 
 function onlyReads(operation: Operation): boolean {
@@ -185,7 +197,46 @@ it('an attempt to join shows no more than the group permits', { timeout }, async
   expect(takeLeaks()).toEqual([])
   const labelsOf = (caller: Caller) => [...world.markers.seenBy(caller)].map(({ label }) => label)
   expect(labelsOf(world.people.stranger)).toContain('file content')
+  expect(labelsOf(world.people.guest)).toEqual(expect.arrayContaining(['file content', 'status']))
   expect(labelsOf(world.owner)).toContain(`text of ${world.people.stranger.name}`)
+})
+
+/** The request with a name that does not exist in place of each name of the victim's world. */
+function withUnusedNames(value: unknown): unknown {
+  if (typeof value === 'string') {
+    return value.replace(/vera|finn|helper|lobby|closed|approval|open/g, '$&x')
+  }
+  if (Array.isArray(value)) return value.map(withUnusedNames)
+  if (value?.constructor !== Object) return value
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, withUnusedNames(one)]))
+}
+
+it('a guest gets the same outcome for a name that exists and for one that does not', {
+  timeout
+}, async () => {
+  const caller = world.people.otherGuest
+  const withVictim = p2pSession(caller.uid, victim)
+  const differences = new Set<string>()
+  for (const operation of operations) {
+    // The refusal of such a packet may arrive before or after the answer to the next one.
+    if (operation.family === 'packet' && unansweredKinds.includes(operation.kind)) continue
+    const scenes = scenesOf(caller, operation, world.fewPlaces, false)
+      .filter(({ uid, place, session }) => uid === caller.uid && session === place.session)
+      .map(one => (one.place === world.pair ? { ...one, session: withVictim } : one))
+    const all = portsOf[operation.family]
+    for (const scene of scenes) {
+      for (const request of requestsOf(operation, scene)) {
+        const twin = withUnusedNames(request) as typeof request
+        if (isDeepStrictEqual(twin, request)) continue
+        const port = all[++turn % all.length]!
+        const real = await deviceOf(caller).call(port, operation, request)
+        const unused = await deviceOf(caller).call(port, operation, twin)
+        if (real !== unused) differences.add(`${operation.name}: ${real}, but ${unused} if unused`)
+      }
+    }
+  }
+  expect([...differences]).toEqual([])
+  expect(takeLeaks()).toEqual([])
 })
 
 it('the routes that only the owner may use show no secret', { timeout }, async () => {
@@ -198,7 +249,8 @@ it('the routes that only the owner may use show no secret', { timeout }, async (
 })
 
 /** They end the access or the data that other operations need, so they come last, in this order. */
-const destructive = /Remove|Revoke|Recall|Leave|Delete|Dissolve|SignOut|Reset|Ban|Deactivate|Erase/
+const destructive =
+  /Remove|Revoke|Recall|Leave|Delete|Dissolve|SignOut|Reset|Ban|Deactivate|Erase|Promote/
 
 it('a key gets only the data of its scopes', { timeout }, async () => {
   await filler.close()
@@ -213,12 +265,12 @@ it('a key gets only the data of its scopes', { timeout }, async () => {
 })
 
 /**
- * These need a role, a password, a scope that no key of a tenant has, a handler, a running call, a
- * media server, a running import, or a body that is not JSON.
+ * These need a role, a password, two scopes, a scope that no key of a tenant has, a handler, a
+ * running call, a media server, a running import, or a body that is not JSON.
  */
 const neverPermitted = [
   /\/(admin|console)\/|\/login$|\/calls\/(answer|decline|leave|media)$|^PUT \/v1\/files/,
-  /^(REQUEST|Request|SetAccountRole|SendSms|GetCallServers|ImportMessages)$/
+  /^(REQUEST|Request|SetAccountRole|InviteGuest|SendSms|GetCallServers|ImportMessages)$/
 ]
 
 it('each operation has got a request that succeeds for some caller', () => {

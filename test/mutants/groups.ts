@@ -38,6 +38,18 @@ export const groupMutants: readonly Mutant[] = [
     })
   },
   {
+    name: 'guest-is-not-confined',
+    breaks: 'A gateway does not learn at the sign-in that the user is a guest.',
+    noticedBy: ['groups'],
+    world: { groups: true, guests: true, faults: [] },
+    tamper: () => ({
+      packet: sent =>
+        sent.kind === 'REGISTER_OK'
+          ? { ...sent, payload: { ...sent.payload, guest: undefined } }
+          : sent
+    })
+  },
+  {
     name: 'recalled-reply-is-counted',
     breaks: 'A reply stays in the index of its thread after its recall.',
     noticedBy: ['groups'],

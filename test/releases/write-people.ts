@@ -61,7 +61,7 @@ export async function personalize(client: BasicClient, endpoint: PushEndpoint): 
   await client.showPresence(false)
 }
 
-/** Users with these names are banned, deactivated and erased. */
+/** Users with these names are banned, deactivated, erased and a guest. */
 export async function removeUsers({ test, entry }: ReleaseSite): Promise<void> {
   const { api } = test.cluster.control
   for (const uid of ['banned', 'deactivated', 'erased']) {
@@ -69,6 +69,8 @@ export async function removeUsers({ test, entry }: ReleaseSite): Promise<void> {
     await api.sendMessage({ from: uid, to: 'raj', text: 'goodbye' })
   }
   await api.banUser({ uid: 'banned' })
+  await api.createGroup({ group: 'visitors', owner: 'raj' })
+  await api.inviteGuest({ uid: 'guest', groups: ['visitors'] })
   await api.deactivateUser({ uid: 'deactivated' })
   await api.eraseUser({ uid: 'erased' })
   // A task removes the profile. It must not change what is observed later.

@@ -35,6 +35,7 @@ export const consoleCalls: Record<keyof Reads, 'GET'> & Record<keyof Writes, 'PO
   'all-people': 'GET',
   groups: 'GET',
   'team-links': 'GET',
+  guests: 'GET',
   'group-members': 'GET',
   calls: 'GET',
   choices: 'GET',

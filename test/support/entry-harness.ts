@@ -83,6 +83,7 @@ export class EntryHarness {
         accountService({ settings: parsed, cluster: 'test', clock, log, tokenKeys }),
         ...this.services
       ],
+      guestScopes: { requireReadable: () => Promise.reject(new Error('there are no guests')) },
       accessOf: async uid => ({
         bannedSinceMs: 0,
         notBeforeMs: await this.notBeforeMs(uid),

@@ -112,6 +112,19 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await atEntry('admin/team', { name: uid }, token)
     await api('list-team-links')
 
+    const groups = [nameOf('studio')]
+    await api('create-group', { group: groups[0], owner: uid })
+    const guests = [nameOf('gia'), nameOf('gus')] as const
+    await api('invite-guest', { uid: guests[0], groups })
+    await atEntry('admin/guests/invite', { user: guests[1], groups }, token)
+    await api('update-guest', { uid: guests[0], untilMs: 0 })
+    await atEntry('admin/guests/update', { uid: guests[1], untilMs: 0 }, token)
+    await api('list-guests')
+    await atEntry('admin/guests/list', {}, token)
+    await atEntry('groups-with-guests', { groups }, token)
+    await api('promote-guest', { uid: guests[0] })
+    await atEntry('admin/guests/promote', { uid: guests[1] }, token)
+
     const first = await atEntry('login', { user: uid, password })
     await atEntry('logout', { renewal: first.renewal })
     await atEntry('login', { user: uid, password })

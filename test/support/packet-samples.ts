@@ -305,6 +305,8 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   },
   ROOM_CHECK: { room: 'live', nonce: 9, type: 0, body: Buffer.from('hi'), uid },
   ROOM_CHECK_OK: { stored: { id: 12, atMs: 1 } },
+  GUEST_SCOPE: { uid, sessions: ['group/team', 'group/finance'], uids: ['bob', 'cy'] },
+  GUEST_SCOPE_OK: { isGuest: true, readable: ['group/team'], writable: [], visible: ['bob'] },
   MAY_ADD: { by: uid, uids: ['bob', 'cy'], isCall: true },
   MAY_ADD_OK: { refused: ['cy'], newPeers: ['cy'], unknown: ['bob'] },
   UNWATCH: { transferBootId: bootId, connIds: [130], uid },

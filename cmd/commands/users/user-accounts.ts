@@ -9,6 +9,7 @@ import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../
 import { listPages } from '../../output/list-pages.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withApi, withControl } from '../../target.ts'
+import { untilOption } from './user-guests.ts'
 
 interface LinkOptions extends ClusterOptions {
   readonly name?: string
@@ -17,6 +18,8 @@ interface LinkOptions extends ClusterOptions {
   readonly hours?: number
   readonly email?: string
   readonly phone?: string
+  readonly guest?: string[]
+  readonly until?: number
 }
 
 const roles = ['administrator', 'viewer', 'none']
@@ -35,8 +38,18 @@ export function addAccountCommands(command: Command): void {
     .option('--email <address>', 'also send the link to this address')
     .option('--phone <number>', 'also send the link by SMS, as +4915112345678')
     .addOption(lifetime('linkMs'))
+    .addOption(
+      new Option('--guest <groups...>', 'as a guest, who sees only these groups').conflicts([
+        'role',
+        'phone'
+      ])
+    )
+    .addOption(untilOption())
   withCluster(invite, 'ringset user invite ann --name "Ann Lee" --role administrator')
-  invite.action((user: string, options: LinkOptions) => createLink('invite', user, options))
+  invite.action(async (user: string, options: LinkOptions) => {
+    if (options.until !== undefined && !options.guest) invite.error('error: --until needs --guest')
+    await createLink('invite', user, options)
+  })
 
   const list = command.command('list').description('list the accounts, with their roles')
   list.option('--all', 'list the users with a profile or a conversation instead')
@@ -74,13 +87,17 @@ async function createLink(
 ): Promise<void> {
   const { name, role, hours, email, phone, secondFactor: secondFactors } = options
   const request = { uid: user, email, ttlSeconds: hours && hours * 3_600 }
+  const linkOf = ({ api }: ClusterControl) => {
+    const { guest: groups, until: untilMs } = options
+    if (change === 'reset') return api.resetAccount({ ...request, secondFactors })
+    if (groups) return api.inviteGuest({ ...request, name, groups, untilMs })
+    return api.inviteAccount({ ...request, phone, name, role })
+  }
   const { uid, code, expiresAtMs, page, mailed, mailError, texted, smsError } = await withControl(
     options,
     async control => ({
       page: await pageOf(control),
-      ...(await (change === 'invite'
-        ? control.api.inviteAccount({ ...request, phone, name, role })
-        : control.api.resetAccount({ ...request, secondFactors })))
+      ...(await linkOf(control))
     })
   )
   const link = `${page}/#invitation=${code}`

@@ -8,6 +8,7 @@ import { clean, note, print, printJson, tableLines } from '../../output/terminal
 import { lookUpUser, withApi, withControl } from '../../target.ts'
 import { addAccountCommands } from './user-accounts.ts'
 import { addUserDataCommands, type UidOptions } from './user-data.ts'
+import { addGuestCommands } from './user-guests.ts'
 import { addTeamCommands } from './user-team.ts'
 import { addTraceCommand } from './user-trace.ts'
 
@@ -29,6 +30,7 @@ export function configureUser(command: Command): void {
   withExample(command, 'ringset user invite ann', 'ringset user ban ann', 'ringset user show ann')
   addAccountCommands(command)
   addTeamCommands(command)
+  addGuestCommands(command)
   for (const { change, about } of changes) {
     const sub = command.command(`${change} <uid>`).description(about)
     withCluster(sub, `ringset user ${change} ann`)

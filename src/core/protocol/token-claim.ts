@@ -25,3 +25,9 @@ export function readUid(part: string): string | undefined {
   const uid = platformBytes.decode(platformBytes.view(bytes))
   return platformBytes.isUtf8(bytes) && isUid(uid) ? uid : undefined
 }
+
+/**
+ * The origin of the tokens from the sign-in of a guest. Such a token counts only while its user is
+ * a guest. Otherwise a restore from before the invitation would make its holder an ordinary user.
+ */
+export const guestOrigin = 'guest'

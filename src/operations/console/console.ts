@@ -18,7 +18,14 @@ import {
   userFacts,
   withNames
 } from './lookups.ts'
-import { choices, listCalls, listGroups, listPeople, listTeamLinks } from './manage/lists.ts'
+import {
+  choices,
+  listCalls,
+  listGroups,
+  listGuests,
+  listPeople,
+  listTeamLinks
+} from './manage/lists.ts'
 import { Observer } from './observer.ts'
 import { clusterFacts, historyColumns } from './overview.ts'
 import { Reports } from './reports.ts'
@@ -100,6 +107,7 @@ class ConsoleService {
         'all-people': ({ name }) => listPeople(place, name),
         groups: ({ name }) => listGroups(place, name),
         'team-links': ({ name }) => listTeamLinks(place, name),
+        guests: ({ name }) => listGuests(place, name),
         calls: ({ name }) => listCalls(place, name),
         choices: () => choices(place),
         user: ({ name }) => userFacts(place, name),

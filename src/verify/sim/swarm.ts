@@ -124,6 +124,8 @@ export interface Swarm extends ClusterShape {
   readonly groups: boolean
   /** A group becomes large with its third member. */
   readonly largeGroups: boolean
+  /** With `groups`: a guest of one group tries to use all of them. No seed draws it. */
+  readonly guests: boolean
   /** Further users edit, recall, react and block. */
   readonly amendments: boolean
   /** The conversations of those users exist too, and their messages expire. */
@@ -176,6 +178,7 @@ export const withRollback = {
   handlers: false,
   permits: false,
   groups: false,
+  guests: false,
   amendments: false,
   retention: false
 } as const
@@ -303,6 +306,7 @@ function drawFeatures(seed: number) {
     journal: new Prng(seed, 'journal').below(2) === 0,
     groups: new Prng(seed, 'groups').below(3) === 0,
     largeGroups: new Prng(seed, 'large').below(2) === 0,
+    guests: false,
     amendments: new Prng(seed, 'amendments').below(3) === 0,
     retention: new Prng(seed, 'retention').below(3) === 0,
     keptMessages: pick(new Prng(seed, 'kept'), [0, 2, 8, 30])

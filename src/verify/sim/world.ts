@@ -97,6 +97,7 @@ export class World {
       permits: false,
       journal: false,
       groups: false,
+      guests: false,
       amendments: false,
       retention: false,
       rollback: 'none' as const,
@@ -106,7 +107,7 @@ export class World {
     this.accessWatch = new AccessWatch(this)
     this.transferWatch = this.swarm.scarce ? new TransferWatch() : undefined
     const { stepKill, faults } = this.swarm
-    const administered = faults.some(({ kind }) => kind === 'changeUsers')
+    const administered = this.swarm.guests || faults.some(({ kind }) => kind === 'changeUsers')
     this.stepKiller = stepKill && new StepKiller(this, stepKill)
     this.topology = new Topology(this.swarm)
     this.tampering = variant?.tamper(this) ?? {}

@@ -17,13 +17,16 @@ import { post } from '../entry-harness.ts'
 import { RawMqtt } from '../mqtt.ts'
 import { pngOf } from '../pictures.ts'
 import type { Era, Item, Place } from './rules.ts'
-import { friend, isActive, victim, victimBot, type World } from './world.ts'
+import { type Caller, friend, isActive, victim, victimBot, type World } from './world.ts'
 
 /** Each text has this word, so a search needs no marker. */
 export const commonWord = 'confidential'
 export const commonEmoji = '👍'
 export const victimLeg = 'a'.repeat(12)
 export const victimDevice = 'laptop'
+/** A guest whom the keys may change, and a group without any data of the victim. */
+export const spareGuest = 'acme-gwen'
+const otherGroup = 'acme-visitors'
 
 export class Filler {
   readonly #world: World
@@ -48,6 +51,7 @@ export class Filler {
     const { left, removed, banned, deactivated, blocked } = people
     const formerMembers = [left, removed, banned, deactivated].map(({ uid }) => uid)
     await Promise.all(groups.map(group => this.#createGroup(group, formerMembers)))
+    await this.#addGuests()
     const ban = [removed.uid, `acme-${this.#mark('roomBan', 'ban', room)}`]
     await this.#api.updateRoom({ room: room.name, keep: 50, ban, exact: true })
     await this.#addContacts()
@@ -176,19 +180,37 @@ export class Filler {
   }
 
   async #addOutsiders(): Promise<void> {
-    const { people, test, entry, push } = this.#world
-    for (const caller of Object.values(people)) {
-      const { uid } = caller
-      if (caller.relation === 'bot') {
-        caller.secret = (await this.#api.createBot({ uid })).key!
-        continue
-      }
-      await this.#api.updateProfile({ uid, name: uid })
-      caller.secret = test.token(uid)
-      const client = test.client(uid, { entry })
-      const subscriber = { deviceId: 'phone', request: client.request.bind(client) }
-      await new Push(subscriber).subscribe(push.subscription(uid))
+    for (const caller of Object.values(this.#world.people)) {
+      const { uid, relation } = caller
+      if (relation === 'bot') caller.secret = (await this.#api.createBot({ uid })).key!
+      else if (relation !== 'guest') await this.#addPerson(caller)
     }
+  }
+
+  async #addPerson(caller: Caller): Promise<void> {
+    const { test, entry, push } = this.#world
+    const { uid } = caller
+    await this.#api.updateProfile({ uid, name: uid })
+    caller.secret = test.token(uid)
+    const client = test.client(uid, { entry })
+    const subscriber = { deviceId: 'phone', request: client.request.bind(client) }
+    await new Push(subscriber).subscribe(push.subscription(uid))
+  }
+
+  async #addGuests(): Promise<void> {
+    const { guestPlaces, people } = this.#world
+    const { guest, otherGuest } = people
+    for (const place of guestPlaces) guest.joined.add(place)
+    await this.#api.createGroup({ group: otherGroup, owner: 'acme-host' })
+    const groupsOf = {
+      [guest.uid]: guestPlaces.map(({ name }) => name),
+      [otherGuest.uid]: [otherGroup],
+      [spareGuest]: [otherGroup]
+    }
+    for (const [uid, groups] of Object.entries(groupsOf)) {
+      this.#adopt((await this.#api.inviteGuest({ uid, groups })).code, 'link of a guest')
+    }
+    for (const caller of [guest, otherGuest]) await this.#addPerson(caller)
   }
 
   async #createGroup(place: Place, formerMembers: readonly string[]): Promise<void> {

@@ -7,7 +7,7 @@ import { groupActions } from '@ringset/core/protocol/packets/group-layouts.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { wholeShare } from '@ringset/core/protocol/share.ts'
 import type { Shape } from '../costs/shapes.ts'
-import { commonEmoji, commonWord, victimDevice, victimLeg } from './fill.ts'
+import { commonEmoji, commonWord, spareGuest, victimDevice, victimLeg } from './fill.ts'
 import type { Operation } from './operations.ts'
 import type { Place } from './rules.ts'
 import { type Caller, friend, victim, victimBot, type World } from './world.ts'
@@ -67,6 +67,7 @@ const values: Readonly<Record<string, Values>> = {
   uids: always([victim, friend], [friend]),
   members: always([friend]),
   group: named,
+  groups: ({ place }) => [[place.name]],
   room: named,
   session: ({ session }) => [session],
   place: ({ session }) => [session],
@@ -200,6 +201,10 @@ const values: Readonly<Record<string, Values>> = {
   'UpdateBot.uid': always(victimBot),
   'DeleteBot.uid': always(victimBot),
   'InviteAccount.uid': always('acme-new'),
+  'InviteGuest.uid': always('acme-new-guest'),
+  'UpdateGuest.groups': always([]),
+  'UpdateGuest.uid': always(spareGuest),
+  'PromoteGuest.uid': always(spareGuest),
   'RevokeTeamLink.id': ({ world }) => [world.ids.teamLink],
   'UpdateScheduled.id': ({ world }) => [world.ids.changed],
   'CancelScheduled.id': ({ world }) => [world.ids.cancelled],
@@ -263,7 +268,7 @@ export const needsSecret = ({ shape }: Operation): boolean =>
 /** Whether the requests of an operation differ from place to place. */
 export const isAboutPlace = (operation: Operation): boolean =>
   fieldsOf(operation).some(([field]) =>
-    /^(group|room|sessions?|place|cursors|messages)$/.test(field)
+    /^(groups?|room|sessions?|place|cursors|messages)$/.test(field)
   )
 
 /** The plain request, and one for each further value of a field. */

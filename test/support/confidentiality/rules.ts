@@ -31,8 +31,17 @@ export interface Viewer {
   /**
    * The relation to the places. `left` and `removed` were members of all groups at first, and the
    * latter is also banned from the room. `lockedOut` is a member who is banned or deactivated.
+   * A `guest` has been a member of the groups in `joined` from their first message on.
    */
-  readonly relation: 'owner' | 'stranger' | 'bot' | 'left' | 'removed' | 'lockedOut' | 'key'
+  readonly relation:
+    | 'owner'
+    | 'stranger'
+    | 'bot'
+    | 'left'
+    | 'removed'
+    | 'lockedOut'
+    | 'key'
+    | 'guest'
   readonly scopes?: readonly string[]
   /** The groups to which the viewer has been admitted during the test. */
   readonly joined: Set<Place>
@@ -142,9 +151,33 @@ const rules = {
   attack: { user: () => true, scopes: [] }
 } satisfies Record<string, Rule>
 
+/** The kinds of data that a guest sees in the own groups. An invitation is not among them. */
+const ofGroups: readonly Item['kind'][] = [
+  'message',
+  'lateReaction',
+  'stream',
+  'member',
+  'description'
+]
+
+/**
+ * A guest sees nothing unless this function lists it. All profiles with a marker belong to members
+ * of each group, and other outsiders can write only to a group that is open.
+ */
+function mayShowToGuest(viewer: Viewer, { kind, place, writer }: Item): boolean {
+  const { joined, tenant } = viewer
+  if (writer !== undefined) {
+    const isActive = writer.relation !== 'lockedOut' && writer.tenant === tenant
+    return writer === viewer || (isActive && [...joined].some(isOpen))
+  }
+  if (kind === 'profile' || kind === 'account') return joined.size > 0
+  return ofGroups.includes(kind) && joined.has(place!)
+}
+
 /** Whether an answer, an event, a push or a file for this viewer may contain the item. */
 export function mayShow(viewer: Viewer, item: Item): boolean {
   const { relation, tenant, scopes = [] } = viewer
+  if (relation === 'guest') return mayShowToGuest(viewer, item)
   if (item.writer !== undefined) {
     return item.writer.relation !== 'lockedOut' && item.writer.tenant === tenant
   }

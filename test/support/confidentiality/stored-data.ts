@@ -29,7 +29,8 @@ const unmarked = {
       stubs retention tombstone`),
     ...records(`account-list group-name default-group local-deactivation deactivation-change
       deactivation-notice file-message file-session own-file file-usage local-call call-line
-      push-devices quiet-hours stream-digests stream-end permit`)
+      push-devices quiet-hours stream-digests stream-end local-guest guest-change group-guest
+      permit`)
   ],
   'They are other forms of marked data: for large sizes, imports, the archive or recovery.': [
     ...words(`group-bucket group-staged replaced-buckets replaced-bucket restatements base

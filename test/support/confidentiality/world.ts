@@ -65,6 +65,13 @@ export class World {
   readonly places = [this.pair, this.room, ...this.groups]
   /** For operations with a low rate limit: with the narrowest and the widest active group. */
   readonly fewPlaces = [this.pair, this.room, this.groups[0]!, this.groups.findLast(isActive)!]
+  /** Those of `people.guest`. The members of the second one may add users. */
+  readonly guestPlaces = [
+    this.groups[0]!,
+    this.groups.find(
+      ({ settings }) => settings?.joining === 'open' && settings.adding === 'members'
+    )!
+  ]
   readonly owner = person('the owner', victim, 'owner')
   readonly people = {
     otherTenant: person('a user of another tenant', 'beta-eve', 'stranger'),
@@ -76,6 +83,8 @@ export class World {
     banned: person('a banned member', 'acme-boris', 'lockedOut'),
     deactivated: person('a deactivated member', 'acme-dora', 'lockedOut'),
     bot: person('a bot that is no member', 'acme-spy:bot', 'bot'),
+    guest: person('a guest of two groups', 'acme-gus', 'guest'),
+    otherGuest: person('a guest of another group', 'acme-gil', 'guest'),
     foreignBot: person('a bot of another tenant', 'beta-spy:bot', 'bot')
   }
   readonly anonymous = person('an anonymous caller', '', 'stranger')

@@ -34,8 +34,17 @@ export const groupKinds = {
     struct({ msgid: uint(), changed: bool() }),
     fromUsers
   ),
-  /** `invite`: lets a user who is not a member see a closed group. */
-  ...request('GROUP_INFO', 130, struct({ uid, session, invite: inviteCode }), groupInfo, fromUsers),
+  /**
+   * `invite`: lets a user who is not a member see a closed group. `isGuest`: the answer has neither
+   * the invitation nor the requests to join. Gateways set it for a guest.
+   */
+  ...request(
+    'GROUP_INFO',
+    130,
+    struct({ uid, session, invite: inviteCode, isGuest: added(optional(bool()), undefined) }),
+    groupInfo,
+    fromUsers
+  ),
   /**
    * The members in no particular order. `after`, `next`: 0 at the beginning and the end. `enough`:
    * the page takes no further part of the roster when it has this many. Version 1.1.0 ignores

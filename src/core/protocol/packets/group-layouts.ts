@@ -283,9 +283,19 @@ export const groupInfo = record(
 )
 export type GroupInfo = ValueOf<typeof groupInfo>
 
-/** A group in the conversation list. A former member gets the last title, and no count. */
+/**
+ * A group in the conversation list. A former member gets the last title, and neither the count nor
+ * `joining`.
+ */
 export const groupSummary = record(
-  { title, memberCount: uint(), dissolved: bool(), state: memberState, role: groupRole },
+  {
+    title,
+    memberCount: uint(),
+    dissolved: bool(),
+    state: memberState,
+    role: groupRole,
+    joining: added(optional(oneOf(groupChoices.joining, 'closed')), undefined)
+  },
   'groupSummary'
 )
 export type GroupSummary = ValueOf<typeof groupSummary>

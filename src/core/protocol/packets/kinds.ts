@@ -15,6 +15,7 @@ import {
   type ValueOf
 } from '#base/fields.ts'
 import { deviceClasses } from '../device-class.ts'
+import { guestKinds } from '../guests/guest-kinds.ts'
 import { handlerKinds } from '../handlers/handler-kinds.ts'
 import { messageOrder } from '../message-order.ts'
 import { notificationKinds } from '../push/notification-kinds.ts'
@@ -254,6 +255,7 @@ export const kinds = {
   ...userDataKinds,
   ...recordKinds,
   ...groupKinds,
+  ...guestKinds,
   ...hookKinds,
   ...handlerKinds,
 

@@ -12,6 +12,7 @@ import {
   uint,
   uintTo
 } from '#base/fields.ts'
+import { guestStatus } from '../guests/guest-kinds.ts'
 import { appendOrder } from '../message-order.ts'
 import { shareMax } from '../share.ts'
 import { conversationLimits } from './conversation-layouts.ts'
@@ -61,7 +62,8 @@ const users = list(
     changes: uint(),
     /** Both only if the request names one user. `routeSignIns`: of each route. */
     endedSignIns: added(optional(list(uint(), signInLimits.ended)), undefined),
-    routeSignIns: added(optional(list(uint(), 1_000)), undefined)
+    routeSignIns: added(optional(list(uint(), 1_000)), undefined),
+    guest: guestStatus
   }),
   1_000
 )
@@ -91,7 +93,7 @@ const append = struct(
  * `newerConnSeq`: above 0 nothing was registered, because the device has a connection with this
  * higher connSeq. `position`: of the log entry.
  */
-const registered = struct({ newerConnSeq: uint(), position, isRolledBack })
+const registered = struct({ newerConnSeq: uint(), position, isRolledBack, guest: guestStatus })
 /** Set by a logic if a hook has changed the message. */
 export const rewritten = added(optional(rewrittenBody), undefined)
 const appended = struct({ msgid: uint(), duplicate: bool(), atMs: uint(), rewritten, hookMs })

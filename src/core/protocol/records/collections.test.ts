@@ -28,6 +28,9 @@ it('the stored keys of the collections do not change', () => {
     u/local-deactivation/
     s/deactivation-change/
     s/deactivation-notice/
+    u/local-guest/
+    u/guest-change/
+    s/group-guest/
     s/informed-set/
     u/local-bot/
     u/bot-commands/

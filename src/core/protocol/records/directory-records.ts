@@ -13,6 +13,8 @@ export interface StoredProfile {
   isInvited?: boolean | undefined
   isDeactivated?: boolean | undefined
   isBot?: boolean | undefined
+  /** Only a label. The record `teamRecords.guest` decides. */
+  isGuest?: boolean | undefined
   picture?: { id: string; type: string; parts: number } | undefined
   /**
    * What the last sign-in has provided, unless the user has replaced it: the name, and a hash of

@@ -12,13 +12,15 @@ export interface Profile {
   readonly state?: 'invited' | 'deactivated' | undefined
   /** A bot or an incoming webhook. Applications should show a label. */
   readonly isBot?: boolean | undefined
+  /** A guest, who sees only the own groups. Applications should show a label. */
+  readonly isGuest?: boolean | undefined
 }
 
 /** The user's own profile, and how the directory works for this user. */
 export interface OwnProfile extends Profile {
   /** Whether `search` finds this user. */
   readonly isListed: boolean
-  /** False if the operator has switched `search` off. */
+  /** False if the operator has switched `search` off, and for a guest. */
   readonly canSearch: boolean
   /** Whether a message to a uid without a profile fails with USER_UNKNOWN. */
   readonly refusesUnknownUsers: boolean

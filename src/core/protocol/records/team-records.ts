@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { tenantOf } from '../table/slot-of.ts'
 import type { Tenant } from '../table/table.ts'
-import { collection, exporters } from './declaration.ts'
+import { collection, exporters, keyIn } from './declaration.ts'
 
 const teamLink = z.looseObject({
   hash: z.string(),
@@ -51,10 +51,17 @@ export const teamRecords = {
     erasure: 'kept',
     export: 'derived'
   }),
-  /** Owner and key are the uid. `staysBanned`: the user also has a ban for another reason. */
+  /**
+   * Owner and key are the uid. `staysBanned`: the user also has a ban for another reason.
+   * `isExpiry`: only the expiry of a guest has caused it, so an extension ends it.
+   */
   deactivation: collection({
     name: 'local-deactivation',
-    schema: z.looseObject({ sinceMs: z.number(), staysBanned: z.boolean() }),
+    schema: z.looseObject({
+      sinceMs: z.number(),
+      staysBanned: z.boolean(),
+      isExpiry: z.boolean().optional()
+    }),
     access: { read: exporters },
     erasure: 'owner',
     export: {
@@ -77,6 +84,36 @@ export const teamRecords = {
     erasure: 'service',
     export: 'derived'
   }),
+  /**
+   * Owner and key are the uid. A user is a guest while this record exists. The set that applies its
+   * write updates the user's `Access` row. `untilMs`: wall clock; 0 for no expiry.
+   */
+  guest: collection({
+    name: 'local-guest',
+    schema: z.looseObject({ sinceMs: z.number(), untilMs: z.number(), invitedBy: z.string() }),
+    access: { read: exporters },
+    erasure: 'owner',
+    export: {
+      field: 'guest',
+      json: ([record], { timeOf }) =>
+        record ? { since: timeOf(record.value.sinceMs), until: timeOf(record.value.untilMs) } : null
+    }
+  }),
+  /** A task: the profile, the deactivation and `groupGuest` may not agree with `guest`. */
+  guestChange: collection({
+    name: 'guest-change',
+    schema: z.object({}),
+    hasTasks: true,
+    erasure: 'owner',
+    export: 'derived'
+  }),
+  /** The owner is a group, and the key the uid of a guest who is or was its member. */
+  groupGuest: collection({
+    name: 'group-guest',
+    schema: z.literal(0),
+    erasure: 'service',
+    export: 'derived'
+  }),
   /** By the id of a set: the users who were deactivated before it had slots have got a task. */
   informedSet: collection({
     name: 'informed-set',
@@ -85,6 +122,8 @@ export const teamRecords = {
     export: 'operational'
   })
 }
+
+export const guestKey = (uid: string): string => keyIn(teamRecords.guest, uid)
 
 /** The same for all spellings of a name in one tenant. Usually the name in lower case. */
 export function groupNameOwner(name: string, tenants: readonly Tenant[]): string {

@@ -58,7 +58,9 @@ export const featureLevels = {
   /** Commands and packets of moves name several slots, and all slots may move at once. */
   batches: 7,
   /** The fields `deferred`, `permit` and `reminder` of a message, and so the schedule. */
-  deferredMessages: 7
+  deferredMessages: 7,
+  /** Accounts of guests, which an older node would serve like those of members. */
+  guests: 7
 } as const
 
 /** The highest feature level that this program knows. */

@@ -26,6 +26,7 @@ export const readKinds = [
   'GROUP_INFO',
   'GROUP_MEMBERS',
   'GROUP_READERS',
+  'GUEST_SCOPE',
   'SEARCH',
   'SEARCH_OPEN',
   'USER_DATA',

@@ -8,6 +8,7 @@ export interface TokenClaim {
   /** Wall clock, like the expiry. */
   readonly issuedAtMs: number
   readonly expiresAtMs: number
+  readonly origin?: string
 }
 
 /** Checks a connect token. Returns an error code if it is refused. */

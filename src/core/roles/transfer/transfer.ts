@@ -13,6 +13,7 @@ import type { Device, EvictionReason, Route } from '#protocol/packets/layouts.ts
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import { isGroup } from '#protocol/session.ts'
+import { guestOrigin } from '#protocol/token-claim.ts'
 import { RouteClient } from '../route/route-client.ts'
 import { announcementOf, loadOf, welcomeOf } from './announcement.ts'
 import { Connection } from './connections/connection.ts'
@@ -32,6 +33,7 @@ import { GatewayList } from './gateway-list.ts'
 import { HandlerRequests, isForHandlers } from './handlers/handler-requests.ts'
 import { Instance } from './instance.ts'
 import { ClientRequests } from './requests/client-requests.ts'
+import { GuestGate } from './requests/guest-gate.ts'
 import { LogicCaller, type LogicResult } from './requests/logic-caller.ts'
 import { withinTenant } from './requests/tenant-isolation.ts'
 import { Rooms } from './rooms/rooms.ts'
@@ -85,6 +87,7 @@ export class Transfer implements TransferRole {
   readonly #caller: LogicCaller
   readonly #gateways: GatewayList
   readonly #requests: ClientRequests
+  readonly #guests: GuestGate
   readonly #rooms: Rooms
   readonly #fanOut: FanOut
   readonly #rounds: PageRounds
@@ -145,6 +148,8 @@ export class Transfer implements TransferRole {
     )
     this.#rooms = new Rooms(env, links, this.#route, this.#caller, fanOut)
     this.handlers = new HandlerRequests(env, links, options)
+    const ports = { links, caller: this.#caller, requests: this.#requests, options }
+    this.#guests = new GuestGate({ ...ports, serve: (...request) => this.#serve(...request) })
     const { pushes, repeats } = this.#requests
     this.#rounds = new PageRounds({
       pushes,
@@ -297,11 +302,7 @@ export class Transfer implements TransferRole {
     else if (connection.phase === 'open' && received.kind === 'TOKEN') {
       this.#renewToken(connection, received)
     } else if (connection.phase === 'open') {
-      this.#serve(connection, received)
-      if (received.kind === 'PING') {
-        this.#tellGateways(connection)
-        this.#watch(connection, connection.heardAtMs + connection.idleMs)
-      }
+      if (!this.#guests.take(connection, received)) this.#serve(connection, received)
     } else this.#requests.refuse(connection, received, 'UNEXPECTED_PACKET', 0)
   }
 
@@ -311,6 +312,9 @@ export class Transfer implements TransferRole {
     if (request === undefined) this.#requests.refuse(connection, received, 'OUTSIDE_TENANT', 0)
     else if (request.kind === 'REQUEST') this.handlers.serve(connection, request)
     else if (!this.#rooms.serve(connection, request)) this.#requests.serve(connection, request)
+    if (received.kind !== 'PING') return
+    this.#tellGateways(connection)
+    this.#watch(connection, connection.heardAtMs + connection.idleMs)
   }
 
   #renewToken(connection: Connection, request: Packet<'TOKEN'>): void {
@@ -339,6 +343,7 @@ export class Transfer implements TransferRole {
       return
     }
     connection.uid = uid
+    connection.isGuest = admission.origin === guestOrigin
     this.#tokens.begin(connection, expiresAtMs)
     connection.slot = view.slotOf(uid)
     connection.route = routeOf(admission, {
@@ -400,10 +405,12 @@ export class Transfer implements TransferRole {
       return
     }
     if (current) this.#kick(current, 'same-device', connection.route)
+    const hasOutdatedToken = connection.isGuest && result.payload.guest === undefined
+    connection.isGuest = result.payload.guest !== undefined
     this.#connections.open(connection)
     this.#links.authenticated(connId, uid)
     // The set may have had no leader for a long time.
-    if (this.#tokens.isExpired(connection)) {
+    if (this.#tokens.isExpired(connection) || hasOutdatedToken) {
       this.#end(connection, 'TOKEN_EXPIRED')
       return
     }

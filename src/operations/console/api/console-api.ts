@@ -144,6 +144,16 @@ export interface ListedGroup {
   readonly isDefault: boolean
 }
 
+export interface ListedGuest {
+  readonly uid: string
+  readonly name: string
+  readonly state: string
+  /** 0 for no expiry. */
+  readonly untilMs: number
+  readonly invitedBy: string
+  readonly groups: readonly string[]
+}
+
 export interface ListedLink {
   readonly id: string
   readonly used: number
@@ -370,6 +380,7 @@ export interface Reads {
   readonly 'all-people': ListPage<ListedPerson>
   readonly groups: ListPage<ListedGroup>
   readonly 'team-links': ListPage<ListedLink>
+  readonly guests: ListPage<ListedGuest>
   readonly calls: ListPage<ListedCall>
   readonly choices: Choices
   readonly user: UserFacts

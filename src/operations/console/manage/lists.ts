@@ -4,6 +4,7 @@ import type {
   Choices,
   ListedCall,
   ListedGroup,
+  ListedGuest,
   ListedLink,
   ListedPerson,
   ListPage
@@ -63,8 +64,8 @@ export async function listPeople(
         : user?.bannedSinceMs
           ? 'banned'
           : state.replace('provider', 'active'),
-      role: fixedRole || role,
-      canChangeRole: signIn === 'accounts' && !fixedRole
+      role: user?.guest ? 'guest' : fixedRole || role,
+      canChangeRole: signIn === 'accounts' && !fixedRole && !user?.guest
     }
   }
   return signIn === 'accounts' || signIn === 'oidc'
@@ -110,6 +111,13 @@ export async function listTeamLinks(
   after: string
 ): Promise<ListPage<ListedLink>> {
   return await joined((await place.api('')).listTeamLinks, after, ({ links }) => links)
+}
+
+export async function listGuests(
+  place: ConsoleHost,
+  after: string
+): Promise<ListPage<ListedGuest>> {
+  return await joined((await place.api('')).listGuests, after, ({ guests }) => guests)
 }
 
 export async function choices({ parts, routes }: ConsoleHost): Promise<Choices> {

@@ -18,13 +18,36 @@ export interface PersonalLink {
   readonly mailed?: boolean
 }
 
+/** A user who sees only the own groups and their members. */
+export interface Guest {
+  readonly uid: string
+  readonly name: string
+  /** `invited`: has not signed in yet. `expired`: the access has ended. */
+  readonly state: 'active' | 'invited' | 'expired' | 'deactivated'
+  /** The time of the invitation; ms since 1970. */
+  readonly sinceMs: number
+  /** The end of the access; ms since 1970, or 0 for none. */
+  readonly untilMs: number
+  readonly invitedBy: string
+  readonly groups: readonly string[]
+}
+
+/** What a guest may use. */
+export interface GuestAccess {
+  /** Up to 50 groups, in which the caller is a member who may add users. */
+  readonly groups: readonly string[]
+  /** The end of the access; ms since 1970, or 0 for none. */
+  readonly untilMs?: number | undefined
+}
+
 /** A slow mail server takes several steps of 8 s. */
 const inviteMs = 60_000
 const groupPagesMax = 10
 
 /**
- * Open groups and invitations: see docs/build/features.md. Calls reject as `request`. All except
- * `groups` and `otherGroups` need `OwnProfile.mayInvite`, and otherwise reject with FORBIDDEN.
+ * Open groups, invitations and guests: see docs/build/features.md. Calls reject as `request`. All
+ * except `groups`, `otherGroups` and `groupsWithGuests` need `OwnProfile.mayInvite`, and otherwise
+ * reject with FORBIDDEN.
  */
 export class Team {
   readonly #client: Pick<EntryClient, 'request'>
@@ -82,6 +105,51 @@ export class Team {
     return this.#client.request('POST', 'admin/invite', {
       body: { user, name },
       timeoutMs: inviteMs
+    })
+  }
+
+  /**
+   * Like `invite`, for a guest. Rejects with ACCOUNT_EXISTS, NOT_MEMBER, NOT_ADMIN, and below
+   * feature level 7 with FEATURE_DISABLED.
+   */
+  inviteGuest(user: string, access: GuestAccess, name?: string): Promise<PersonalLink> {
+    return this.#client.request('POST', 'admin/guests/invite', {
+      body: { user, name, ...access },
+      timeoutMs: inviteMs
+    })
+  }
+
+  /**
+   * Up to 50 guests, by uid.
+   * @param after `next` of the previous page, which may have been empty.
+   */
+  guests(after?: string): Promise<{ guests: Guest[]; next?: string; isPartial: boolean }> {
+    return this.#client.request('POST', 'admin/guests/list', { body: { after }, idempotent: true })
+  }
+
+  /**
+   * Replaces the expiry, also after it has passed, or adds the guest to further groups. Rejects
+   * with ACCOUNT_NOT_FOUND, NOT_MEMBER and NOT_ADMIN.
+   */
+  updateGuest(uid: string, change: Partial<GuestAccess>): Promise<unknown> {
+    const request = { body: { uid, ...change }, idempotent: true }
+    return this.#client.request('POST', 'admin/guests/update', request)
+  }
+
+  /** Makes a guest an ordinary user. It cannot be undone. Rejects with ACCOUNT_NOT_FOUND. */
+  promoteGuest(uid: string): Promise<unknown> {
+    return this.#client.request('POST', 'admin/guests/promote', { body: { uid } })
+  }
+
+  /** Those of up to 100 groups of the user that have a guest whose access has not expired. */
+  groupsWithGuests(
+    groups: readonly string[],
+    options?: CallOptions
+  ): Promise<{ groups: string[]; isPartial: boolean }> {
+    return this.#client.request('POST', 'groups-with-guests', {
+      ...options,
+      body: { groups },
+      idempotent: true
     })
   }
 

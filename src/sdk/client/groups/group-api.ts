@@ -40,7 +40,10 @@ export interface Invitation {
 export type GroupSummary = Pick<
   GroupInfo,
   'name' | 'title' | 'memberCount' | 'dissolved' | 'state' | 'role'
->
+> & {
+  /** Undefined for a former member, and in a cluster of version 2.1. */
+  readonly joining?: GroupInfo['joining'] | undefined
+}
 
 export interface GroupMember {
   readonly uid: string

@@ -69,6 +69,7 @@ export function summaryAfter<T extends GroupSummary>(group: T, event: GroupEvent
   const state = statesAfter[action]
   return {
     ...group,
+    ...(event.settings.joining && { joining: event.settings.joining }),
     title,
     memberCount: Math.max(group.memberCount + memberCountChange(event), 0),
     dissolved: group.dissolved || action === 'dissolve',

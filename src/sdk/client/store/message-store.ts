@@ -209,7 +209,7 @@ export class MessageStore implements Copies {
     const from = history?.completeFrom(root) ?? Number.POSITIVE_INFINITY
     const info = this.#groups.get(session)
     const common = {
-      group: info && { ...info, ...listed.group },
+      group: info && { ...info, ...listed.group, joining: listed.group?.joining ?? info.joining },
       thread: this.#threads.find(thread => thread.session === session && thread.root === root)
     }
     const hasOlder = from > Math.max(root, 1)

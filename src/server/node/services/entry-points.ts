@@ -145,6 +145,7 @@ export class EntryPoints {
         metrics,
         services: entryServices(parts, routes, context, administration, webConsole?.changeSettings),
         accessOf: uid => routes.lookup(uid, lookupMs),
+        guestScopes: context.guestScopes,
         endSignIns: async (uid, ids) => {
           await routes.call(uid, 'END_SIGN_INS', { uid, ids: [...ids] })
         },

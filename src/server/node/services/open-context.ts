@@ -4,6 +4,7 @@ import { hookWants } from '#config/schema/hook-schema.ts'
 import type { HookService } from '#services/adapters/hooks/hooks.ts'
 import { Accounts } from '#services/foundation/accounts/accounts.ts'
 import { uncharged } from '#services/foundation/budgets/call-work.ts'
+import { GuestScopes } from '#services/foundation/callers/guest-scopes.ts'
 import type { ServiceContext } from '#services/foundation/context/context.ts'
 import { NodeBackend } from '#services/foundation/context/node-backend.ts'
 import { UserCalls } from '#services/foundation/context/user-calls.ts'
@@ -34,6 +35,7 @@ export function openContext(
       return await uncharged(() => hooks.examine({ field, uid, place, text }))
     }
   })
+  const guestScopes = new GuestScopes(backend.request, clock.nowMs)
   const tenants = () => keeper.view().table?.tenants
   const splits = () => keeper.view().table?.splits
   return {
@@ -48,8 +50,10 @@ export function openContext(
       cluster: config.cluster,
       wallMs: clock.wallMs,
       tenants,
-      splits
+      splits,
+      isVisible: (viewer, uid) => guestScopes.isVisible(viewer, uid)
     }),
+    guestScopes,
     accounts: new Accounts(records, clock.wallMs),
     table: () => keeper.view(),
     asUser: uid => new UserCalls(gateway, uid),

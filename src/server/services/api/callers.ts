@@ -226,12 +226,21 @@ export class UserCallers {
    * @param isConnected the call only uses a connection, which a ban or a sign-out would end.
    */
   async authenticate(token: string, isConnected: boolean): Promise<KeyCaller> {
-    const { uid, issuedAtMs } = this.#tokens.claimOf(token)
+    const claim = this.#tokens.claimOf(token)
+    const { uid, issuedAtMs } = claim
     if (this.#ports.table().table === undefined) throw new RingsetError('NO_TABLE')
-    if (!isConnected) await this.#tokens.check(uid, issuedAtMs)
+    if (!isConnected) {
+      await this.#tokens.check(uid, issuedAtMs)
+      await this.#tokens.checkOrigin(claim)
+    }
     const caller = this.#byUid.get(uid) ?? new UserCaller(uid, '', this.#limits)
     this.#byUid.set(uid, caller)
     return caller
+  }
+
+  /** For an authenticated user. A promotion counts within a second. */
+  isGuest(uid: string): Promise<boolean> {
+    return this.#tokens.isGuest(uid)
   }
 }
 

@@ -44,7 +44,7 @@ import { methods } from './methods/methods.ts'
 import { refuseMistakenUids } from './mistaken-uids.ts'
 import { problemOf } from './problem.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
-import { checkAsUser, ownFieldOf, principalsOf } from './user-rules.ts'
+import { checkAsUser, ownFieldOf, principalsOf, sessionsOfGuest } from './user-rules.ts'
 import { binaryOf, jsonOf, type RequestFormat, requestOfBinary, requestOfJson } from './wire.ts'
 
 /** A call, as a transport has received it. */
@@ -293,6 +293,12 @@ export class Dispatcher {
       requirePermission(await this.authenticate(authorization, described), described)
     // The key may have been revoked, or have lost a scope, while a slow request arrived.
     await verify()
+    // `Sync` uses a connection to a gateway, which confines a guest itself.
+    const mayBeGuest = actsAs && principalOf(caller) === 'user' && classOf(described) !== 'sync'
+    if (mayBeGuest && (await this.#userCallers.isGuest(actsAs))) {
+      const sessions = sessionsOfGuest(actsAs, described, request)
+      await this.#ports.guestScopes.requireReadable(actsAs, sessions)
+    }
     const origin = { secret: secretOf(authorization)!, connection: incoming.connection, verify }
     await work.pace()
     if (described.idempotency !== MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS) work.accept()

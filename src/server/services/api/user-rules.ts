@@ -1,6 +1,8 @@
 import type { DescMethod } from '@bufbuild/protobuf'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
 import type { MethodName } from '@ringset/net/rpc/api-calls.ts'
+import type { ConversationFields } from './method.ts'
 
 /** The holder of a connect token, or of the key of a bot. */
 type Principal = 'user' | 'bot'
@@ -59,6 +61,50 @@ const rules: { readonly [Name in MethodName]?: readonly [readonly Principal[], O
   createUpload: [bot, 'from'],
   streamMessage: [bot, 'from'],
   setBotCommands: [bot, 'uid']
+}
+
+/**
+ * The methods of users that guests may call too. The conversation that a request names must be
+ * within the scope of the guest, and the method must show no other names (ADR 370).
+ */
+const ofGuests: ReadonlySet<string> = new Set<MethodName>([
+  'getKey',
+  'sync',
+  'sendMessage',
+  'editMessage',
+  'recallMessage',
+  'addReaction',
+  'removeReaction',
+  'listReactors',
+  'listMessages',
+  'listConversations',
+  'updateConversation',
+  'sendTyping',
+  'listThreads',
+  'followThread',
+  'markRead',
+  'getFileAddress',
+  'searchMessages',
+  'scheduleMessage',
+  'createReminder',
+  'listScheduled',
+  'updateScheduled',
+  'cancelScheduled',
+  'getGroup',
+  'listGroupMembers',
+  'listGroupReaders',
+  'leaveGroup'
+])
+
+/** The conversations that the request of a guest names. Throws FORBIDDEN, BAD_UID, BAD_SESSION. */
+export function sessionsOfGuest(uid: string, method: DescMethod, request: object): string[] {
+  if (!ofGuests.has(method.localName)) {
+    throw new RingsetError('FORBIDDEN', `a guest cannot call ${method.name}`)
+  }
+  const { to, group, session }: ConversationFields = request
+  return [to && p2pSession(uid, to), group && groupSession(group), session].flatMap(
+    one => one || []
+  )
 }
 
 export const principalsOf = ({ localName }: DescMethod): readonly Principal[] =>

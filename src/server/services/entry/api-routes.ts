@@ -1,6 +1,7 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { preferringTcp } from '@ringset/core/base/host-port.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { guestOrigin } from '@ringset/core/protocol/token-claim.ts'
 import { createToken, verifyToken } from '@ringset/net/clients/token.ts'
 import type { FastifyInstance } from 'fastify'
 import { bearerOf } from '../foundation/callers/callers.ts'
@@ -79,7 +80,7 @@ export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
       uid,
       nowMs + expiresInMs,
       signInId,
-      settings.signIn
+      claim.isGuest ? guestOrigin : settings.signIn
     )
     const choice = await choose(uid, body, ip)
     return { uid, token, expiresInMs, renewal, renewableForMs: untilMs - nowMs, ...choice }

@@ -15,7 +15,7 @@ export function addDeviceRoutes(
     {
       method: 'GET',
       path: '/me',
-      access: 'user',
+      access: 'guest',
       summary: 'The user of the token',
       answer: z.object({ uid: z.string(), role: z.enum(userRoles) })
     },
@@ -25,7 +25,7 @@ export function addDeviceRoutes(
     {
       method: 'GET',
       path: '/devices',
-      access: 'user',
+      access: 'guest',
       isRecovery: true,
       summary: 'The devices on which the user is signed in',
       answer: z.object({ devices: z.array(deviceSchema) })
@@ -36,7 +36,7 @@ export function addDeviceRoutes(
     {
       method: 'DELETE',
       path: '/devices/:id',
-      access: 'user',
+      access: 'guest',
       isRecovery: true,
       summary: 'Sign a device out: end its renewal secret, its tokens and its connections',
       params: z.object({

@@ -35,6 +35,7 @@ export type GroupEntry = z.infer<typeof entry>
 /** The values of the observations about groups: see docs/reference/history-format.md. */
 export const groupValues = {
   'group.device': z.object({ uid: name, device: name, passive: z.boolean().optional() }),
+  'group.guest': z.object({ uid: name }),
   'group.result': z.object({ uid: name, id: name.optional(), msgid: count }),
   'group.message': z.object({ uid: name, device: name.optional(), entry }),
   'group.summary': z.object({

@@ -37,6 +37,23 @@ describe('the check of groups', () => {
     expect(judge(at(...good)).verdict).toBe('pass')
   })
 
+  it('confines a guest to the groups to which a back end has added the guest', () => {
+    const problemsOf = (...later: GroupEntry[]) =>
+      problemsWith(line('group.guest', { uid: 'gus' }), ...later.map(one => got('ann', one)))
+    const add = { ...event, msgid: 7, action: 'add', uids: ['gus'] }
+    const leave = { ...add, msgid: 8, from: 'gus', action: 'leave' }
+    expect(problemsOf({ ...add, from: '' }, leave)).toEqual([])
+    expect(problemsOf(add)).toEqual([expect.stringContaining('a user added the guest')])
+    expect(problemsOf({ ...add, from: 'gus', action: 'join' })).toHaveLength(1)
+    const open = { joining: 'open', history: 'all', reading: 'anyone' } as const
+    const visit = problemsWith(
+      line('group.guest', { uid: 'gus' }),
+      got('ann', { ...event, msgid: 7, action: 'update', uids: [], ...open }),
+      line('group.message', { uid: 'gus', entry: timeline[5] })
+    )
+    expect(visit).toEqual([expect.stringContaining('as a visitor')])
+  })
+
   it('lets a visitor read an open group until it is closed', () => {
     const update = { ...event, action: 'update', uids: [] }
     const later: GroupEntry[] = [

@@ -29,6 +29,7 @@ export class Groups {
   readonly #findings = new Findings()
   readonly #groups = new Map<string, Observed>()
   readonly #devices: GroupValue<'group.device'>[] = []
+  readonly #guests = new Set<string>()
   /** The devices that had not caught up when the recording ended, as `uid/device`. */
   readonly #unfinished = new Set<string>()
 
@@ -42,6 +43,10 @@ export class Groups {
     if (!Object.hasOwn(groupValues, f)) return false
     if (f === 'group.device') {
       this.#devices.push(checked(groupValues[f], value, number, f))
+      return true
+    }
+    if (f === 'group.guest') {
+      this.#guests.add(checked(groupValues[f], value, number, f).uid)
       return true
     }
     const session = keyOf(line, number)
@@ -69,6 +74,7 @@ export class Groups {
       }
       checkResults(group, model, bad, unseen)
       checkVisibility(group, model, bad)
+      for (const uid of this.#guests) checkGuest(group, model, uid, bad)
       this.#findings.judged += group.summaries.length
       for (const device of this.#devices) {
         const isUnfinished = this.#unfinished.has(`${device.uid}/${device.device}`)
@@ -182,6 +188,23 @@ function checkResults(
       bad(`${msgid} was acknowledged to ${quote(uid)}, but is another message`)
     }
   }
+}
+
+/** A guest changes a group only by leaving it, is added only by a back end, and is no visitor. */
+function checkGuest(
+  group: Observed,
+  model: GroupModel,
+  uid: string,
+  bad: (text: string) => void
+): void {
+  const events = model.entries.filter(({ kind }) => kind === 'event')
+  for (const { msgid, from, action = '', uids = [] } of events) {
+    const isAdded = ['create', 'add'].includes(action) && uids.includes(uid)
+    if (from === uid && action !== 'leave') bad(`the guest ${quote(uid)} made the change ${msgid}`)
+    else if (isAdded && from !== '') bad(`a user added the guest ${quote(uid)} at ${msgid}`)
+  }
+  const isNamed = events.some(({ uids }) => uids?.includes(uid))
+  if (!isNamed && group.read.get(uid)?.size) bad(`the guest ${quote(uid)} read it as a visitor`)
 }
 
 function checkVisibility(group: Observed, model: GroupModel, bad: (text: string) => void): void {

@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
 import type { UserChange } from '@ringset/core/protocol/packets/layouts.ts'
 import type { RoleEnv } from '@ringset/core/protocol/role.ts'
 import { RouteRole } from '@ringset/core/roles/route/route-role.ts'
@@ -25,5 +26,17 @@ export class SimOperator extends RouteRole {
   change(uid: string, change: UserChange, deadlineMs: number, done: (ok: boolean) => void): void {
     const onDone = (result: object): void => done(!(result instanceof RingsetError))
     this.#users.change(uid, change, { deadlineMs, onDone })
+  }
+
+  /** Sends a request to the set of a name, with the permissions of a service. See `change`. */
+  ask<K extends RequestKind>(
+    key: string,
+    kind: K,
+    payload: PayloadOf<K>,
+    deadlineMs: number,
+    done: (ok: boolean) => void
+  ): void {
+    const onDone = (result: object): void => done(!(result instanceof RingsetError))
+    this.route.request({ key }, kind, payload, { deadlineMs, onDone })
   }
 }

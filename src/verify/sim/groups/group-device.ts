@@ -48,6 +48,8 @@ export interface GroupPlan {
   readonly uids: readonly string[]
   /** Creates all groups, and stays a member. */
   readonly founder: string
+  /** Is not among `uids`, and has a device only in a world with `guests`. */
+  readonly guest: string
   /** User and session → the highest read cursor that was requested, and that was acknowledged. */
   readonly cursors: Map<string, { asked: number; stored: number }>
   /** Session and msgid of each message whose recall was acknowledged. */
@@ -432,7 +434,8 @@ export class GroupDevice implements ClientEnd {
   }
 
   #checked(error: RingsetError): RingsetError {
-    if (!unexpectedErrors.includes(error.code)) return error
+    const isRefusedGuest = this.uid === this.#plan.guest && error.code === 'FORBIDDEN'
+    if (isRefusedGuest || !unexpectedErrors.includes(error.code)) return error
     throw new SimFailure('errors', `a request of ${this.name} ends with ${error.code}`)
   }
 

@@ -13,6 +13,7 @@ import { SimFailure } from '../invariants/invariants.ts'
 import { freshState, rowsOf } from '../invariants/router-rows.ts'
 import { pick } from '../swarm.ts'
 import { type GroupContext, GroupDevice, type GroupPlan } from './group-device.ts'
+import { inviteGuest } from './guest-invitation.ts'
 
 /** A group in the rows of the leader of a set. */
 interface Copy {
@@ -34,6 +35,7 @@ export class SimGroups implements GroupPlan {
   readonly addresses: readonly string[]
   readonly uids = Array.from({ length: users }, (_, i) => `m${i}`)
   readonly founder = this.uids[0]!
+  readonly guest = 'guest'
   readonly sessions: readonly string[]
   readonly cursors: GroupPlan['cursors'] = new Map()
   readonly recalled: Cursor[] = []
@@ -61,7 +63,8 @@ export class SimGroups implements GroupPlan {
 
   /** The names whose slots concern the groups. */
   get keys(): string[] {
-    return [...this.uids, ...this.sessions.map(session => parseSession(session).routingKey)]
+    const uids = this.#world.swarm.guests ? [...this.uids, this.guest] : this.uids
+    return [...uids, ...this.sessions.map(session => parseSession(session).routingKey)]
   }
 
   isActive(): boolean {
@@ -80,6 +83,15 @@ export class SimGroups implements GroupPlan {
       const settings = { joining: i === 0 ? 'closed' : 'open', adding: 'members' } as const
       this.#devices[0]!.change(session, { action: 'create', uids, settings })
     }
+    if (this.#world.swarm.guests) inviteGuest(this.#world, this, () => this.#startGuest())
+  }
+
+  #startGuest(): void {
+    const { guest: uid } = this
+    this.#world.history.add(uid, 'ok', 'group.guest', null, { uid })
+    const device = new GroupDevice(this.#world, this, uid, 'a', false)
+    this.#devices.push(device)
+    device.start()
   }
 
   stop(): void {

@@ -177,6 +177,11 @@ export const chinese: Texts = {
     firstSteps: '开始使用',
     invited: '（已邀请）',
     deactivated: '（已停用）',
+    closed: '非公开群组',
+    guest: '访客',
+    guests: '访客',
+    hasGuests: '有访客',
+    guestHandle: '访客无法修改。',
     question: '收到新消息时，是否要在此设备上通知你？',
     yes: '通知我',
     no: '不用了'

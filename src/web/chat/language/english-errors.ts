@@ -5,14 +5,15 @@ export const englishErrors = {
   NO_GATEWAY: 'No server can take your connection now.',
   OVERLOADED: 'The server is too busy. Try again in a moment.',
   TIMEOUT: 'There was no answer in time.',
-  ADD_REFUSED: 'One of these people does not allow you to add them. Send an invitation link.',
+  ADD_REFUSED:
+    'One of these people does not allow you to add them, or is a guest. Send an invitation link, or ask an administrator to add the guest.',
   ARCHIVE_UNAVAILABLE: 'Older messages are not available at the moment.',
   BAD_PROFILE:
     'A name cannot contain @. A handle has letters of one script and digits, with . _ or - between them.',
   BAD_SEARCH: 'Enter a word or a number.',
   BAD_SESSION: 'This name is empty, too long, or has characters that are not allowed.',
   BAD_UID: 'This name is empty, too long, reserved, or has characters that are not allowed.',
-  BANNED: 'An administrator has deactivated or banned this account.',
+  BANNED: 'An administrator has deactivated or banned this account, or its access has expired.',
   BODY_TOO_LARGE: 'The message is too long.',
   GROUP_DISSOLVED: 'This group was deleted.',
   MESSAGE_NOT_FOUND: 'This message does not exist any more.',

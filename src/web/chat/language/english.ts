@@ -200,6 +200,11 @@ export const english = {
     firstSteps: 'First steps',
     invited: '(invited)',
     deactivated: '(deactivated)',
+    closed: 'Closed group',
+    guest: 'Guest',
+    guests: 'Guests',
+    hasGuests: 'Has guests',
+    guestHandle: 'A guest cannot change it.',
     question: 'Do you want to be notified of new messages?',
     yes: 'Notify me',
     no: 'No, thanks'

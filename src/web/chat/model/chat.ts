@@ -4,7 +4,8 @@ import {
   type Conversation,
   type FollowedThread,
   type Message,
-  notifiedReplies
+  notifiedReplies,
+  Team
 } from '@ringset/sdk/client'
 import { Connection } from './connection.ts'
 import { Contacts } from './contacts.ts'
@@ -18,6 +19,7 @@ import { requestPreview } from './link-previews.ts'
 import { Notices } from './notices.ts'
 import { OpenConversation, type ScrollPosition } from './open-conversation.ts'
 import { OpenRoom } from './open-room.ts'
+import { GuestGroups } from './people/guest-groups.ts'
 import { people } from './people/names.ts'
 import { People } from './people/people.ts'
 import { CatchUp, stopsOf } from './reading/catch-up.ts'
@@ -80,6 +82,7 @@ export class Chat {
   readonly drafts: UnsentWork
   readonly uploads: Uploads
   readonly joinRequests: JoinRequests
+  readonly guestGroups: GuestGroups
   readonly #effects: (() => void)[]
   #place: Destination | undefined
 
@@ -94,6 +97,7 @@ export class Chat {
     this.groups = new Groups(client, this.conversations)
     this.finder = new Finder(this.conversations, this.people, this.groups, uid)
     this.joinRequests = new JoinRequests(client, this.conversations)
+    this.guestGroups = new GuestGroups(new Team(client))
     this.uploads = new Uploads(client, () => import('./files/uploader.ts'))
     this.drafts = new UnsentWork(drafts, client, this.uploads)
     this.bodyLimitBytes = computed(() => {
@@ -120,6 +124,7 @@ export class Chat {
       this.connection.stop,
       ...(drafts.openFiles ? [keepUploads(this.uploads, drafts)] : []),
       () => this.people.stop(),
+      () => this.guestGroups.stop(),
       effect(() => {
         if (this.connection.status.value.state !== 'connected') return
         untracked(() => void this.conversations.refresh())
@@ -130,7 +135,9 @@ export class Chat {
       }),
       effect(() => {
         const isConnected = this.connection.status.value.state === 'connected'
-        if (isConnected) this.joinRequests.watch(this.conversations.items.value)
+        if (!isConnected) return
+        this.joinRequests.watch(this.conversations.items.value)
+        this.guestGroups.watch(this.conversations.items.value)
       }),
       effect(() => this.#watchContacts())
     ]

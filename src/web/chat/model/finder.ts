@@ -1,6 +1,6 @@
 import { batch, computed, effect, signal } from '@preact/signals'
 import type { Conversation } from '@ringset/sdk/client'
-import { bestMatches } from '../text/completion.ts'
+import { bestMatches, hasName } from '../text/completion.ts'
 import { type ConversationList, unreadOf } from './conversation-list.ts'
 import { type Destination, placeOf, sessionOf, titleOf } from './destination.ts'
 import { loadNames, searchedNames } from './people/names.ts'
@@ -197,7 +197,10 @@ export function findConversations(
   const openGroups = groups.filter(group => !own.has(group.name))
   const [open] = openGroups
   const peer = best ? (isBestExact ? undefined : exact) : open ? exact : newPeers[0]
-  const first = best ? placeOf(best) : open && { kind: 'group' as const, name: open.name }
+  // The whole name of an open group comes before a conversation whose name only contains it.
+  const isOpenExact = open !== undefined && hasName([open.name, open.title], name.replace(/^#/, ''))
+  const prefersOpen = best === undefined || (isOpenExact && !hasName(namesOf(best), name))
+  const first = prefersOpen ? open && { kind: 'group' as const, name: open.name } : placeOf(best)
   const chosen = peer === undefined ? first : { kind: 'user' as const, name: peer }
   return { conversations, openGroups, newPeers, chosen }
 }

@@ -23,6 +23,11 @@ export const groupNameAt = typedAfter(/(?<![a-z\d#/&])#(\p{L}[^\s#]*)$/iu)
 
 const noMatch = 4
 
+/** Whether one of the names is the typed text, apart from case and accents. */
+export function hasName(names: readonly string[], typed: string): boolean {
+  return names.some(name => folded(name) === folded(typed))
+}
+
 /**
  * The items of which a name contains the typed text, the best match first. Ignores case and
  * accents. Equally good matches keep their order.

@@ -48,6 +48,7 @@ export function Name({ uid }: { readonly uid: string }) {
     <span class="user-name">
       <bdi>{nameOf(uid)}</bdi>
       {people.value?.profileOf(uid)?.isBot && <span class="handle bot-label"> {t.common.bot}</span>}
+      {profileOf(uid)?.isGuest && <span class="handle guest-label"> {t.team.guest}</span>}
       {handle && (
         <>
           {' '}

@@ -106,6 +106,7 @@ export const MutedIcon = outline(
 export const ArchiveIcon = outline('M3.5 4.5h13v3h-13zM4.5 7.5v8h11v-8M8.5 10.5h3')
 export const MessageIcon = outline('M4 4.5h12v9H9l-3 3v-3H4z')
 export const ClockIcon = outline('M10 3.5a6.5 6.5 0 1 0 0 13 6.5 6.5 0 0 0 0-13M10 6.5V10l2.5 1.5')
+export const GuestIcon = outline('M10 2.5 17.5 10 10 17.5 2.5 10zM10 7.5l2.5 2.5-2.5 2.5L7.5 10z')
 export const BlockIcon = outline('M10 3.5a6.5 6.5 0 1 0 0 13 6.5 6.5 0 0 0 0-13zM5.5 5.5l9 9')
 export const PersonIcon = outline(
   'M13 6.5a3 3 0 1 1-6 0 3 3 0 0 1 6 0M4 16.5c.5-3 3-4.5 6-4.5s5.5 1.5 6 4.5'

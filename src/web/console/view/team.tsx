@@ -62,7 +62,7 @@ export function State({ state }: { readonly state: string }) {
 }
 
 export function PagedTable<
-  Name extends 'calls' | 'all-people' | 'groups' | 'group-members' | 'team-links'
+  Name extends 'calls' | 'all-people' | 'groups' | 'group-members' | 'team-links' | 'guests'
 >(props: {
   readonly call: Name
   /** For a call that takes a query string. */
@@ -176,7 +176,8 @@ const roleOptions = () =>
   ))
 
 function RoleChoice({ uid, name, role, canChangeRole }: ListedPerson) {
-  if (!canChangeRole || !mayAct.value || isOwn(uid)) return <>{roles[role]}</>
+  if (!canChangeRole || !mayAct.value || isOwn(uid))
+    return <>{role === 'guest' ? 'Guest' : roles[role]}</>
   return (
     <select
       aria-label={`Role of ${name || uid}`}

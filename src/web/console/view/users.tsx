@@ -8,6 +8,7 @@ import { apiAction } from '@ringset/operations/console/api/console-api.ts'
 import { useEffect, useState } from 'preact/hooks'
 import { bytes, clock, duration, moment, number } from '../model/format.ts'
 import { ActionButton, act } from './actions.tsx'
+import { GuestList } from './guests.tsx'
 import { Badge, Card, Facts, Loaded, Table, useRead } from './parts.tsx'
 import {
   ActivationButton,
@@ -43,6 +44,7 @@ export function UsersPage({
       {user && <User uid={user} />}
       {user && <UserTrace uid={user} nowMs={now.atMs} />}
       {!text && !user && <PeopleList />}
+      {!text && !user && hasAccounts() && <GuestList />}
       {!text && !user && hasAccounts() && <TeamLinks />}
     </div>
   )

@@ -101,9 +101,9 @@ export class Admission {
   }
 
   /**
-   * Whether a client asks on behalf of a banned user: its connection may not be closed yet, and a
-   * gateway may repeat an earlier request. Back ends may act for the user. Only the user's own set
-   * has this information; elsewhere the result is false.
+   * Whether a client asks on behalf of a banned user or an expired guest: its connection may not be
+   * closed yet, and a gateway may repeat an earlier request. Back ends may act for the user. Only
+   * the user's own set has this information; elsewhere the result is false.
    */
   isBanned(from: EndpointId, uid: string): boolean {
     return actorOf(from) === 'user' && this.hasBan(uid)
@@ -114,7 +114,7 @@ export class Admission {
     const { env, machine, rows } = this.#parts
     const slot = env.table().slotOf(uid)
     if (machine.ownership.state(rows, slot) !== 'owned') return false
-    return machine.access.bannedSinceMs(rows, slot, uid) > 0
+    return machine.access.isLockedOut(rows, slot, uid, env.wallMs())
   }
 
   /** Why no command that needs much disk space may be accepted now. */

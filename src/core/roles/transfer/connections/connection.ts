@@ -67,6 +67,8 @@ export class Connection implements WheelEntry {
    */
   phase: 'new' | 'opening' | 'open' | 'forwarded' | 'closed' = 'new'
   uid = ''
+  /** The requests of a guest pass through `GuestGate`. Until `open`, only the token says so. */
+  isGuest = false
   slot = -1
   route: Route | undefined
   heardAtMs: number

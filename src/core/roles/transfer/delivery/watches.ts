@@ -85,17 +85,21 @@ export class Watches {
   remove({ connIds, uid }: PayloadOf<'UNWATCH'>, connections: ConnectionTable): void {
     for (const connId of connIds) {
       const connection = connections.get(connId)
-      if (connection === undefined) continue
-      for (const { excluded } of this.#subscribing.get(connection) ?? []) excluded.add(uid)
-      const { watch } = connection
-      watch?.others.delete(uid)
-      const at = watch?.contacts.findIndex(user => user.uid === uid) ?? -1
-      if (watch === undefined || at < 0) continue
-      const user = watch.contacts.splice(at, 1)[0]!
-      this.#release(watch, user)
-      // A list without a change would reveal the block.
-      if (user.online === true) this.#outdated.add(watch)
+      if (connection !== undefined) this.drop(connection, uid)
     }
+  }
+
+  /** The connection does not get the presence of this user any more. */
+  drop(connection: Connection, uid: string): void {
+    for (const { excluded } of this.#subscribing.get(connection) ?? []) excluded.add(uid)
+    const { watch } = connection
+    watch?.others.delete(uid)
+    const at = watch?.contacts.findIndex(user => user.uid === uid) ?? -1
+    if (watch === undefined || at < 0) return
+    const user = watch.contacts.splice(at, 1)[0]!
+    this.#release(watch, user)
+    // A list without a change would reveal a block.
+    if (user.online === true) this.#outdated.add(watch)
   }
 
   /** A content message shows that its sender has written to the user. */

@@ -240,7 +240,7 @@ export class ClientRequests {
     if (result instanceof RingsetError) {
       const isOverload = result.code === 'OVERLOADED'
       const error = isOverload ? new RingsetError(this.#overloadCode(), '', result.facts) : result
-      this.#fail(connection, request, error)
+      this.fail(connection, request, error)
       return
     }
     const { clientMsgId, session } = request.payload
@@ -349,7 +349,7 @@ export class ClientRequests {
         }
         connection.inFlight--
         connection.endPing(this.#env.nowMs())
-        if (connection.phase === 'open' && failed) this.#fail(connection, request, result)
+        if (connection.phase === 'open' && failed) this.fail(connection, request, result)
       }
     )
   }
@@ -407,7 +407,7 @@ export class ClientRequests {
           onDone?.(result.payload as PayloadOf<AnswerKind<K>>)
           return
         }
-        if (isOpen && failed) this.#fail(connection, request, result)
+        if (isOpen && failed) this.fail(connection, request, result)
         onDone?.(undefined)
       }
     )
@@ -422,7 +422,7 @@ export class ClientRequests {
     for (const { connection, request } of this.#reads.withdraw(uid)) {
       connection.inFlight--
       if (request.kind === 'PING') connection.endPing(this.#env.nowMs())
-      if (connection.phase === 'open') this.#fail(connection, request, error)
+      if (connection.phase === 'open') this.fail(connection, request, error)
     }
   }
 
@@ -450,7 +450,8 @@ export class ClientRequests {
     this.#links.send(connection.connId, answer(request, 'ERROR', payload))
   }
 
-  #fail(connection: Connection, request: Packet, error: RingsetError): void {
+  /** Sends the error as a client may see it. */
+  fail(connection: Connection, request: Packet, error: RingsetError): void {
     const { code, message, facts } = clientError(error)
     this.refuse(connection, request, code, Number(facts.retryAfterMs ?? 0), message)
     // The packet that closes the connection was lost, or has not arrived yet.

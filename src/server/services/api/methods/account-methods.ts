@@ -7,6 +7,7 @@ import { type AccountGuard, accountUid } from '../../foundation/accounts/account
 import { checkRecipient, type MailedLink, mailLink } from '../../foundation/accounts/link-mail.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
+import { Guests } from '../../foundation/users/guests.ts'
 import { hasConversations } from '../../foundation/users/known-users.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
@@ -14,12 +15,12 @@ import { pageTokenOf, positionOf } from '../page-token.ts'
 import { invitationTexter, maskedNumber } from './sms-methods.ts'
 
 const linkSecondsMax = 90 * 86_400
-const nameLength = 256
+export const nameLength = 256
 const teamLinkUsesMax = 5_000
 
 const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 
-function resolve<Request extends { readonly uid: string }>(request: Request): Request {
+export function resolve<Request extends { readonly uid: string }>(request: Request): Request {
   const uid = accountUid(request.uid)
   if (uid !== undefined) return { ...request, uid }
   throw new RingsetError('BAD_REQUEST', "a user name has up to 64 of a-z, 0-9 and . _ @ + ' = -")
@@ -32,7 +33,7 @@ function requireAccounts({ config: { entry } }: Call): void {
 }
 
 /** The holder of a link becomes the user, and gets the role of that user (ADR 159). */
-function linkGuard(call: Call, uid: string): AccountGuard | undefined {
+export function linkGuard(call: Call, uid: string): AccountGuard | undefined {
   requireAccounts(call)
   requireIsolation(call)
   if (call.caller.isOnChatPage) {
@@ -47,7 +48,7 @@ function hasRole({ config: { entry } }: Call, uid: string, role = 'none'): boole
   return role !== 'none' || entry.administrators.includes(uid) || entry.viewers.includes(uid)
 }
 
-const isNarrowKey = ({ caller }: Call): true | undefined =>
+export const isNarrowKey = ({ caller }: Call): true | undefined =>
   !caller.hasScope(rolesScope) || undefined
 
 /** Throws SCOPE_MISSING for a user who has a role in the console. */
@@ -59,13 +60,17 @@ export function roleGuard(call: Call, uid: string): AccountGuard {
   }
 }
 
-function lifetimeOf({ config }: Call, ttlSeconds: number | undefined, isReset = false): number {
+export function lifetimeOf(
+  { config }: Call,
+  ttlSeconds: number | undefined,
+  isReset = false
+): number {
   if (ttlSeconds !== undefined) return inRange('ttlSeconds', ttlSeconds, 1, linkSecondsMax) * 1_000
   return isReset ? config.entry.accounts.resetLinkMs : config.entry.accounts.linkMs
 }
 
 /** Checks the address before the account changes. The result sends the link, and never rejects. */
-function mailerOf(call: Call, email: string | undefined, isReset: boolean) {
+export function mailerOf(call: Call, email: string | undefined, isReset: boolean) {
   if (email !== undefined) {
     checkRecipient(call.config, email)
     mustBeProduction(call.table().table)
@@ -79,7 +84,13 @@ function mailerOf(call: Call, email: string | undefined, isReset: boolean) {
   }
 }
 
-const mailText = (email?: string): string => (email ? `, by mail to ${email}` : '')
+export const mailText = (email?: string): string => (email ? `, by mail to ${email}` : '')
+
+/** Throws FORBIDDEN for a guest. The console would show that user all names. */
+async function checkRole(call: Call, uid: string, role = 'none'): Promise<void> {
+  if (role === 'none' || !(await new Guests(call).has(uid))) return
+  throw new RingsetError('FORBIDDEN', 'a guest has no role: make the guest a member first')
+}
 
 const roleName = (role: string): string =>
   role === 'viewer' ? 'viewer (read-only administrator)' : role
@@ -110,6 +121,7 @@ export const accountMethods = {
       // An invitation can also replace the link of a reset.
       const lifetimeMs = lifetimeOf(call, ttlSeconds, (await call.accounts.get(uid))?.link?.isReset)
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
+      await checkRole(call, uid, role)
       const isOfNewUser = !(await hasConversations(call, uid))
       const invitation = { name, role, isOfNarrowKey: isNarrowKey(call), isOfNewUser }
       const link = await call.accounts.invite(uid, invitation, lifetimeMs, guard)
@@ -157,6 +169,7 @@ export const accountMethods = {
       requireAccounts(call)
       const keepsAccess = role === 'administrator' || call.config.entry.administrators.includes(uid)
       if (!keepsAccess) await keepAnAdministrator(call, uid)
+      await checkRole(call, uid, role)
       await call.accounts.setRole(uid, role as Account['role'])
       return { uid }
     }

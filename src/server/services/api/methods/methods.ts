@@ -4,6 +4,7 @@ import { botMethods } from './bot-methods.ts'
 import { callMethods } from './call-methods.ts'
 import { conversationMethods } from './conversation-methods.ts'
 import { groupMethods } from './group-methods.ts'
+import { guestMethods } from './guest-methods.ts'
 import { importMethods } from './import-methods.ts'
 import { messageMethods } from './message-methods.ts'
 import { profileMethods } from './profile-methods.ts'
@@ -16,6 +17,7 @@ import { userMethods } from './user-methods.ts'
 export const methods: Methods = {
   ...userMethods,
   ...accountMethods,
+  ...guestMethods,
   ...messageMethods,
   ...scheduleMethods,
   ...conversationMethods,

@@ -6,6 +6,7 @@ import { createToken, operatorOrigin } from '@ringset/net/clients/token.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { Bots } from '../../features/bots/bots.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
+import { Guests } from '../../foundation/users/guests.ts'
 import { KeyCaller } from '../callers.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, ownsSession, requireIsolation } from '../method.ts'
@@ -94,6 +95,9 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
     async run({ uid }, call) {
       await protectOperator(call, uid)
       if (change === 'deactivate') await keepAnAdministrator(call, uid)
+      else if (await new Guests(call).hasExpired(uid)) {
+        throw new RingsetError('BAD_REQUEST', 'the access of this guest has expired: extend it')
+      }
       const { groups, ...outcome } = await new Deactivations(call)[change](uid)
       return {
         ...outcome,

@@ -62,7 +62,7 @@ function addReads({ routes }: EntryContext, context: ServiceContext): void {
     {
       method: 'POST',
       path: '/streams',
-      access: 'user',
+      access: 'guest',
       summary: 'The messages that bots are writing in a conversation',
       body: ofSession,
       answer: z.array(
@@ -82,7 +82,7 @@ function addReads({ routes }: EntryContext, context: ServiceContext): void {
     {
       method: 'POST',
       path: '/commands',
-      access: 'user',
+      access: 'guest',
       summary: 'The slash commands of the bots in a conversation',
       body: ofSession,
       answer: z.array(botCommand.extend({ bot: z.string() }))

@@ -16,7 +16,7 @@ export function callService(context: ServiceContext): EntryService {
     const store = new CallStore(context)
     const signalling = new Signalling(context, store)
     const media = new MediaRequests(context, store)
-    const access = 'user'
+    const access = 'guest'
     const post = <Body>(
       name: string,
       summary: string,

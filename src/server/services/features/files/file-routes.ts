@@ -25,7 +25,7 @@ const session = z
 const withId = z.object({ id: z.string().regex(fileIdPattern) })
 const ofFile = {
   path: '/files/:id',
-  access: 'user',
+  access: 'guest',
   params: withId,
   query: z.object({ session })
 } as const
@@ -87,7 +87,7 @@ function watchOwner({ routes }: EntryContext, store: OwnedStore): void {
 }
 
 function addUploads({ routes }: EntryContext, files: Files, examine?: ExamineField): void {
-  const access = 'user'
+  const access = 'guest'
   routes.add(
     {
       method: 'GET',

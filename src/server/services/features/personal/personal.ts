@@ -25,7 +25,7 @@ function addPreviewRoutes({ routes }: EntryContext, previews: LinkPreviews): voi
     {
       method: 'POST',
       path: '/add-preview',
-      access: 'user',
+      access: 'guest',
       summary: 'Add the preview of a link to an own message that was sent',
       body: savedMessage.omit({ savedAtMs: true }).extend({ link: z.string().min(1).max(2_000) }),
       answer: z.object({
@@ -44,7 +44,7 @@ function addPreviewRoutes({ routes }: EntryContext, previews: LinkPreviews): voi
     {
       method: 'POST',
       path: '/link-preview',
-      access: 'user',
+      access: 'guest',
       summary: 'For clients of 1.1.0, which ask before they send. It fetches nothing',
       body: z.object({ url: z.string().max(2_000) }),
       answer: z.object({})
@@ -64,7 +64,7 @@ function addSavedRoutes({ routes, records }: EntryContext, wallMs: () => number)
     {
       method: 'GET',
       path: '/saved',
-      access: 'user',
+      access: 'guest',
       summary: 'The saved messages, the last one saved first',
       answer: z.array(savedMessage)
     },
@@ -74,7 +74,7 @@ function addSavedRoutes({ routes, records }: EntryContext, wallMs: () => number)
     {
       method: 'POST',
       path: '/saved',
-      access: 'user',
+      access: 'guest',
       summary: 'Save a message, or remove it from the saved ones',
       body: savedMessage.omit({ savedAtMs: true }).extend({ isSaved: z.boolean() }),
       answer: z.object({})
@@ -102,7 +102,7 @@ function addQuietRoutes({ routes, records }: EntryContext): void {
     {
       method: 'GET',
       path: '/quiet-hours',
-      access: 'user',
+      access: 'guest',
       summary: 'When the user gets no notifications',
       answer
     },
@@ -112,7 +112,7 @@ function addQuietRoutes({ routes, records }: EntryContext): void {
     {
       method: 'PUT',
       path: '/quiet-hours',
-      access: 'user',
+      access: 'guest',
       summary: 'Set the quiet hours, or remove them',
       body: answer,
       answer

@@ -126,7 +126,7 @@ export class PushService {
   /** Adds the routes to an entry point. */
   serve({ routes, signIns }: EntryContext): void {
     const subscriptions = this.#subscriptions
-    const access = 'user'
+    const access = 'guest'
     const ofOne = { path: '/push/subscriptions/:deviceId', access, params: ofDevice } as const
     signIns.onEnd(({ uid, signInId }) =>
       subscriptions.remove(uid, one => one.signInId === signInId)

@@ -29,7 +29,7 @@ const listed = added.extend({
 })
 /** JSON needs up to six bytes for one byte of a text. */
 const options = { bodyLimit: 8 * scheduleLimits.bodyBytes }
-const post = { method: 'POST', access: 'user', options } as const
+const post = { method: 'POST', access: 'guest', options } as const
 
 /** Reminders and scheduled messages: see docs/reference/rules.md. */
 export function scheduleService(context: ServiceContext): EntryService {
@@ -74,7 +74,7 @@ function addItemRoutes({ routes }: EntryContext, schedule: Schedule): void {
     {
       method: 'GET',
       path: '/scheduled',
-      access: 'user',
+      access: 'guest',
       summary: 'The reminders and scheduled messages that wait or have failed, the earliest first',
       answer: z.array(listed)
     },

@@ -11,7 +11,7 @@ const waitMs = 300
 /** A full group is tried again after this time. Many users may wait for it. */
 export const fullRetryMs = 3_600_000
 
-/** Returns the function that adds a new user to `directory.defaultGroups`. */
+/** Returns the function that adds a new user who is no guest to `directory.defaultGroups`. */
 export function defaultGroups({
   asBackend,
   config,
@@ -40,7 +40,7 @@ export function defaultGroups({
     const names = [...new Set(config.directory.defaultGroups)].filter(
       name => isUid(name) && directory.prefixOf(name) === directory.prefixOf(uid)
     )
-    if (names.length === 0) return
+    if (names.length === 0 || (await records.collection(teamRecords.guest).get(uid, uid))) return
     const id = randomUUID()
     const dueAtMs = records.wallMs() + taskRetryMs
     await records.write(

@@ -1,25 +1,26 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
-import { type ApiCalls, type ApiOperator, pagesOf } from '@ringset/net/rpc/api-calls.ts'
+import { pagesOf } from '@ringset/net/rpc/api-calls.ts'
 import { z } from 'zod'
-import { accountUid } from '../../foundation/accounts/accounts.ts'
 import { mailAddressOf } from '../../foundation/accounts/link-mail.ts'
 import { checkPassword } from '../../foundation/accounts/passwords.ts'
 import type { Caller } from '../../foundation/callers/callers.ts'
-import type { ServiceContext } from '../../foundation/context/context.ts'
 import { attemptKey } from '../../foundation/routes/route-schemas.ts'
 import type { EntryContext, EntryService } from '../../foundation/routes/service.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
+import { Guests } from '../../foundation/users/guests.ts'
 import { hasConversations, isTaken } from '../../foundation/users/known-users.ts'
-import { type ChangeSettings, namingOf, prepareNewTeam } from './new-team.ts'
+import {
+  apiOf,
+  consoleIsOff,
+  personalLink,
+  type TeamOptions,
+  uidInTenant
+} from './administrators.ts'
+import { addGuestAdministration, addGuestMarks } from './guest-routes.ts'
+import { namingOf, prepareNewTeam } from './new-team.ts'
 import { findOpenGroups } from './open-groups.ts'
 import { TeamLinks } from './team-links.ts'
-
-interface TeamOptions extends ServiceContext {
-  api(operator: ApiOperator): Promise<ApiCalls>
-  /** Undefined in a node without the console. */
-  readonly changeSettings: ChangeSettings | undefined
-}
 
 /** Each one asks all sets. */
 const groupSearchesPerMinute = 120
@@ -38,12 +39,15 @@ const openGroup = z.object({
 export function teamService(options: TeamOptions): EntryService {
   return context => {
     new Deactivations(options).handleTasks()
+    new Guests(options).handleTasks()
+    addGuestMarks(context, options)
     addGroupDirectory(context, options)
     if (options.config.entry.signIn !== 'accounts') return
     addJoining(context, options)
     addNaming(context, options)
     addInvitations(context, options)
     addTeamLinks(context, options)
+    addGuestAdministration(context, options)
   }
 }
 
@@ -111,14 +115,6 @@ function addJoining({ routes }: EntryContext, options: TeamOptions): void {
   )
 }
 
-const consoleIsOff = () => new RingsetError('FORBIDDEN', '`console.enabled` is off')
-
-/** A sign-in of the chat page lasts for weeks, so it gets fewer rights than one of the console. */
-function apiOf({ config, api }: TeamOptions, { uid }: Caller): Promise<ApiCalls> {
-  if (!config.console.enabled) throw consoleIsOff()
-  return api({ name: uid, uid, via: 'console', isPerson: true, isOnChatPage: true })
-}
-
 function addNaming({ routes }: EntryContext, options: TeamOptions): void {
   routes.add(
     {
@@ -146,7 +142,7 @@ function addNaming({ routes }: EntryContext, options: TeamOptions): void {
 }
 
 function addInvitations({ routes }: EntryContext, options: TeamOptions): void {
-  const { config, directory } = options
+  const { config } = options
   routes.add(
     {
       method: 'POST',
@@ -157,19 +153,10 @@ function addInvitations({ routes }: EntryContext, options: TeamOptions): void {
         user: text.describe('A user name or an e-mail address.'),
         name: text.optional()
       }),
-      answer: z.object({
-        uid: text,
-        code: text,
-        expiresAtMs: z.number(),
-        mailed: z.boolean().optional()
-      })
+      answer: personalLink
     },
     async ({ caller, body: { user, name } }) => {
-      const prefix = directory.prefixOf(caller.uid)
-      const given = accountUid(user) ?? user
-      const uid = given.startsWith(prefix) ? given : prefix + given
-      if (directory.prefixOf(uid) !== prefix)
-        throw new RingsetError('FORBIDDEN', 'the name belongs to a tenant')
+      const uid = uidInTenant(options, caller, user)
       const api = await apiOf(options, caller)
       const account = await options.accounts.get(uid)
       // The holder of the link could read the conversations of an earlier user of this uid.

@@ -67,7 +67,7 @@ export function addBuiltInAccounts(
     {
       method: 'POST',
       path: '/password',
-      access: 'user',
+      access: 'guest',
       isRecovery: true,
       summary: 'Change the password of the user, and sign the other devices out',
       body: z.object({ current: password, password: password.describe('The new password.') }),
@@ -169,7 +169,7 @@ function addTicketRoutes(parts: Parts): void {
     {
       method: 'GET',
       path: '/second-factor',
-      access: 'user',
+      access: 'guest',
       isRecovery: true,
       summary: 'The second factors of the user',
       answer: z.object({ factors: z.array(factor) })
@@ -180,7 +180,7 @@ function addTicketRoutes(parts: Parts): void {
     {
       method: 'POST',
       path: '/second-factor/begin',
-      access: 'user',
+      access: 'guest',
       isRecovery: true,
       summary: 'Get a ticket with which the user changes the second factors',
       body: z.object({ password }),

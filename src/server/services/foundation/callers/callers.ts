@@ -2,10 +2,12 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { networkOf } from '@ringset/core/base/network-of.ts'
 import { Limiter } from '@ringset/core/limits/limiter.ts'
 import { type UserRole, userRoles } from '@ringset/core/protocol/records/account-records.ts'
+import { guestOrigin } from '@ringset/core/protocol/token-claim.ts'
 import { operatorOrigin } from '@ringset/net/clients/token.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Budgets } from '../budgets/budgets.ts'
 import { ConnectTokens, type TokenOptions } from './connect-tokens.ts'
+import type { GuestScopes } from './guest-scopes.ts'
 import { RecentAnswers } from './recent-answers.ts'
 
 /** The owner of a connect token. */
@@ -25,6 +27,7 @@ export interface Caller {
 export interface CallerOptions extends TokenOptions {
   readonly settings: ClusterConfig['entry']
   readonly budgets: Budgets
+  readonly guestScopes: Pick<GuestScopes, 'requireReadable'>
 }
 
 interface Request {
@@ -85,9 +88,10 @@ export class Callers {
     try {
       const claim = this.#tokens.claimOf(bearerOf(request))
       const origin = settings.signIn === 'none' ? operatorOrigin : settings.signIn
-      const isSignedIn = claim.origin === origin
+      const isSignedIn = (claim.origin === guestOrigin ? 'accounts' : claim.origin) === origin
       caller = { uid: claim.uid, signInId: claim.issuedAtMs, isSignedIn }
       await this.check(caller)
+      await this.#tokens.checkOrigin(claim)
     } catch (error) {
       this.limitAddress(request)
       throw error
@@ -110,6 +114,17 @@ export class Callers {
    */
   check({ uid, signInId }: Caller): Promise<void> {
     return this.#tokens.check(uid, signInId)
+  }
+
+  /** For an authenticated caller. A promotion counts within a second. */
+  isGuest({ uid }: Caller): Promise<boolean> {
+    return this.#tokens.isGuest(uid)
+  }
+
+  /** Rejects with NOT_MEMBER or USER_UNKNOWN for a conversation outside the scope of a guest. */
+  async requireScope(caller: Caller, sessions: string[]): Promise<void> {
+    if (sessions.length === 0 || !(await this.isGuest(caller))) return
+    await this.#options.guestScopes.requireReadable(caller.uid, sessions)
   }
 
   /** For a user without a token. Rejects with BANNED, and with the error of the user's set. */
@@ -151,7 +166,8 @@ export class Callers {
     return this.#roles.get(`${signInId} ${uid}`, async () => {
       const { signIn, administrators, viewers } = this.#options.settings
       const own = signIn === 'none' ? 'none' : await this.#roleOfSignIn(caller)
-      if (own === undefined) return 'none'
+      // A role would show a guest all users and groups.
+      if (own === undefined || (await this.isGuest(caller))) return 'none'
       const roles = [own, ...(await Promise.all(this.#roleSources.map(source => source(uid))))]
       // After the roles, because it depends on them.
       if (!(await this.#condition(caller))) return 'none'

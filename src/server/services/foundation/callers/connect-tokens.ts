@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Clock } from '@ringset/core/base/ports.ts'
+import { guestOrigin } from '@ringset/core/protocol/token-claim.ts'
 import { verifyToken } from '@ringset/net/clients/token.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import { RecentAnswers } from './recent-answers.ts'
@@ -8,6 +9,8 @@ import { RecentAnswers } from './recent-answers.ts'
 export interface UserAccess {
   /** 0 for a user who is not banned. */
   readonly bannedSinceMs: number
+  /** Undefined for a user who is no guest. */
+  readonly guest?: 'active' | 'expired' | undefined
   /** Tokens that were issued earlier are revoked. */
   readonly notBeforeMs: number
   readonly endedSignIns?: readonly number[] | undefined
@@ -52,12 +55,26 @@ export class ConnectTokens {
    * its last answer counts; without one, this rejects with the error of the set.
    */
   async refusalOf(uid: string, signInId: number): Promise<Refusal | undefined> {
-    const access = await this.#access.get(uid, async () => {
+    return refusalOf(await this.#accessOf(uid), signInId)
+  }
+
+  /** It uses the same answer as `refusalOf`. */
+  async isGuest(uid: string): Promise<boolean> {
+    return (await this.#accessOf(uid)).guest !== undefined
+  }
+
+  /** Rejects with TOKEN_EXPIRED for the token of a guest who is none any more. */
+  async checkOrigin({ uid, origin }: { uid: string; origin?: string }): Promise<void> {
+    if (origin === guestOrigin && !(await this.isGuest(uid)))
+      throw new RingsetError('TOKEN_EXPIRED')
+  }
+
+  #accessOf(uid: string): Promise<UserAccess> {
+    return this.#access.get(uid, async () => {
       // The cache would keep the other fields of the answer in memory.
-      const { bannedSinceMs, notBeforeMs, endedSignIns } = await this.#options.accessOf(uid)
-      return { bannedSinceMs, notBeforeMs, endedSignIns }
+      const { bannedSinceMs, notBeforeMs, endedSignIns, guest } = await this.#options.accessOf(uid)
+      return { bannedSinceMs, notBeforeMs, endedSignIns, guest }
     })
-    return refusalOf(access, signInId)
   }
 
   /** Like `refusalOf`, but it rejects with the refusal. */
@@ -74,7 +91,7 @@ export class ConnectTokens {
 
 /** Why the tokens of a sign-in are not valid. */
 export function refusalOf(access: UserAccess, signInId: number): Refusal | undefined {
-  if (access.bannedSinceMs > 0) return 'BANNED'
+  if (access.bannedSinceMs > 0 || access.guest === 'expired') return 'BANNED'
   const isRevoked = signInId < access.notBeforeMs || access.endedSignIns?.includes(signInId)
   return isRevoked ? 'TOKEN_REVOKED' : undefined
 }

@@ -4,6 +4,7 @@ import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Accounts } from '../accounts/accounts.ts'
 import type { Budgets } from '../budgets/budgets.ts'
+import type { GuestScopes } from '../callers/guest-scopes.ts'
 import type { Directory } from '../directory/directory.ts'
 import type { Records } from '../records/records.ts'
 import type { NodeBackend } from './node-backend.ts'
@@ -17,10 +18,11 @@ export interface ServiceContext extends Instruments {
   readonly budgets: Budgets
   readonly directory: Directory
   readonly accounts: Accounts
+  readonly guestScopes: GuestScopes
   table(): TableView
   /** Whether this node is in a drained zone. It should then give up the leases that it has. */
   isDrained(): boolean
-  /** Calls with the rights of a user. Bans, blocks, quotas, tenants and the hook apply. */
+  /** Calls with the rights of a user. Bans, blocks, quotas, tenants, guests and the hook apply. */
   asUser(uid: string): UserCalls
   /** Calls with all rights. Use them only for what an operator or the cluster itself does. */
   asBackend(): NodeBackend

@@ -117,10 +117,9 @@ export class UserCalls {
     const parts = parseSession(session)
     if (parts.type === 'p2p' && !parts.members.includes(uid)) throw new RingsetError('FORBIDDEN')
     const message = this.#gateway.identity.message({ uid, session, body: body ?? '' })
-    await Promise.all([
-      this.#gateway.admit(uid, packet('APPEND_CHECK', message)),
-      backend.request(parts.routingKey, 'APPEND_CHECK', message)
-    ])
+    // The refusal of the home could show a guest that a name exists, so it comes second.
+    await this.#gateway.admit(uid, packet('APPEND_CHECK', message))
+    await backend.request(parts.routingKey, 'APPEND_CHECK', message)
     const peer = peerOf(parts, uid)
     if (body === undefined || peer === undefined) return
     if ((await backend.latest([session]))[0]!.msgid > 0) return

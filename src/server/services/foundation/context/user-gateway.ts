@@ -1,15 +1,18 @@
 import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
 import type { Metrics } from '@ringset/core/base/ports.ts'
 import { Limiter } from '@ringset/core/limits/limiter.ts'
+import { scopeQuestion, withinScope } from '@ringset/core/protocol/guests/guest-rules.ts'
 import type { FieldText } from '@ringset/core/protocol/hook.ts'
 import type { AnswerKind, PayloadOf, RequestWith } from '@ringset/core/protocol/packets/kinds.ts'
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { isBotUid } from '@ringset/core/protocol/session.ts'
 import type { WorkMeter } from '@ringset/core/protocol/work/work.ts'
 import { carriesMessage } from '@ringset/core/roles/route/message-refusal.ts'
 import type { RequestOptions, RouteEnv } from '@ringset/core/roles/route/route-types.ts'
 import { signalsPerSecond } from '@ringset/core/roles/transfer/delivery/signals.ts'
 import { withinTenant } from '@ringset/core/roles/transfer/requests/tenant-isolation.ts'
 import { AppendIdentity } from '@ringset/sdk/backend/append.ts'
+import { LRUCache } from 'lru-cache'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { chargedRequest } from '../budgets/call-work.ts'
 import { callDeadlineMs, type NodeBackend } from './node-backend.ts'
@@ -38,13 +41,16 @@ export interface UserGatewayPorts {
 }
 
 /**
- * Does for services what a gateway does for devices: it refuses banned users and other tenants, and
- * passes requests to a logic. From there they take the path of a person's requests.
+ * Does for services what a gateway does for devices: it refuses banned users, other tenants and
+ * names outside the scope of a guest, and passes requests to a logic. From there they take the path
+ * of a person's requests.
  */
 export class UserGateway {
   readonly ports: UserGatewayPorts
   readonly identity = new AppendIdentity()
   readonly #signals: Limiter
+  /** Recent users who are no guests. Their requests continue while their set is down. */
+  readonly #members = new LRUCache<string, true>({ max: 20_000 })
 
   constructor(ports: UserGatewayPorts) {
     this.ports = ports
@@ -64,10 +70,10 @@ export class UserGateway {
     payload: PayloadOf<K>
   ): Promise<PayloadOf<AnswerKind<K>>> {
     const request = packet(kind, payload) as Packet<UserRequest>
-    await this.admit(request.payload.uid, request)
+    const allowed = (await this.admit(request.payload.uid, request)).payload as PayloadOf<K>
     const send = (meter: WorkMeter | undefined) =>
       new Promise<unknown>((resolve, reject) =>
-        this.ports.callLogic(slot, kind, payload, {
+        this.ports.callLogic(slot, kind, allowed, {
           deadlineMs: callDeadlineMs,
           meter,
           onDone: (result: RingsetError | { readonly payload: unknown }) =>
@@ -77,8 +83,11 @@ export class UserGateway {
     return (await chargedRequest(carriesMessage(kind), send)) as PayloadOf<AnswerKind<K>>
   }
 
-  /** Rejects with OUTSIDE_TENANT and BANNED. It knows no bans of a set that is down. */
-  async admit(uid: string, request: Packet): Promise<void> {
+  /**
+   * Resolves with the request as it may be served. Rejects with OUTSIDE_TENANT, BANNED, and the
+   * refusals for guests. It knows no bans of a set that is down.
+   */
+  async admit(uid: string, request: Packet): Promise<Packet> {
     const { backend, config, env } = this.ports
     const { table } = env.table()
     // The uid of a webhook can be older than the tenant of the member for whom it posts.
@@ -86,8 +95,21 @@ export class UserGateway {
     if (table && config.cluster.isolateTenants && !withinTenant(table, actor, request)) {
       throw new RingsetError('OUTSIDE_TENANT')
     }
-    if (await backend.isBanned(uid).catch(ignoring('SET_UNAVAILABLE'))) {
-      throw new RingsetError('BANNED')
+    const lookup = backend.request(uid, 'LOOKUP', { uids: [uid] })
+    // While the set is down, the user could be a guest. A check has no effect, and a bot is none.
+    const isHarmless = request.kind === 'APPEND_CHECK' || isBotUid(uid) || this.#members.has(uid)
+    const [user] =
+      (await (isHarmless ? lookup.catch(ignoring('SET_UNAVAILABLE')) : lookup))?.users ?? []
+    if (user === undefined) return request
+    if (user.bannedSinceMs > 0) throw new RingsetError('BANNED')
+    if (user.guest === undefined) {
+      this.#members.set(uid, true)
+      return request
     }
+    this.#members.delete(uid)
+    const scope = await backend.request(uid, 'GUEST_SCOPE', scopeQuestion(uid, request))
+    const allowed = withinScope(uid, request, scope)
+    if (typeof allowed === 'string') throw new RingsetError(allowed)
+    return allowed
   }
 }

@@ -51,7 +51,8 @@ const profile = z.object({
   status: text('Empty without one.'),
   pictureId: text('Changes with the picture; empty without one.'),
   state: z.enum(['invited', 'deactivated']).optional(),
-  isBot: z.boolean().optional()
+  isBot: z.boolean().optional(),
+  isGuest: z.boolean().optional()
 })
 const isListed = z.boolean().meta({ description: 'Whether a search finds the user.' })
 const isPartial = z.boolean().meta({ description: 'People of a set that is down may be missing.' })
@@ -97,11 +98,11 @@ function addOwnProfile({ routes, callers }: EntryContext, options: DirectoryServ
     ...full,
     ...((await mayInvite(caller)) && { mayInvite: true }),
     ...(config.directory.teamName && { teamName: config.directory.teamName }),
-    canSearch: config.directory.search,
+    canSearch: config.directory.search && !(await callers.isGuest(caller)),
     refusesUnknownUsers: refusesUnknownUsers(config),
     namePrefix: config.cluster.isolateTenants ? directory.prefixOf(full.uid) : ''
   })
-  const route = { path: '/profile', access: 'user', answer: ownProfile } as const
+  const route = { path: '/profile', access: 'guest', answer: ownProfile } as const
   routes.add(
     { ...route, method: 'GET', summary: 'The own profile. It is created if it is missing' },
     async ({ caller }) => own(caller, await directory.ensure({ uid: caller.uid }))
@@ -116,6 +117,13 @@ function addOwnProfile({ routes, callers }: EntryContext, options: DirectoryServ
     },
     async ({ caller, body }) => {
       changes.of(caller.uid).take()
+      if (body.handle !== undefined && (await callers.isGuest(caller))) {
+        // HANDLE_TAKEN would show which handles exist.
+        const present = await directory.fullProfile(caller.uid)
+        if (checkedHandle(body.handle) !== present?.handle) {
+          throw new RingsetError('FORBIDDEN', 'a guest cannot change the handle')
+        }
+      }
       const picture = body.picture === undefined ? undefined : Buffer.from(body.picture, 'base64')
       const change = await examined(options, caller.uid, { ...body, picture })
       return own(caller, await directory.update(caller.uid, change))
@@ -148,7 +156,8 @@ async function examined(
 
 /** They use POST, so that the logs of proxies have no names. */
 function addReads({ routes }: EntryContext, { directory, config }: DirectoryServiceOptions): void {
-  const read = { method: 'POST', access: 'user' } as const
+  // `Directory` shows a guest only the users within the scope.
+  const read = { method: 'POST', access: 'guest' } as const
   routes.add(
     {
       ...read,
@@ -192,6 +201,7 @@ function addReads({ routes }: EntryContext, { directory, config }: DirectoryServ
   routes.add(
     {
       ...read,
+      access: 'user',
       path: '/find-people',
       summary: 'People of the own tenant, by the beginning of their name or handle',
       body: z.strictObject({
@@ -217,6 +227,7 @@ function addReads({ routes }: EntryContext, { directory, config }: DirectoryServ
   routes.add(
     {
       ...read,
+      access: 'user',
       path: '/list-people',
       summary: 'Up to 50 people of the own tenant, by name',
       body: z.strictObject({

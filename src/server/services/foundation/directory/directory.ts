@@ -46,6 +46,8 @@ export interface DirectoryOptions {
   wallMs(): number
   /** Sorted by prefix. Undefined without a routing table. */
   tenants(): readonly Tenant[] | undefined
+  /** False if the viewer is a guest who must not see this user. */
+  isVisible?(viewer: string, uid: string): Promise<boolean>
   /** Those of the routing table, if it has any. */
   splits?(): readonly TenantSplit[] | undefined
 }
@@ -103,7 +105,7 @@ export class Directory {
 
   /** May be `directoryLimits.cachedMs` old. Undefined also if the viewer must not see it. */
   async profile(uid: string, viewer?: Viewer): Promise<Profile | undefined> {
-    const stored = this.#maySee(viewer, uid) ? await this.#cached(uid) : undefined
+    const stored = (await this.#maySee(viewer, uid)) ? await this.#cached(uid) : undefined
     return stored?.handle ? this.#shown(uid, stored, viewer) : undefined
   }
 
@@ -115,7 +117,7 @@ export class Directory {
   }
 
   async picture(uid: string, viewer?: Viewer): Promise<Picture | undefined> {
-    const stored = this.#maySee(viewer, uid) ? await this.#store.get(uid) : undefined
+    const stored = (await this.#maySee(viewer, uid)) ? await this.#store.get(uid) : undefined
     return stored && (await this.#store.picture(uid, stored))
   }
 
@@ -130,7 +132,9 @@ export class Directory {
     const prefix = label === undefined ? own : this.#prefixNamed(label)
     const isAllowed = prefix !== undefined && (prefix === own || !this.#isConfined(viewer))
     const holder = isAllowed && handle ? await this.#store.holderOf(prefix, handle) : undefined
-    if (holder?.value.handle === handle) return this.#shown(holder.owner, holder.value, viewer)
+    if (holder?.value.handle === handle && (await this.#maySee(viewer, holder.owner))) {
+      return this.#shown(holder.owner, holder.value, viewer)
+    }
     throw new RingsetError('USER_UNKNOWN', `no user has the handle @${handle.slice(0, 64)}`)
   }
 
@@ -283,8 +287,12 @@ export class Directory {
     await this.#change(uid, edit, picture)
   }
 
-  /** Changes what `Profile.state` says. Has no effect without a profile. */
-  async label(uid: string, label: 'isInvited' | 'isDeactivated', isSet: boolean): Promise<void> {
+  /** Changes `Profile.state` or `Profile.isGuest`. Has no effect without a profile. */
+  async label(
+    uid: string,
+    label: 'isInvited' | 'isDeactivated' | 'isGuest',
+    isSet: boolean
+  ): Promise<void> {
     await this.#change(uid, before => before && { ...before, [label]: isSet || undefined })
   }
 
@@ -337,9 +345,11 @@ export class Directory {
     return viewer !== undefined && this.#options.cluster.isolateTenants
   }
 
-  #maySee(viewer: Viewer, uid: string): boolean {
+  async #maySee(viewer: Viewer, uid: string): Promise<boolean> {
     if (!isUid(uid)) return false
-    return !this.#isConfined(viewer) || this.prefixOf(uid) === this.prefixOf(viewer!)
+    if (viewer === undefined) return true
+    if (this.#isConfined(viewer) && this.prefixOf(uid) !== this.prefixOf(viewer)) return false
+    return (await this.#options.isVisible?.(viewer, uid)) ?? true
   }
 
   /** A handle is unique only in its tenant, so users of other tenants see that too. */
@@ -386,7 +396,7 @@ function existing(profile: StoredProfile | undefined): StoredProfile {
 }
 
 function profileOf(uid: string, stored: StoredProfile): Profile {
-  const { name, handle, status, picture, isDeactivated, isInvited, isBot } = stored
+  const { name, handle, status, picture, isDeactivated, isInvited, isBot, isGuest } = stored
   const state = isDeactivated ? 'deactivated' : isInvited && 'invited'
   return {
     uid,
@@ -395,7 +405,8 @@ function profileOf(uid: string, stored: StoredProfile): Profile {
     status,
     pictureId: picture?.id ?? '',
     ...(state && { state }),
-    ...(isBot && { isBot })
+    ...(isBot && { isBot }),
+    ...(isGuest && { isGuest })
   }
 }
 

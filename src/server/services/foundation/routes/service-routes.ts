@@ -10,10 +10,15 @@ import { answers, jsonSchema } from './route-schemas.ts'
 
 /**
  * Who may call a route. `user`, `viewer`, `administrator`: the owner of a connect token with at
- * least this role, limited per user. `public`: anyone, limited per address. `custom`: the handler
- * authenticates and limits its requests, for example by a signed URL.
+ * least this role, limited per user. `guest`: like `user`, and also a guest. The conversations in
+ * `sessionFields` must then be within the guest's scope, and the handler must show no other names.
+ * `public`: anyone, limited per address. `custom`: the handler authenticates and limits its
+ * requests, for example by a signed URL.
  */
-export type Access = 'user' | 'viewer' | 'administrator' | 'public' | 'custom'
+export type Access = 'guest' | 'user' | 'viewer' | 'administrator' | 'public' | 'custom'
+
+/** The fields of a body or a query that name a conversation. */
+const sessionFields = ['session', 'to', 'place']
 
 type Schema = z.ZodType | undefined
 type Parsed<S> = S extends z.ZodType ? z.output<S> : undefined
@@ -108,7 +113,7 @@ export class ServiceRoutes {
           await this.#callers.check(caller)
           await this.#requireAccess(caller, access)
         }
-        const run = () => {
+        const run = async () => {
           const call = {
             caller,
             request,
@@ -117,7 +122,10 @@ export class ServiceRoutes {
             query: parse(query, request.query, 'querystring'),
             body: parse(body, request.body, 'body')
           }
-          return handle(call as unknown as Call<A, Body, Query, Params>)
+          if (caller !== undefined && access === 'guest') {
+            await this.#callers.requireScope(caller, sessionsIn([call.query, call.body]))
+          }
+          return await handle(call as unknown as Call<A, Body, Query, Params>)
         }
         if (caller === undefined || work === undefined) return await run()
         return await this.#charged({ caller, work }, reply, run, answer !== undefined)
@@ -165,8 +173,16 @@ export class ServiceRoutes {
   async #requireAccess(caller: Caller, access: Access): Promise<void> {
     if (access === 'viewer' || access === 'administrator') {
       await this.#callers.requireRole(caller, access)
+    } else if (access === 'user' && (await this.#callers.isGuest(caller))) {
+      throw new RingsetError('FORBIDDEN', 'a guest cannot make this request')
     }
   }
+}
+
+function sessionsIn(parts: readonly unknown[]): string[] {
+  return parts
+    .flatMap(part => sessionFields.map(field => Reflect.get(Object(part), field)))
+    .filter(value => typeof value === 'string')
 }
 
 function parse(schema: Schema, value: unknown, part: string): unknown {

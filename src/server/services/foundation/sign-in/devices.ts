@@ -50,6 +50,8 @@ export interface SignInClaim extends Caller {
   readonly generation?: Generation
   /** Replaces `entry.tokenMs`. */
   readonly tokenMs?: number
+  /** Undefined also if the set of the user has not answered. */
+  readonly isGuest?: boolean | undefined
 }
 
 /** Verifies the `proof` of a sign-in again. Resolves with what has changed; undefined ends it. */
@@ -126,13 +128,14 @@ export class Devices {
     if (access) requireValid({ ...access, endedSignIns: [] }, issuedAtMs)
     await this.#hooks.begin({ uid, ...user.claims })
     if (access === undefined) return unlisted
+    const isGuest = access.guest && true
     const value = { ...this.#useOf(request), role, proof, session, ...(name && { name }) }
     const signInId = await this.#add({ uid, signInId: nowMs, untilMs }, value, access).catch(
       tolerate
     )
-    if (signInId === undefined) return unlisted
+    if (signInId === undefined) return { ...unlisted, isGuest }
     if (isStillValid === undefined || (await isStillValid(signInId))) {
-      return { uid, signInId, untilMs }
+      return { uid, signInId, untilMs, isGuest }
     }
     await this.end(uid, [signInId])
     throw new RingsetError('SIGN_IN_REFUSED')
@@ -156,10 +159,12 @@ export class Devices {
    */
   async renew(renewal: string, request: DeviceRequest, rotates = false): Promise<SignInClaim> {
     const { settings, clock } = this.#options
-    const claim = this.claimOf(renewal)
-    const { uid, signInId, generation } = claim
-    const unchecked = { ...claim, tokenMs: uncheckedTokenMs }
+    const given = this.claimOf(renewal)
+    const { uid, signInId, generation } = given
     const access = await this.#options.accessOf(uid).catch(() => undefined)
+    const isGuest = access?.guest && true
+    const claim = { ...given, isGuest }
+    const unchecked = { ...claim, tokenMs: uncheckedTokenMs }
     if (access === undefined) return unchecked
     requireValid({ ...access, bannedSinceMs: 0 }, signInId)
     const item = await this.#list.get(uid, `${signInId}`).catch(() => null)
@@ -184,7 +189,7 @@ export class Devices {
     if (!isWritten) return unchecked
     // Only one request gets here: a provider may accept its refresh token only once.
     if (isDue && before.proof) await this.#confirm(claim, before.proof, request)
-    return { uid, signInId, untilMs, generation: next }
+    return { uid, signInId, untilMs, generation: next, isGuest }
   }
 
   async #confirm(claim: Caller, proof: string, request: DeviceRequest): Promise<void> {

@@ -55,27 +55,39 @@ export class Deactivations {
     return (await this.#states.get(uid, uid)) !== undefined
   }
 
-  /** A repetition also passes on the groups that have got an active member since. */
-  async deactivate(uid: string): Promise<Outcome & { changed: boolean }> {
+  /**
+   * A repetition also passes on the groups that have got an active member since.
+   * @param isExpiry the access of a guest has ended. A deactivation by an operator has precedence.
+   */
+  async deactivate(uid: string, isExpiry?: true): Promise<Outcome & { changed: boolean }> {
+    checkUid(uid)
     return await compareAndSet(async () => {
-      const changed = !(await this.has(uid))
+      const stored = await this.#states.get(uid, uid)
+      const changed = stored === undefined
       const staysBanned = await this.#context.asBackend().isBanned(uid)
-      const state = { sinceMs: this.#context.records.wallMs(), staysBanned }
+      const before = stored?.value ?? { sinceMs: this.#context.records.wallMs(), staysBanned }
+      const isWritten = changed || (stored.value.isExpiry && !isExpiry)
+      const version = stored?.version ?? 0
       const outcome = await this.#change(
         uid,
-        changed ? [this.#states.putting(uid, state, { version: 0 })] : []
+        isWritten ? [this.#states.putting(uid, { ...before, isExpiry }, { version })] : []
       )
       return outcome ? { ...outcome, changed } : conflict
     })
   }
 
-  /** Only this call ends the ban. A late task could end a later ban. */
-  async reactivate(uid: string): Promise<Outcome & { changed: boolean }> {
+  /**
+   * Only this call ends the ban. A late task could end a later ban.
+   * @param isExpiry only a deactivation by the expiry of a guest ends.
+   */
+  async reactivate(uid: string, isExpiry?: true): Promise<Outcome & { changed: boolean }> {
     const { asBackend } = this.#context
     checkUid(uid)
     return await compareAndSet(async () => {
       const stored = await this.#states.get(uid, uid)
-      if (stored === undefined) return { changed: false, groups: [], isComplete: true }
+      if (stored === undefined || (isExpiry && !stored.value.isExpiry)) {
+        return { changed: false, groups: [], isComplete: true }
+      }
       const { state, finishedAtMs = 0 } = await asBackend().erasure(uid)
       const isErased = state === 'running' || finishedAtMs > stored.value.sinceMs
       if (!stored.value.staysBanned && !isErased) await asBackend().unban(uid)
@@ -153,7 +165,7 @@ export class Deactivations {
           async uid =>
             isBotUid(uid) ||
             (await asBackend().isBanned(uid)) ||
-            (await directory.fullProfile(uid))?.state
+            (await directory.fullProfile(uid).then(profile => profile?.state ?? profile?.isGuest))
               ? undefined
               : uid
         )

@@ -66,3 +66,8 @@ export const namesOfAll = ['all', 'channel', 'here', 'everyone', '所有人', '�
 export function teamName(): string {
   return people.value?.own.value?.teamName ?? 'ringset'
 }
+
+/** Whether the user of this tab is a guest. The page then omits what the cluster would refuse. */
+export function isGuest(): boolean {
+  return people.value?.own.value?.isGuest === true
+}

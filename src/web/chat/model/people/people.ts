@@ -124,10 +124,10 @@ export class People {
   }
 
   learn(profile: Profile): void {
-    const { uid, name, handle, status, pictureId, isBot } = profile
+    const { uid, name, handle, status, pictureId, isBot, isGuest } = profile
     const { profile: known, hasWritten } = this.#personOf(uid)
     const state = hasWritten && profile.state === 'invited' ? undefined : profile.state
-    const learned = { uid, name, handle, status, pictureId, isBot, state }
+    const learned = { uid, name, handle, status, pictureId, isBot, isGuest, state }
     if (JSON.stringify(known.peek()) === JSON.stringify(learned)) return
     known.value = learned
     this.#saveSoon()

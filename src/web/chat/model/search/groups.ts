@@ -89,7 +89,7 @@ export class Groups {
       },
       ({ code }) => {
         this.#readAtMs = 0
-        return { groups: [], isPartial: code !== 'DIRECTORY_SEARCH_OFF' }
+        return { groups: [], isPartial: code !== 'DIRECTORY_SEARCH_OFF' && code !== 'FORBIDDEN' }
       }
     )
     return this.#others

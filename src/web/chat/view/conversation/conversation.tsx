@@ -7,6 +7,7 @@ import { callStepOf } from '../../text/call-text.ts'
 import { limitTexts, namesText } from '../../text/event-text.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { CallButtons } from '../calls/call-buttons.tsx'
+import { Lock } from '../group/audience.tsx'
 import { IconButton } from '../icon-button.tsx'
 import { BackIcon, ClockIcon, MoreIcon, PeopleIcon } from '../icons.tsx'
 import { lazy, lazyDialog } from '../lazy.tsx'
@@ -87,6 +88,8 @@ function ConversationHeader({ chat, open }: ConversationProps) {
           open.title.value
         )
       }
+      mark={<Lock group={group} />}
+      label={group && chat.guestGroups.has(group.name) ? t.team.hasGuests : undefined}
       status={status}
       isTyping={isTyping}
     >
@@ -119,6 +122,10 @@ function ConversationHeader({ chat, open }: ConversationProps) {
 interface HeaderProps {
   readonly avatar: ComponentChildren
   readonly title: ComponentChildren
+  /** It follows the title, and stays visible when that is shortened. */
+  readonly mark?: ComponentChildren
+  /** It precedes the status. */
+  readonly label?: string | undefined
   readonly status: string
   readonly isTyping?: boolean
   /** Replaces the button that returns to the list. */
@@ -127,7 +134,8 @@ interface HeaderProps {
   readonly children: ComponentChildren
 }
 
-export function Header({ avatar, title, status, isTyping, back, children }: HeaderProps) {
+export function Header(props: HeaderProps) {
+  const { avatar, title, mark, label, status, isTyping, back, children } = props
   const heading = useRef<HTMLHeadingElement>(null)
   useLayoutEffect(() => {
     // The composer takes the focus where this does not open a keyboard on the screen.
@@ -140,10 +148,16 @@ export function Header({ avatar, title, status, isTyping, back, children }: Head
       )}
       {avatar}
       <div class="heading">
-        <h1 dir="auto" ref={heading} tabIndex={-1}>
-          {title}
-        </h1>
-        <p class={isTyping ? 'presence typing-text' : 'presence'}>{status}</p>
+        <div class="title">
+          <h1 dir="auto" ref={heading} tabIndex={-1}>
+            {title}
+          </h1>
+          {mark}
+        </div>
+        <p class={isTyping ? 'presence typing-text' : 'presence'}>
+          {label && <span class="guest-label">{label}</span>}
+          {status}
+        </p>
       </div>
       {children}
     </header>

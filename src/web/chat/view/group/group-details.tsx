@@ -4,7 +4,7 @@ import { useEffect, useRef } from 'preact/hooks'
 import { botTexts } from '../../language/bot-texts.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
-import { labelOf, loadNames, profileOf, searchedNames } from '../../model/people/names.ts'
+import { isGuest, labelOf, loadNames, profileOf, searchedNames } from '../../model/people/names.ts'
 import { bestMatches } from '../../text/completion.ts'
 import { WebhooksDialog } from '../bots/webhooks.tsx'
 import { copyText } from '../clipboard.ts'
@@ -46,8 +46,8 @@ export function GroupDetails({ chat, open }: ConversationProps) {
   if (!info) return null
   const group = open.live.group!
   const parts = { chat, group, info }
-  const isAdmin = open.isAdmin.value
-  const mayAdd = isAdmin || info.adding === 'members'
+  const isAdmin = open.isAdmin.value && !isGuest()
+  const mayAdd = isAdmin || (info.adding === 'members' && !isGuest())
   const uids = members?.map(({ uid }) => uid) ?? []
   return (
     <Dialog title={open.title.value}>
@@ -210,7 +210,7 @@ function actionsFor(member: GroupMember, { chat, group, info }: PartProps): Menu
       run: () => group.setRole([uid], role === 'admin' ? 'member' : 'admin')
     },
     isOwner &&
-      !profileOf(uid)?.isBot && {
+      !(profileOf(uid)?.isBot ?? profileOf(uid)?.isGuest) && {
         label: t.group.makeOwner,
         icon: icons.ForwardIcon,
         run: () => confirmAction(t.group.newOwnerQuestion(labelOf(uid)), () => group.setOwner(uid))

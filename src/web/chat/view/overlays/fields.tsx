@@ -8,6 +8,7 @@ interface TextFieldProps {
   readonly defaultValue?: string
   readonly maxLength?: number
   readonly required?: boolean
+  readonly readOnly?: boolean
   readonly autofocus?: boolean
 }
 

@@ -21,6 +21,7 @@ export function ProfileDialog({ uid }: ProfileProps) {
   const facts = [
     profile && `@${profile.handle}`,
     profile?.isBot && t.common.bot,
+    profile?.isGuest && t.team.guest,
     profile?.state && t.team[profile.state],
     isOnline && t.conversation.online
   ]

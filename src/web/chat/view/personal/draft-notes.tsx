@@ -3,7 +3,7 @@ import { t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { OpenConversation, Unreached } from '../../model/open-conversation.ts'
-import { mentionOf, nameOf, namesOfAll } from '../../model/people/names.ts'
+import { isGuest, mentionOf, nameOf, namesOfAll } from '../../model/people/names.ts'
 import { clockText } from '../../text/call-text.ts'
 import { isolated, namesText } from '../../text/event-text.ts'
 import { copyText } from '../clipboard.ts'
@@ -58,7 +58,8 @@ function UnreachedNote({ chat, open }: ConversationProps) {
   const reason = isOfEdit
     ? texts.editNotifiesNoOne
     : ofAll && texts.all[obstacleOf(open)](`@${ofAll}`)
-  const mayAdd = open.isAdmin.value || open.snapshot.value.group?.adding === 'members'
+  const mayAdd =
+    !isGuest() && (open.isAdmin.value || open.snapshot.value.group?.adding === 'members')
   const people = namesText(outsiders.map(uid => isolated(nameOf(uid))))
   const close = (): void => {
     open.unreached.value = undefined

@@ -58,7 +58,8 @@ function Names({ own, update }: PartProps) {
       <TextField
         label={texts.handle}
         name="handle"
-        hint={texts.handleHint}
+        hint={own.isGuest ? t.team.guestHandle : texts.handleHint}
+        readOnly={own.isGuest === true}
         defaultValue={own.handle}
         maxLength={32}
         required

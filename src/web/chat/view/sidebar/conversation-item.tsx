@@ -12,6 +12,7 @@ import { Avatar, Name } from '../avatar.tsx'
 import { showConversationMenu } from '../conversation/conversation-menu.tsx'
 import { roomStatus } from '../conversation/room-status.ts'
 import { agoText } from '../format.ts'
+import { Audience } from '../group/audience.tsx'
 import { EditIcon, MutedIcon, PeopleIcon, PinIcon } from '../icons.tsx'
 import { previewOf } from '../message/message-text.tsx'
 import { addressOf } from '../page-state.ts'
@@ -75,6 +76,7 @@ export function ConversationItem({
           <span class="name" dir="auto">
             {peer === chat.uid ? t.list.notes : peer ? <Name uid={peer} /> : title}
           </span>
+          <Audience chat={chat} group={conversation.group} />
           {chat.isOnline(peer) && <span class="for-screen-readers">{t.conversation.online}</span>}
           {mark && (isLine || !showsMark) && (
             <span class={`mark ${mark.kind}`} role="img" aria-label={t.list[mark.kind]}>

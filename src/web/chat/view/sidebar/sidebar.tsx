@@ -6,7 +6,7 @@ import type { Chat } from '../../model/chat.ts'
 import { unreadOf } from '../../model/conversation-list.ts'
 import type { Destination } from '../../model/destination.ts'
 import type { Folder } from '../../model/finder.ts'
-import { labelOf, nameOf, teamName } from '../../model/people/names.ts'
+import { isGuest, labelOf, nameOf, teamName } from '../../model/people/names.ts'
 import type { NamedGroup } from '../../model/search/groups.ts'
 import { hasOperators } from '../../model/search/query.ts'
 import { isolated } from '../../text/event-text.ts'
@@ -107,6 +107,7 @@ export function Sidebar({ account, chat }: SectionProps) {
         <span class="own-name" dir="auto">
           {nameOf(uid)}
         </span>
+        {isGuest() && <span class="guest-label">{t.team.guest}</span>}
         <CallButtons chat={chat} place={p2pSession(uid, uid)} />
         <IconButton
           icon={ClockIcon}
@@ -201,7 +202,7 @@ const switchUser = () => ({
 })
 
 function showNewMenu(event: MouseEvent, chat: Chat): void {
-  showMenu(event, t.group.menu, [
+  const ofMembers = [
     newGroupStep(chat),
     {
       label: t.groupForms.open.group.title,
@@ -212,7 +213,10 @@ function showNewMenu(event: MouseEvent, chat: Chat): void {
       label: t.groupForms.open.room.title,
       icon: RoomIcon,
       run: () => showOverlay(<OpenPlaceDialog chat={chat} kind="room" />)
-    },
+    }
+  ]
+  showMenu(event, t.group.menu, [
+    ...(isGuest() ? [] : ofMembers),
     {
       label: t.list.notes,
       icon: EditIcon,
@@ -289,6 +293,12 @@ function Conversations({ account, chat }: SectionProps) {
     )),
     ...drafted.map(key => <DraftItem key={`draft ${key}`} chat={chat} placeKey={key} />)
   ]
+  const { openGroups, chosen } = finder.found.value
+  const groupItems = openGroups.map(group => (
+    <OpenGroupItem key={group.name} chat={chat} group={group} />
+  ))
+  // The return key opens the first line.
+  const leading = Number(chosen?.kind === 'group' && chosen.name === openGroups[0]?.name)
   return (
     <nav aria-label={t.list.title} onKeyDown={moveFocus}>
       {name === '' && <Folders chat={chat} />}
@@ -297,12 +307,11 @@ function Conversations({ account, chat }: SectionProps) {
       ) : (
         <ul class={name === '' ? undefined : 'found'}>
           {others}
+          {groupItems.slice(0, leading)}
           {finder.shown.value.map(conversation => (
             <ConversationItem key={conversation.session} chat={chat} conversation={conversation} />
           ))}
-          {finder.found.value.openGroups.map(group => (
-            <OpenGroupItem key={group.name} chat={chat} group={group} />
-          ))}
+          {groupItems.slice(leading)}
           {finder.found.value.newPeers.map(uid => (
             <NewConversation key={uid} chat={chat} uid={uid} />
           ))}

@@ -2,7 +2,7 @@ import { useEffect } from 'preact/hooks'
 import { notifications } from '../../installed/notifications.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
-import { PeopleIcon, PlusIcon, SearchIcon, SettingsIcon } from '../icons.tsx'
+import { GuestIcon, PeopleIcon, PlusIcon, SearchIcon, SettingsIcon } from '../icons.tsx'
 import { lazy, lazyDialog } from '../lazy.tsx'
 import { showOverlay } from '../overlays/overlay.tsx'
 
@@ -16,6 +16,7 @@ const AdministratorSteps = lazy(
 const GroupsDialog = lazyDialog(async () => (await teamScreens()).GroupsDialog)
 const InviteDialog = lazyDialog(async () => (await teamScreens()).InviteDialog)
 const NameDialog = lazyDialog(async () => (await teamScreens()).NameDialog)
+const GuestsDialog = lazyDialog(async () => (await import('./guests.tsx')).GuestsDialog)
 const NewGroupDialog = lazyDialog(
   async () => (await import('../group/group-forms.tsx')).NewGroupDialog
 )
@@ -34,6 +35,12 @@ const administratorSteps = (chat: Chat) => [
   { label: t.team.invite, icon: PlusIcon, run: () => showOverlay(<InviteDialog chat={chat} />) }
 ]
 
+const guestsStep = (chat: Chat) => ({
+  label: t.team.guests,
+  icon: GuestIcon,
+  run: () => showOverlay(<GuestsDialog chat={chat} />)
+})
+
 function memberSteps(chat: Chat) {
   const run = () => showOverlay(<GroupsDialog chat={chat} />)
   return chat.people.own.value?.canSearch ? [{ label: t.team.groups, icon: SearchIcon, run }] : []
@@ -42,7 +49,7 @@ function memberSteps(chat: Chat) {
 export function teamSteps(chat: Chat) {
   return [
     ...memberSteps(chat),
-    ...(chat.people.own.value?.mayInvite ? administratorSteps(chat) : [])
+    ...(chat.people.own.value?.mayInvite ? [...administratorSteps(chat), guestsStep(chat)] : [])
   ]
 }
 

@@ -215,7 +215,7 @@ function GroupItem({
   )
 }
 
-function reasonOf(error: unknown, taken: string): string {
+export function reasonOf(error: unknown, taken: string): string {
   const { badName, forbidden } = teamTexts()
   const known: Record<string, string> = {
     ACCOUNT_EXISTS: taken,
@@ -226,16 +226,17 @@ function reasonOf(error: unknown, taken: string): string {
   return known[(error as RingsetError).code] ?? explanation(error)
 }
 
-const linkOf = (fragment: string): string => `${location.origin}${location.pathname}#${fragment}`
+export const linkOf = (fragment: string): string =>
+  `${location.origin}${location.pathname}#${fragment}`
 
-interface Outcome {
+export interface Outcome {
   readonly label: string
   readonly note: string
   /** Missing after a refusal. */
   readonly link?: string
 }
 
-function OutcomeItem({ label, note, link }: Outcome) {
+export function OutcomeItem({ label, note, link }: Outcome) {
   const { notices } = useOverlay()
   const { copy } = teamTexts()
   return (
@@ -262,7 +263,7 @@ function OutcomeItem({ label, note, link }: Outcome) {
 }
 
 /** The properties of a form that runs `work`, once at a time. */
-function useSubmit(work: (values: FormData, form: HTMLFormElement) => Promise<void>) {
+export function useSubmit(work: (values: FormData, form: HTMLFormElement) => Promise<void>) {
   const { notices } = useOverlay()
   const isBusy = useSignal(false)
   const onSubmit = async (event: SubmitEvent): Promise<void> => {

@@ -82,6 +82,8 @@ function isKnown({ env, machine, rows }: RouterParts, uid: string): boolean {
 function mayAdd(parts: RouterParts, by: string, uid: string, isCall: boolean): boolean {
   const { machine, rows } = parts
   const user = userOf(parts, uid)
+  // Only administrators and back ends decide which groups a guest sees.
+  if (!isCall && machine.access.isGuest(rows, user.slot, uid)) return false
   const { groupAdds, firstMessage, blocked } = machine.settings.privacy(rows, user)
   if ((!isCall && groupAdds === 'none') || blocked.includes(by)) return false
   if (isCall ? firstMessage === 'allow' : groupAdds === 'everyone') return true

@@ -21,7 +21,8 @@ export class GroupReads {
     this.#routes = routes
   }
 
-  info({ uid, session, invite }: PayloadOf<'GROUP_INFO'>): PayloadOf<'GROUP_INFO_OK'> | ErrorCode {
+  info(request: PayloadOf<'GROUP_INFO'>): PayloadOf<'GROUP_INFO_OK'> | ErrorCode {
+    const { uid, session, invite, isGuest } = request
     const at = this.#rowsOf(session)
     const { groups, rows, group } = at
     const info = groups.info(rows, group)
@@ -38,7 +39,8 @@ export class GroupReads {
       if (isRemoved) return 'MEMBER_REMOVED'
     }
     const role = member?.role ?? (uid === '' ? 'owner' : 'member')
-    const home = isInside && mayAdd(settings, role) ? groups.home(rows, group) : undefined
+    const home =
+      isInside && !isGuest && mayAdd(settings, role) ? groups.home(rows, group) : undefined
     return {
       settings,
       memberCount,
@@ -49,7 +51,7 @@ export class GroupReads {
       state: isRequested ? 'requested' : isRemoved ? 'removed' : stateOf(member),
       role,
       mutedUntilMs: member?.mutedUntilMs ?? 0,
-      requests: role === 'member' ? [] : [...info.requests],
+      requests: role === 'member' || isGuest ? [] : [...info.requests],
       invite: home?.invite ?? '',
       inviteUntilMs: home?.inviteUntilMs ?? 0
     }

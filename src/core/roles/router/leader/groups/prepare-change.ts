@@ -5,6 +5,7 @@ import type { Packet } from '#protocol/packets/packet.ts'
 import { recordFields } from '#protocol/records/declaration.ts'
 import { groupNameOwner, teamRecords } from '#protocol/records/team-records.ts'
 import { isBotUid, parseSession } from '#protocol/session.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { GroupRows } from '../../state/groups/group-events.ts'
 import { groupNameKey, lastingContent } from '../../state/groups/group-records.ts'
 import { bySuccession, retryLater } from '../../state/groups/group-rules.ts'
@@ -39,9 +40,25 @@ export function* prepareChange(
   // A bot must not become the owner: it cannot manage a group, and cannot transfer it back.
   const isTransfer = change.action === 'role' && change.role === 'owner'
   if (isTransfer && change.uids.some(isBotUid)) return 'FORBIDDEN'
+  // The same holds for a guest. Only the owner gets this refusal, because it shows who is a guest.
+  const mayTransfer = isTransfer && (uid === owner || uid === '')
+  if (mayTransfer && (yield* isGuestMember(parts, at, change.uids[0]!))) return 'FORBIDDEN'
   if (change.action !== 'leave') return change
   const plain = { ...change, uids: [], untilMs: 0 }
   return uid === owner ? yield* withSuccessor(parts, at, plain, nextTurn) : plain
+}
+
+/** False also if the set of the member does not answer: that must not stop a transfer. */
+function* isGuestMember(parts: RouterParts, at: GroupRows, uid: string): Steps<boolean> {
+  const { env, machine, rows } = parts
+  const view = env.table()
+  if (!hasLevel(view.table, featureLevels.guests)) return false
+  if (!isPresent(at.groups.member(rows, at.group, uid))) return false
+  const slot = view.slotOf(uid)
+  if (machine.ownership.state(rows, slot) === 'owned') {
+    return machine.access.isGuest(rows, slot, uid)
+  }
+  return (yield* ask(parts, uid, 'LOOKUP', { uids: [uid] }))?.users[0]?.guest !== undefined
 }
 
 /** Reserves a name at the home of its lower-case form. For that form, the command does it. */
@@ -64,8 +81,8 @@ function* nameRefusal(parts: RouterParts, name: string): Steps<ErrorCode | undef
 }
 
 /**
- * Puts the first successor who is neither banned nor a bot into `uids`, and skips sets that are
- * down. If all are banned, `untilMs` is the version of the group for which that is true.
+ * Puts the first successor who is not banned, and is no bot or guest, into `uids`. It skips sets
+ * that are down. Without a successor, `untilMs` is the version of the group that has none.
  */
 function* withSuccessor(
   parts: RouterParts,
@@ -77,7 +94,7 @@ function* withSuccessor(
   const view = env.table()
   const { version } = at.groups.info(rows, at.group)
   const setOf = (uid: string): string => view.owner(view.slotOf(uid))!.setId
-  const bans = new Map<string, number>()
+  const mayOwn = new Map<string, boolean>()
   const silentSets = new Set<string>()
   let batch = yield* successorsAfter(at, undefined, nextTurn)
   for (; batch.length > 0; batch = yield* successorsAfter(at, batch.at(-1), nextTurn)) {
@@ -86,14 +103,17 @@ function* withSuccessor(
       const slot = view.slotOf(uid)
       const setId = setOf(uid)
       if (machine.ownership.state(rows, slot) === 'owned') {
-        bans.set(uid, machine.access.bannedSinceMs(rows, slot, uid))
-      } else if (!bans.has(uid) && !silentSets.has(setId)) {
-        const uids = candidates.filter(other => setOf(other) === setId && !bans.has(other))
+        const isBanned = machine.access.bannedSinceMs(rows, slot, uid) > 0
+        mayOwn.set(uid, !isBanned && !machine.access.isGuest(rows, slot, uid))
+      } else if (!mayOwn.has(uid) && !silentSets.has(setId)) {
+        const uids = candidates.filter(other => setOf(other) === setId && !mayOwn.has(other))
         const answer = yield* ask(parts, uid, 'LOOKUP', { uids })
         if (answer === undefined) silentSets.add(setId)
-        for (const user of answer?.users ?? []) bans.set(user.uid, user.bannedSinceMs)
+        for (const user of answer?.users ?? []) {
+          mayOwn.set(user.uid, user.bannedSinceMs === 0 && user.guest === undefined)
+        }
       }
-      if (bans.get(uid) === 0) return { ...change, uids: [uid] }
+      if (mayOwn.get(uid)) return { ...change, uids: [uid] }
     }
   }
   return silentSets.size > 0 ? retryLater : { ...change, untilMs: version }

@@ -38,7 +38,7 @@ export function subscriptionsOf(parts: RouterParts, user: UserRef): Subscription
   const { env, machine, rows } = parts
   const { slot, uid } = user
   const devices = readRecord(parts, user, pushRecords.list)
-  if (devices === undefined || machine.access.bannedSinceMs(rows, slot, uid) > 0) return []
+  if (devices === undefined || machine.access.isLockedOut(rows, slot, uid, env.wallMs())) return []
   return devices
     .flatMap(id => readRecord(parts, user, pushRecords.device, id) ?? [])
     .filter(({ expiresAtMs }) => expiresAtMs > env.wallMs())

@@ -16,6 +16,7 @@ import type { Admission, RouterParts } from '../admission.ts'
 import { isOutsideTenant } from '../conversations/access.ts'
 import { checkAppend } from '../conversations/append-check.ts'
 import { findAddRefusals, readPins, readReactions } from '../conversations/conversation-reads.ts'
+import { guestScope } from '../conversations/guest-scope.ts'
 import type { OrderBuilder } from '../conversations/order-builder.ts'
 import type { OrderCache } from '../conversations/order-cache.ts'
 import { privacyOf } from '../conversations/user-views.ts'
@@ -46,6 +47,7 @@ import { slotNames } from './slot-names.ts'
 const longKinds = [
   'HISTORY_READ',
   'GROUP_MEMBERS',
+  'GUEST_SCOPE',
   'THREADS',
   'MENTIONS',
   'SYNC',
@@ -357,6 +359,7 @@ export class Reads {
     if (request.kind === 'MENTIONS')
       return listMentions(this.#parts, request.payload, this.#limits.pageBytes)
     if (request.kind === 'GROUP_MEMBERS') return this.#groups.members(request.payload)
+    if (request.kind === 'GUEST_SCOPE') return guestScope(this.#parts, request.payload)
     if (request.kind === 'NAMES') return slotNames(this.#parts, request.payload)
     if (request.kind === 'SEARCH_OPEN')
       return searchOpenGroups(this.#parts, request.payload, this.#limits.pageBytes)
@@ -587,7 +590,7 @@ export class Reads {
   }
 
   #lookup(uids: readonly string[]): PayloadOf<'LOOKUP_OK'> {
-    const { machine, rows } = this.#parts
+    const { env, machine, rows } = this.#parts
     const users = uids.map(uid => {
       const slot = this.#slotOf(uid)
       const routes = machine.presence.routes(rows, slot, uid)
@@ -597,6 +600,7 @@ export class Reads {
         bannedSinceMs: machine.access.bannedSinceMs(rows, slot, uid),
         notBeforeMs: machine.access.notBeforeMs(rows, slot, uid),
         changes: machine.access.changes(rows, slot, uid),
+        guest: machine.access.guestStatus(rows, slot, uid, env.wallMs()),
         ...(uids.length === 1 && {
           endedSignIns: [...machine.access.endedSignIns(rows, slot, uid)],
           routeSignIns: routes.map(({ signInId }) => signInId)

@@ -594,15 +594,16 @@ export class Requests {
 
   #registered(caller: EndpointId, request: Packet<'REGISTER'>, result: Registration): void {
     const { leases, parts, replies } = this.#with
-    const { route, highWaterMark } = request.payload
+    const { uid, route, highWaterMark } = request.payload
     const newerConnSeq = 'newerConnSeq' in result ? result.newerConnSeq : 0
     if (newerConnSeq === 0) leases.registered(route.transferId, route.transferBootId)
-    const { index, branches } = parts.machine
+    const { access, index, branches } = parts.machine
     const position = { slotEpoch: request.slotEpoch, index, branch: branches.current(parts.rows) }
     replies.ok(caller, request, 'REGISTER_OK', {
       newerConnSeq,
       position,
-      isRolledBack: isRolledBack(parts, request.slot, highWaterMark, position) || undefined
+      isRolledBack: isRolledBack(parts, request.slot, highWaterMark, position) || undefined,
+      guest: access.guestStatus(parts.rows, request.slot, uid, parts.env.wallMs())
     })
   }
 

@@ -14,6 +14,7 @@ import type { SessionRow } from '../sessions/sessions.ts'
 import { firstMessage, kindOf, messageIn, putMessage, readMessage } from '../sessions/timelines.ts'
 import { involvedBy } from '../threads/pair-threads.ts'
 import { applyToPairThreads, applyToThreads } from '../threads/thread-rules.ts'
+import { noteNewGroup } from '../users/guests.ts'
 import type { AppliedEntry } from './command.ts'
 
 /*
@@ -219,16 +220,18 @@ export function acceptsIntroductions(
  */
 export function introduceMember(
   state: RouterState,
-  { rows, space }: AppliedEntry,
+  entry: AppliedEntry,
   row: SessionRow,
   uid: string
 ): boolean {
   const { copies, counters, groups, users } = state
+  const { rows, space } = entry
   const slot = slotOfKey(uid, space)
   const listing = copies.listing(rows, slot, uid, row.session)
   if (listing.listed) return false
   copies.listings.touch(Object.assign(listing, { listed: true }))
   if (users.add(rows, slot, uid, row.session)) counters.add(rows, 'users', 1)
+  noteNewGroup(state, entry, { slot, owner: uid })
   const isNew = copies.addSlot(rows, row, slot)
   const member = groups.member(rows, row, uid)
   if (member === undefined) return isNew

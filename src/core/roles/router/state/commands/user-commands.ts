@@ -25,7 +25,7 @@ export const userCommands = {
       const { access, presence, listener } = state
       const { rows } = entry
       const { slot, uid, issuedAtMs, devicesMax } = fields
-      if (access.bannedSinceMs(rows, slot, uid) > 0) return commandError('BANNED')
+      if (access.isLockedOut(rows, slot, uid, entry.wallMs)) return commandError('BANNED')
       if (access.isRevoked(rows, slot, uid, issuedAtMs)) return commandError('TOKEN_REVOKED')
       reportPresence(state, entry, fields, 'lost')
       const route = { ...fields.route, signInId: issuedAtMs }
@@ -139,17 +139,25 @@ function changeUser(
   fields: ValueOf<typeof userChange>
 ): object {
   const { slot, uid, change, after } = fields
-  const { access, presence, listener } = state
   const { rows, wallMs } = entry
-  const disconnect = (): number => {
-    const ended = presence.clear(rows, slot, uid)
-    const reason = change === 'ban' ? 'banned' : change === 'kick' ? 'kicked' : 'signed-out'
-    listener.ended(ended, reason)
-    reportPresence(state, entry, { slot, uid }, reason)
-    return ended.length
-  }
-  const answer = access.change(rows, slot, uid, { change, after, wallMs }, disconnect)
+  const reason = change === 'ban' ? 'banned' : change === 'kick' ? 'kicked' : 'signed-out'
+  const answer = state.access.change(rows, slot, uid, { change, after, wallMs }, () =>
+    disconnect(state, entry, { slot, uid }, reason)
+  )
   return answer ?? commandError('USER_CHANGED')
+}
+
+/** Ends all connections of a user, and returns their number. */
+export function disconnect(
+  state: RouterState,
+  entry: AppliedEntry,
+  user: { readonly slot: number; readonly uid: string },
+  reason: 'banned' | 'kicked' | 'signed-out'
+): number {
+  const ended = state.presence.clear(entry.rows, user.slot, user.uid)
+  state.listener.ended(ended, reason)
+  reportPresence(state, entry, user, reason)
+  return ended.length
 }
 
 /** Adds the changes of a user's connections to the journal. */

@@ -137,7 +137,7 @@ export class GroupParticipant implements Participant {
     const own = { state: stateOf(this.member), role: this.member.role }
     if (this.isPresent) {
       const { settings, memberCount, dissolved } = this.#tables.groups.info(this.#rows, this.row)
-      return { title: settings.title, memberCount, dissolved, ...own }
+      return { title: settings.title, joining: settings.joining, memberCount, dissolved, ...own }
     }
     const isEvent = preview.header?.kind === messageKinds.membership
     const event = isEvent ? decodeGroupEvent(preview.body) : undefined

@@ -1,7 +1,10 @@
 import { list, struct, uint } from '#base/fields.ts'
 import { recordLimits, recordWrite } from '#protocol/packets/record-kinds.ts'
 import { featureLevels } from '#protocol/table/feature-level.ts'
-import { commandError, owned, ownerCommand } from '../commands/command.ts'
+import { type AppliedEntry, commandError, owned, ownerCommand } from '../commands/command.ts'
+import type { RouterState } from '../router-state.ts'
+import { followGuestRecord } from '../users/guests.ts'
+import type { Write } from './records.ts'
 
 export const recordCommands = {
   /** Executes RECORDS_WRITE. */
@@ -9,7 +12,7 @@ export const recordCommands = {
     number: 116,
     names: ({ owner }) => [owner],
     layout: struct({ ...owned, ...recordWrite }),
-    apply: ({ records }, write, entry) => ({ isApplied: records.write(entry, write) })
+    apply: (state, write, entry) => applyWrite(state, write, entry)
   }),
 
   /** Like `writeRecords`, for a write that stores a record of a collection with a quota. */
@@ -18,9 +21,15 @@ export const recordCommands = {
     level: featureLevels.recordQuotas,
     names: ({ owner }) => [owner],
     layout: struct({ ...owned, ...recordWrite, quotas: list(uint(), recordLimits.changes) }),
-    apply({ records }, write, entry) {
-      if (records.exceedsQuota(entry.rows, write)) return commandError('STORAGE_QUOTA_EXCEEDED')
-      return { isApplied: records.write(entry, write) }
+    apply(state, write, entry) {
+      const isOver = state.records.exceedsQuota(entry.rows, write)
+      return isOver ? commandError('STORAGE_QUOTA_EXCEEDED') : applyWrite(state, write, entry)
     }
   })
+}
+
+function applyWrite(state: RouterState, write: Write, entry: AppliedEntry): { isApplied: boolean } {
+  const isApplied = state.records.write(entry, write)
+  if (isApplied) followGuestRecord(state, entry, write)
+  return { isApplied }
 }

@@ -65,7 +65,7 @@ export interface RecordListener {
   recordChanged?(at: RecordOwner, key: string, exists: boolean): void
 }
 
-interface Write extends RecordOwner {
+export interface Write extends RecordOwner {
   readonly id: number
   readonly changes: readonly RecordChange[]
   /** For each change, the quota of its collection; 0 for none. */

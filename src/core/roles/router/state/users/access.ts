@@ -27,6 +27,8 @@ interface AccessRow extends Row {
   visibility: Visibility
   /** Times of issue whose tokens are revoked: ascending, and none below `notBeforeMs`. */
   endedSignIns: readonly number[]
+  /** The end of a guest's access by the wall clock, or 0 for none. Undefined for other users. */
+  guestUntilMs: number | undefined
 }
 
 const answer = struct({ changed: bool(), connections: uint() })
@@ -39,15 +41,19 @@ const stored = struct({
   visibility
 })
 
-/** The ended sign-ins follow the fields of `stored` in a row, unless there are none. */
+/**
+ * In a row, the ended sign-ins follow the fields of `stored`, and `guestUntilMs` follows them. A
+ * row ends after the last part that has a value.
+ */
 const ended = list(uint(), signInLimits.ended)
 const noneEnded: readonly number[] = []
 
 const initialVisibility: Visibility = { visible: true, changes: 0 }
 
 /**
- * Which users may not connect or need new tokens, and which are not shown as online. One row per
- * user for whom this was ever changed. It is in the user's slot, so that it moves with the slot.
+ * Which users may not connect or need new tokens, which are guests, and which are not shown as
+ * online. One row per user for whom this was ever changed. It is in the user's slot, so that it
+ * moves with the slot.
  */
 export class Access extends SlotTable<AccessRow> {
   constructor(catalog: RowCatalog) {
@@ -66,15 +72,21 @@ export class Access extends SlotTable<AccessRow> {
         change: 'unban',
         answer: { changed: false, connections: 0 },
         visibility: initialVisibility,
-        endedSignIns: noneEnded
+        endedSignIns: noneEnded,
+        guestUntilMs: undefined
       }),
       read: (row, reader) => {
         Object.assign(row, stored.read(reader))
         if (reader.remaining > 0) row.endedSignIns = ended.read(reader)
+        if (reader.remaining > 0) row.guestUntilMs = reader.varint()
       },
       write: (row, writer) => {
         stored.write(writer, row)
-        if (row.endedSignIns.length > 0) ended.write(writer, [...row.endedSignIns])
+        const { endedSignIns, guestUntilMs } = row
+        if (endedSignIns.length > 0 || guestUntilMs !== undefined) {
+          ended.write(writer, [...endedSignIns])
+        }
+        if (guestUntilMs !== undefined) writer.varint(guestUntilMs)
       }
     })
   }
@@ -82,6 +94,34 @@ export class Access extends SlotTable<AccessRow> {
   /** Time at which the leader accepted the ban; 0 for a user who may connect. */
   bannedSinceMs(rows: RowReader, slot: number, uid: string): number {
     return this.ofSlot(rows, slot, uid).sinceMs
+  }
+
+  isGuest(rows: RowReader, slot: number, uid: string): boolean {
+    return this.ofSlot(rows, slot, uid).guestUntilMs !== undefined
+  }
+
+  /** The status of a guest at this time of the wall clock; undefined for other users. */
+  guestStatus(
+    rows: RowReader,
+    slot: number,
+    uid: string,
+    wallMs: number
+  ): 'active' | 'expired' | undefined {
+    const { guestUntilMs } = this.ofSlot(rows, slot, uid)
+    if (guestUntilMs === undefined) return undefined
+    return guestUntilMs === 0 || wallMs < guestUntilMs ? 'active' : 'expired'
+  }
+
+  /** Whether the user is banned, or is a guest whose access has expired. */
+  isLockedOut(rows: RowReader, slot: number, uid: string, wallMs: number): boolean {
+    const isBanned = this.bannedSinceMs(rows, slot, uid) > 0
+    return isBanned || this.guestStatus(rows, slot, uid, wallMs) === 'expired'
+  }
+
+  /** @param guestUntilMs undefined makes the user a member. */
+  setGuest(rows: RowReader, slot: number, uid: string, guestUntilMs: number | undefined): void {
+    const row = this.ofSlot(rows, slot, uid)
+    if (row.guestUntilMs !== guestUntilMs) this.touch(Object.assign(row, { guestUntilMs }))
   }
 
   /** Time of the last sign-out or ban; 0 if there was none. */

@@ -1251,6 +1251,7 @@ final class Profile {
     this.isListed,
     this.state,
     this.isBot,
+    this.isGuest,
   });
 
   /// Reads the JSON form of the server API.
@@ -1263,6 +1264,7 @@ final class Profile {
     isListed: json['isListed'] == null ? null : json['isListed'] as bool,
     state: json['state'] == null ? null : json['state'] as String,
     isBot: json['isBot'] == null ? null : json['isBot'] as bool,
+    isGuest: json['isGuest'] == null ? null : json['isGuest'] as bool,
   );
 
   /// The user.
@@ -1289,6 +1291,9 @@ final class Profile {
   /// True for a bot or an incoming webhook.
   final bool? isBot;
 
+  /// True for a guest.
+  final bool? isGuest;
+
   /// The JSON form of the server API.
   Json toJson() => {
     'uid': uid,
@@ -1299,6 +1304,7 @@ final class Profile {
     if (isListed case final value?) 'isListed': value,
     if (state case final value?) 'state': value,
     if (isBot case final value?) 'isBot': value,
+    if (isGuest case final value?) 'isGuest': value,
   };
 }
 

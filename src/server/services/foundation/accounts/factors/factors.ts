@@ -243,6 +243,8 @@ export class Factors {
   /** Ends a sign-in that has begun before its user needed a second factor. */
   async #mayContinue({ uid, signInId }: Caller): Promise<boolean> {
     const account = await this.#accounts.get(uid)
+    // A restore has removed the account. Its user may have been a guest, and would be none now.
+    if (account === undefined) return false
     if (!this.isNeeded(uid, account)) return true
     const proof = await this.#proofs.get(uid, `${signInId}`)
     if (proof !== undefined && proof.value === account?.factorSecrets?.epoch) return true

@@ -1,0 +1,86 @@
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type ClusterOptions, withCluster } from '../../options.ts'
+import { listPages } from '../../output/list-pages.ts'
+import { clean, print, printJson, tableLines } from '../../output/terminal.ts'
+import { withApi } from '../../target.ts'
+
+interface GuestOptions extends ClusterOptions {
+  readonly until?: number
+  readonly group?: string[]
+  readonly promote?: true
+}
+
+const dayMs = 86_400_000
+
+/** Parses the end of a guest's access into ms since 1970. A date alone includes that day in UTC. */
+function expiryMs(text: string): number {
+  if (text === 'never') return 0
+  const date = /^\d{4}-\d\d-\d\d/.exec(text)?.[0]
+  const atMs = Date.parse(text)
+  // `Date.parse` accepts the 30th of February.
+  if (date && atMs > 0 && new Date(date).toJSON().startsWith(date)) {
+    return date === text ? atMs + dayMs : atMs
+  }
+  throw new InvalidArgumentError('It must be a date such as 2027-03-31, such a time, or never.')
+}
+
+export const untilOption = (): Option =>
+  new Option('--until <date>', 'last day of the access in UTC, a time, or never').argParser(
+    expiryMs
+  )
+
+/** The subcommands of `ringset user` for guests. `ringset user invite --guest` creates one. */
+export function addGuestCommands(command: Command): void {
+  const listing = command.command('guests').description('list the guests, with their groups')
+  withCluster(listing, 'ringset user guests').action(listGuests)
+  const changing = command
+    .command('guest <name>')
+    .description("extend a guest's access, or make the guest a member")
+    .addOption(untilOption())
+    .option('--group <names...>', 'add the guest to these groups')
+    .addOption(
+      new Option('--promote', 'make the guest a member; it cannot be undone').conflicts([
+        'until',
+        'group'
+      ])
+    )
+  withCluster(changing, 'ringset user guest kim --until 2027-03-31').action(
+    async (uid: string, options: GuestOptions) => {
+      if ((options.until ?? options.group ?? options.promote) === undefined) {
+        changing.error('error: give --until, --group or --promote')
+      }
+      await changeGuest(uid, options)
+    }
+  )
+}
+
+async function changeGuest(uid: string, options: GuestOptions): Promise<void> {
+  const { until: untilMs, group: groups = [], promote } = options
+  await withApi(options, api =>
+    promote ? api.promoteGuest({ uid }) : api.updateGuest({ uid, untilMs, groups })
+  )
+  if (options.json) printJson({ uid, isGuest: !promote })
+  else print(promote ? `${uid} is a member` : `The access of ${uid} is changed`)
+}
+
+async function listGuests(options: ClusterOptions): Promise<void> {
+  const guests: ApiResponse<'listGuests'>['guests'][number][] = []
+  await withApi(options, async api => {
+    for await (const page of listPages(api.listGuests)) guests.push(...page.guests)
+  })
+  if (options.json) return printJson({ guests })
+  if (guests.length === 0) {
+    return print('There are no guests. `ringset user invite NAME --guest GROUP` creates one.')
+  }
+  const rows = guests.map(({ uid, name, state, untilMs, groups, invitedBy }) => [
+    uid,
+    clean(name),
+    state,
+    untilMs === 0 ? 'never' : new Date(untilMs).toISOString(),
+    clean(groups.join(', ')),
+    clean(invitedBy)
+  ])
+  const titles = ['uid', 'name', 'state', 'expires', 'groups', 'invited by']
+  for (const line of tableLines(titles, rows)) print(line)
+}

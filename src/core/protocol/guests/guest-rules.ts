@@ -1,0 +1,105 @@
+/*
+ * The requests that a guest may make (ADR 370). A kind of packet without a rule in this file is
+ * refused, so a new request is closed to guests until it gets one.
+ *
+ * Gateways and services apply the rules in two steps. `scopeQuestion` lists the conversations that
+ * a request names, the set of the guest answers, and `withinScope` turns that into a decision.
+ */
+
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import type { KindName, PayloadOf } from '../packets/kinds.ts'
+import { messageKinds } from '../packets/message-header.ts'
+import type { Packet } from '../packets/packet.ts'
+import { isGroup, isUid, p2pSession } from '../session.ts'
+
+export type GuestScope = PayloadOf<'GUEST_SCOPE_OK'>
+
+/**
+ * What a request needs. `own`: nothing, because it concerns only the guest's own data. `readable`
+ * and `writable`: its conversation must be in that list of the scope. Undefined: it is refused.
+ */
+type Need = 'own' | 'readable' | 'writable' | undefined
+
+/** A user can recall an own message also after the conversation has been closed for new ones. */
+const ofMessage = ({ header }: Pick<PayloadOf<'APPEND'>, 'header'>): Need =>
+  header?.kind === messageKinds.recall ? 'readable' : 'writable'
+/** An empty session stands for all conversations of the user. */
+const ofOneOrAll = ({ session }: { session: string }): Need => (session ? 'readable' : 'own')
+
+const rules: { readonly [K in KindName]?: Need | ((payload: PayloadOf<K>) => Need) } = {
+  PING: 'own',
+  PUSH_ACK: 'own',
+  WATCH: 'own',
+  CONVERSATIONS: 'own',
+  MENTIONS: 'own',
+  VISIBILITY: 'own',
+  PRIVACY: 'own',
+  STORAGE: 'own',
+  THREADS: ofOneOrAll,
+  SEARCH: ofOneOrAll,
+
+  HISTORY: 'readable',
+  HISTORY_READ: 'readable',
+  READ: 'readable',
+  SETTINGS: 'readable',
+  PINS: 'readable',
+  REACTIONS: 'readable',
+  THREAD: 'readable',
+  THREAD_MARK: 'readable',
+  RETENTION: ({ policy }) => (policy === undefined ? 'readable' : undefined),
+  GROUP_CHANGE: ({ change }) => (change.action === 'leave' ? 'readable' : undefined),
+
+  SEND: ofMessage,
+  APPEND: ofMessage,
+  APPEND_CHECK: ofMessage,
+  SIGNAL: 'writable',
+  GROUP_INFO: 'writable',
+  GROUP_MEMBERS: 'writable',
+  READ_BY: 'writable'
+}
+
+function needOf({ kind, payload }: Packet): Need {
+  const rule = rules[kind] as Need | ((payload: unknown) => Need)
+  return typeof rule === 'function' ? rule(payload) : rule
+}
+
+const sessionOf = ({ payload }: Packet): string => ('session' in payload ? payload.session : '')
+
+/** The question whose answer decides about a request of a guest. */
+export function scopeQuestion(uid: string, request: Packet): PayloadOf<'GUEST_SCOPE'> {
+  if (request.kind === 'WATCH') return presenceQuestion(uid, request.payload.uids)
+  const need = needOf(request)
+  return { uid, sessions: need && need !== 'own' ? [sessionOf(request)] : [], uids: [] }
+}
+
+/** The question whose answer `mayWatch` needs for these users. */
+export function presenceQuestion(uid: string, others: readonly string[]): PayloadOf<'GUEST_SCOPE'> {
+  return { uid, sessions: others.filter(isUid).map(other => p2pSession(uid, other)), uids: [] }
+}
+
+/** A guest sees the presence of a user only while the guest may write to that user. */
+export function mayWatch({ writable }: GuestScope, uid: string, other: string): boolean {
+  return isUid(other) && writable.includes(p2pSession(uid, other))
+}
+
+/** The refusal for a conversation outside the scope. It is the same if the name does not exist. */
+export const scopeRefusal = (session: string): ErrorCode =>
+  isGroup(session) ? 'NOT_MEMBER' : 'USER_UNKNOWN'
+
+/**
+ * The request as it may be served, or its refusal.
+ * @param scope the answer to the `scopeQuestion` of this request.
+ */
+export function withinScope(uid: string, request: Packet, scope: GuestScope): Packet | ErrorCode {
+  if (!scope.isGuest) return request
+  const need = needOf(request)
+  if (need === undefined) return 'FORBIDDEN'
+  const session = sessionOf(request)
+  if (need !== 'own' && !scope[need].includes(session)) return scopeRefusal(session)
+  if (request.kind === 'GROUP_INFO') {
+    return { ...request, payload: { ...request.payload, isGuest: true } }
+  }
+  if (request.kind !== 'WATCH') return request
+  const uids = request.payload.uids.filter(other => mayWatch(scope, uid, other))
+  return { ...request, payload: { uids } }
+}

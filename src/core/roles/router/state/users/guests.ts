@@ -1,0 +1,48 @@
+/*
+ * What commands do for guests. These functions have an effect only after the record of a guest was
+ * written, which services do from `featureLevels.guests` on.
+ */
+
+import type { RecordChange } from '#protocol/packets/record-kinds.ts'
+import { encodeValue, keyIn, recordFields } from '#protocol/records/declaration.ts'
+import { guestKey, teamRecords } from '#protocol/records/team-records.ts'
+import type { AppliedEntry } from '../commands/command.ts'
+import { disconnect } from '../commands/user-commands.ts'
+import type { RecordOwner } from '../records/records.ts'
+import type { RouterState } from '../router-state.ts'
+
+/**
+ * Makes the `Access` row of a user agree with the user's guest record, in the entry that writes the
+ * record. A gateway learns at the sign-in that a user is a guest, so older connections end.
+ */
+export function followGuestRecord(
+  state: RouterState,
+  entry: AppliedEntry,
+  write: RecordOwner & { readonly changes: readonly RecordChange[] }
+): void {
+  const { slot, owner: uid, changes } = write
+  const key = guestKey(uid)
+  if (!changes.some(change => change.key === key)) return
+  const { access, records } = state
+  const stored = records.get(entry.rows, write, key)
+  if (stored && !access.isGuest(entry.rows, slot, uid)) {
+    disconnect(state, entry, { slot, uid }, 'kicked')
+  }
+  access.setGuest(entry.rows, slot, uid, stored && expiryOf(stored.value))
+}
+
+/** A value without a valid time counts as expired. */
+function expiryOf(value: Buffer): number {
+  const { untilMs = -1 } = recordFields(teamRecords.guest, value) ?? {}
+  return Number.isSafeInteger(untilMs) && untilMs >= 0 ? untilMs : 1
+}
+
+/**
+ * A user has a new group. For a guest, a task then marks the group. Back ends can add a guest
+ * without any service, so only the set of the guest notices each addition.
+ */
+export function noteNewGroup(state: RouterState, entry: AppliedEntry, user: RecordOwner): void {
+  if (!state.access.isGuest(entry.rows, user.slot, user.owner)) return
+  const task = { value: encodeValue({}), dueAtMs: entry.wallMs, isTask: true }
+  state.records.put(entry, user, keyIn(teamRecords.guestChange), task)
+}

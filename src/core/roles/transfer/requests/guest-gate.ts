@@ -1,0 +1,94 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import type { ClientLinks } from '#protocol/client-links.ts'
+import {
+  mayWatch,
+  presenceQuestion,
+  scopeQuestion,
+  withinScope
+} from '#protocol/guests/guest-rules.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import { prices } from '#protocol/work/work.ts'
+import type { Connection } from '../connections/connection.ts'
+import type { TransferOptions } from '../transfer-options.ts'
+import type { ClientRequests } from './client-requests.ts'
+import type { LogicCaller, LogicResult } from './logic-caller.ts'
+
+interface GuestGatePorts {
+  readonly links: ClientLinks
+  readonly caller: LogicCaller
+  readonly requests: ClientRequests
+  readonly options: TransferOptions
+  /** Serves a request that has passed the gate. */
+  serve(connection: Connection, request: Packet): void
+}
+
+interface Held {
+  readonly request: Packet
+  /** For a heartbeat: the users whose presence the connection got when it arrived. */
+  readonly watched: readonly string[]
+  /** Undefined until the set has answered. */
+  scope: LogicResult<'GUEST_SCOPE'> | undefined
+}
+
+/**
+ * Holds each request of a guest until the guest's set has said whether it is within the scope (ADR
+ * 370). The gateway remembers no answer, so a removal, an expiry or a promotion counts from the
+ * next request on. The requests of a connection keep their order.
+ */
+export class GuestGate {
+  readonly #ports: GuestGatePorts
+  /** Each list has at most `limits.unackedPerConnection` items, and is deleted when it is empty. */
+  readonly #held = new Map<Connection, Held[]>()
+
+  constructor(ports: GuestGatePorts) {
+    this.#ports = ports
+  }
+
+  /** Takes a packet of an open connection. False if it does not have to pass the gate. */
+  take(connection: Connection, request: Packet): boolean {
+    const isOpen = !connection.isGuest && !this.#held.has(connection)
+    // An acknowledgement has no answer, and its delay would cause a second push.
+    if (isOpen || request.kind === 'PUSH_ACK') return false
+    const { caller, links, options, requests } = this.#ports
+    const queue = this.#held.get(connection) ?? []
+    if (queue.length >= options.limits.unackedPerConnection) {
+      requests.refuse(connection, request, 'OVERLOADED', 100)
+      return true
+    }
+    const { uid, watch } = connection
+    const isHeartbeat = request.kind === 'PING'
+    const watched = isHeartbeat && watch ? watch.contacts.map(user => user.uid) : []
+    const held: Held = { request, watched, scope: undefined }
+    queue.push(held)
+    this.#held.set(connection, queue)
+    const question = isHeartbeat ? presenceQuestion(uid, watched) : scopeQuestion(uid, request)
+    caller.request('GUEST_SCOPE', question, options.times.requestDeadlineMs, (scope, workBytes) => {
+      links.charge(uid, Math.max(workBytes, prices.request))
+      held.scope = scope
+      while (queue[0]?.scope !== undefined) this.#decide(connection, queue.shift()!)
+      if (queue.length === 0) this.#held.delete(connection)
+    })
+    return true
+  }
+
+  #decide(connection: Connection, { request, watched, scope }: Held): void {
+    const { requests, serve } = this.#ports
+    if (connection.phase !== 'open') return
+    if (scope instanceof RingsetError) {
+      // The question has had no effect, and the request has not begun.
+      const code: ErrorCode = scope.outcome === 'unknown' ? 'SET_UNAVAILABLE' : scope.code
+      requests.fail(connection, request, new RingsetError(code, undefined, scope.facts))
+      return
+    }
+    const { uid } = connection
+    const { payload } = scope!
+    connection.isGuest &&= payload.isGuest
+    for (const other of watched) {
+      if (!mayWatch(payload, uid, other)) requests.watches.drop(connection, other)
+    }
+    const allowed = withinScope(uid, request, payload)
+    if (typeof allowed === 'string') requests.refuse(connection, request, allowed, 0)
+    else serve(connection, allowed)
+  }
+}

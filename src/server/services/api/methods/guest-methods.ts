@@ -1,0 +1,159 @@
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { groupSession } from '@ringset/core/protocol/session.ts'
+import { defaultGroups } from '../../features/team/default-groups.ts'
+import { Deactivations } from '../../foundation/users/deactivations.ts'
+import { Guests } from '../../foundation/users/guests.ts'
+import { type Call, inRange, type Methods } from '../method.ts'
+import { pageTokenOf, positionOf } from '../page-token.ts'
+import {
+  isNarrowKey,
+  lifetimeOf,
+  linkGuard,
+  mailerOf,
+  mailText,
+  nameLength,
+  resolve
+} from './account-methods.ts'
+
+const expiryMaxMs = 10 * 365 * 86_400_000
+
+interface OfGuest {
+  readonly uid: string
+  readonly groups: readonly string[]
+}
+
+const withGroups = ({ uid, groups }: OfGuest): string[] => [uid, ...groups]
+
+/** For the audit log, which also describes requests that are refused. */
+function untilText(untilMs: number): string {
+  if (untilMs === 0) return 'without an expiry'
+  return `until ${new Date(untilMs).toJSON() ?? 'an invalid time'}`
+}
+
+/** Throws BAD_REQUEST. */
+function checkExpiry({ clock }: Call, untilMs: number): void {
+  const leftMs = untilMs - clock.wallMs()
+  if (untilMs === 0 || (leftMs > 0 && leftMs <= expiryMaxMs)) return
+  throw new RingsetError('BAD_REQUEST', 'untilMs must be 0, or within the next ten years')
+}
+
+/**
+ * Rejects unless the caller may add the guest to all groups. The holder of the link can read them,
+ * so an administrator on the chat page needs the permission of a member.
+ * @returns the member who adds the guest; empty for an operator or a key.
+ */
+async function checkGroups(call: Call, { uid, groups }: OfGuest): Promise<string> {
+  const { asBackend, caller, config, directory } = call
+  if (groups.length > 0 && !caller.hasScope('groups:write')) {
+    throw new RingsetError('SCOPE_MISSING', 'adding a guest to groups needs the scope groups:write')
+  }
+  const by = caller.isOnChatPage ? caller.uid! : ''
+  for (const name of groups) {
+    groupSession(name)
+    if (config.cluster.isolateTenants && directory.prefixOf(name) !== directory.prefixOf(uid)) {
+      throw new RingsetError('OUTSIDE_TENANT')
+    }
+    const group = asBackend().group(name, { uid: by || undefined })
+    const { adding, dissolved, role, state, status } = await group.info()
+    if (by && state !== 'member') throw new RingsetError('NOT_MEMBER')
+    if (by && role === 'member' && adding !== 'members') throw new RingsetError('NOT_ADMIN')
+    if (dissolved) throw new RingsetError('GROUP_DISSOLVED')
+    if (status === 'archived') throw new RingsetError('GROUP_ARCHIVED')
+  }
+  return by
+}
+
+export const guestMethods = {
+  inviteGuest: {
+    audit: {
+      of: 'all',
+      title: ({ uid, groups, untilMs = 0, email }) =>
+        `Invite ${uid} as a guest to ${groups.join(', ')}, ${untilText(untilMs)}${mailText(email)}`
+    },
+    resolve,
+    names: withGroups,
+    async run(request, call) {
+      const { uid, name = '', groups, untilMs = 0 } = request
+      const { accounts, caller, directory } = call
+      const guard = linkGuard(call, uid)
+      const mail = mailerOf(call, request.email, false)
+      const lifetimeMs = lifetimeOf(call, request.ttlSeconds)
+      inRange('the length of name', name.length, 0, nameLength)
+      checkExpiry(call, untilMs)
+      const by = await checkGroups(call, request)
+      const guests = new Guests(call)
+      await guests.create(uid, untilMs, caller.name)
+      if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
+      // Without the suffix, a number in the handle would show that another user has the same name.
+      const userName = `${uid.split('@')[0]!.slice(0, 19)}.guest`
+      await directory.ensure({ uid, name: name || uid.split('@')[0], userName }, true)
+      await directory.label(uid, 'isGuest', true)
+      await guests.addToGroups(uid, groups, by)
+      const invitation = { name, isOfNarrowKey: isNarrowKey(call), isOfNewUser: true }
+      return await mail({ uid, ...(await accounts.invite(uid, invitation, lifetimeMs, guard)) })
+    }
+  },
+  listGuests: {
+    names: () => [],
+    async run({ pageToken }, call) {
+      const { caller, directory } = call
+      const after = positionOf(call, pageToken, 'guests') || undefined
+      const prefix = caller.isOnChatPage ? directory.prefixOf(caller.uid!) : caller.tenant?.prefix
+      const { guests, next, isPartial } = await new Guests(call).list(after, prefix)
+      const showsGroups = caller.hasScope('groups:read')
+      return {
+        guests: guests
+          .filter(({ uid }) => caller.owns(uid))
+          .map(guest => ({
+            ...guest,
+            groups: guest.groups.filter(group => showsGroups && caller.owns(group))
+          })),
+        isPartial,
+        nextPageToken: next && pageTokenOf(call, next, 'guests')
+      }
+    }
+  },
+  updateGuest: {
+    audit: {
+      of: 'all',
+      title: ({ uid, groups, untilMs }) =>
+        [
+          `Give the guest ${uid} access`,
+          ...(groups.length > 0 ? [`to ${groups.join(', ')}`] : []),
+          ...(untilMs === undefined ? [] : [untilText(untilMs)])
+        ].join(' ')
+    },
+    confirmation: {
+      effects: () => ['A guest whose access has expired can sign in again.'],
+      result: () => 'The access is changed.'
+    },
+    resolve,
+    names: withGroups,
+    async run(request, call) {
+      const { uid, groups, untilMs } = request
+      if (untilMs !== undefined) checkExpiry(call, untilMs)
+      const by = await checkGroups(call, request)
+      const guests = new Guests(call)
+      if (untilMs !== undefined) await guests.setExpiry(uid, untilMs)
+      await guests.addToGroups(uid, groups, by)
+      return {}
+    }
+  },
+  promoteGuest: {
+    audit: { of: 'all', title: ({ uid }) => `Make the guest ${uid} a member` },
+    confirmation: {
+      effects: () => [
+        'The user can see all people and open groups, and joins the default groups.',
+        'The access no longer expires. This cannot be undone.'
+      ],
+      result: () => 'The user is a member.'
+    },
+    resolve,
+    names: ({ uid }) => [uid],
+    async run({ uid }, call) {
+      await new Guests(call).promote(uid)
+      await defaultGroups(call)(uid).catch(ignoring('SET_UNAVAILABLE'))
+      return {}
+    }
+  }
+} satisfies Partial<Methods>

@@ -1,0 +1,71 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { guestLimits } from '@ringset/core/protocol/guests/guest-kinds.ts'
+import { type GuestScope, scopeRefusal } from '@ringset/core/protocol/guests/guest-rules.ts'
+import type { AnswerKind, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { isBotUid } from '@ringset/core/protocol/session.ts'
+import { RecentAnswers } from './recent-answers.ts'
+
+/** Sends a request to the set of a user. */
+type SendRequest = <K extends 'LOOKUP' | 'GUEST_SCOPE'>(
+  uid: string,
+  kind: K,
+  payload: PayloadOf<K>
+) => Promise<PayloadOf<AnswerKind<K>>>
+
+/** The users about whom one viewer has asked in this turn of the event loop. */
+interface Batch {
+  readonly uids: string[]
+  readonly scope: Promise<GuestScope>
+}
+
+/**
+ * Asks the set of a guest what the guest may see, for services that read with the permissions of a
+ * back end (ADR 370). The methods also reject with the errors of that set, so that an outage shows
+ * nothing.
+ */
+export class GuestScopes {
+  readonly #request: SendRequest
+  readonly #guests: RecentAnswers<boolean>
+  readonly #batches = new Map<string, Batch>()
+
+  constructor(request: SendRequest, nowMs: () => number) {
+    this.#request = request
+    this.#guests = new RecentAnswers(nowMs)
+  }
+
+  /** Rejects with NOT_MEMBER or USER_UNKNOWN unless the user may read all these conversations. */
+  async requireReadable(uid: string, sessions: string[]): Promise<void> {
+    if (sessions.length === 0) return
+    const { readable } = await this.#request(uid, 'GUEST_SCOPE', { uid, sessions, uids: [] })
+    const refused = sessions.find(session => !readable.includes(session))
+    if (refused !== undefined) throw new RingsetError(scopeRefusal(refused))
+  }
+
+  /** False if the viewer is a guest who must not see the profile of this user. */
+  async isVisible(viewer: string, uid: string): Promise<boolean> {
+    if (viewer === uid || isBotUid(viewer) || !(await this.#isGuest(viewer))) return true
+    const open = this.#batches.get(viewer)
+    const batch = open && open.uids.length < guestLimits.names ? open : this.#begin(viewer)
+    batch.uids.push(uid)
+    return (await batch.scope).visible.includes(uid)
+  }
+
+  #begin(viewer: string): Batch {
+    const uids: string[] = []
+    const scope = nextTurn().then(() => {
+      if (this.#batches.get(viewer)?.uids === uids) this.#batches.delete(viewer)
+      return this.#request(viewer, 'GUEST_SCOPE', { uid: viewer, sessions: [], uids })
+    })
+    const batch = { uids, scope }
+    this.#batches.set(viewer, batch)
+    return batch
+  }
+
+  #isGuest(uid: string): Promise<boolean> {
+    return this.#guests.get(uid, async () => {
+      const { users } = await this.#request(uid, 'LOOKUP', { uids: [uid] })
+      return users[0]!.guest !== undefined
+    })
+  }
+}

@@ -1,0 +1,208 @@
+import { randomInt } from 'node:crypto'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { accountRecords } from '@ringset/core/protocol/records/account-records.ts'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { ServiceContext } from '../context/context.ts'
+import { compareAndSet, conflict } from '../records/compare-and-set.ts'
+import { taskRetryMs } from '../records/records.ts'
+import { readAvailable } from '../records/sets.ts'
+import { Deactivations } from './deactivations.ts'
+import { conversationsOf, isTaken } from './known-users.ts'
+
+/** Guests in one page of `list`. */
+const pageGuests = 50
+
+/** A guest as administrators see it. */
+export interface GuestView {
+  readonly uid: string
+  readonly name: string
+  readonly state: 'active' | 'invited' | 'expired' | 'deactivated'
+  readonly sinceMs: number
+  /** Wall clock; 0 for no expiry. */
+  readonly untilMs: number
+  readonly invitedBy: string
+  readonly groups: string[]
+}
+
+/**
+ * One record says that a user is a guest, and until when. The set of the user enforces both from
+ * the entry that writes it. The label of the profile, the deactivation at the expiry and the marks
+ * of groups follow from it by a task, which is also the timer of the expiry (ADR 371).
+ */
+export class Guests {
+  readonly #context: ServiceContext
+  readonly #guests
+  readonly #tasks
+  readonly #marks
+
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#guests = context.records.collection(teamRecords.guest)
+    this.#tasks = context.records.collection(teamRecords.guestChange)
+    this.#marks = context.records.collection(teamRecords.groupGuest)
+  }
+
+  /** For entry points. */
+  handleTasks(): void {
+    const { records } = this.#context
+    records.onDue(this.#tasks, ({ owner, version }) => this.#reconcile(owner, version))
+    records.onErase(async uid => {
+      if (await this.has(uid)) await this.#markGroups(uid, false)
+    })
+  }
+
+  async has(uid: string): Promise<boolean> {
+    return (await this.#guests.get(uid, uid)) !== undefined
+  }
+
+  async hasExpired(uid: string): Promise<boolean> {
+    return this.#isPast((await this.#guests.get(uid, uid))?.value.untilMs ?? 0)
+  }
+
+  /**
+   * Makes an unused uid a guest, before it gets an account. For a guest whose account is not in
+   * use yet, it replaces the expiry. Rejects with ACCOUNT_EXISTS and FEATURE_DISABLED.
+   */
+  async create(uid: string, untilMs: number, invitedBy: string): Promise<void> {
+    const { accounts, records, table } = this.#context
+    if (!hasLevel(table().table, featureLevels.guests)) throw new RingsetError('FEATURE_DISABLED')
+    if (await this.has(uid)) {
+      const account = await accounts.get(uid)
+      if (account?.passwordHash ?? account?.link?.isReset) throw new RingsetError('ACCOUNT_EXISTS')
+      return await this.setExpiry(uid, untilMs)
+    }
+    const guest = { sinceMs: Math.floor(records.wallMs()), untilMs, invitedBy }
+    // The second change is a condition: a concurrent invitation must not become that of a guest.
+    const changes = [
+      this.#guests.putting(uid, guest, { version: 0 }),
+      records.collection(accountRecords.account).deleting('', 0)
+    ]
+    if ((await isTaken(this.#context, uid)) || !(await this.#change(uid, changes))) {
+      throw new RingsetError('ACCOUNT_EXISTS')
+    }
+  }
+
+  /** A later time also ends the deactivation by an expiry. Rejects with ACCOUNT_NOT_FOUND. */
+  setExpiry(uid: string, untilMs: number): Promise<void> {
+    return compareAndSet<void>(async () => {
+      const { value, version } = await this.#require(uid)
+      const change = this.#guests.putting(uid, { ...value, untilMs }, { version })
+      return (await this.#change(uid, [change])) ? undefined : conflict
+    })
+  }
+
+  /** Makes a guest an ordinary user. Rejects with ACCOUNT_NOT_FOUND. */
+  promote(uid: string): Promise<void> {
+    return compareAndSet<void>(async () => {
+      const { version } = await this.#require(uid)
+      return (await this.#change(uid, [this.#guests.deleting(uid, version)])) ? undefined : conflict
+    })
+  }
+
+  /**
+   * Rejects with ACCOUNT_NOT_FOUND, and with the refusals of the groups.
+   * @param by a member who must be allowed to add users; empty for an operator.
+   */
+  async addToGroups(uid: string, groups: readonly string[], by: string): Promise<void> {
+    const { value } = await this.#require(uid)
+    for (const name of new Set(groups)) {
+      // The mark comes first, so that it is there when the members get the event.
+      if (!this.#isPast(value.untilMs)) await this.#marks.put(name, uid, 0)
+      await this.#context
+        .asBackend()
+        .group(name, { uid: by || undefined })
+        .add([uid])
+    }
+  }
+
+  /** Ascending by uid. @param prefix of a tenant. */
+  async list(after?: string, prefix = '') {
+    const range = { prefix, tenant: prefix || undefined, after, limit: pageGuests }
+    const { items, next, isPartial } = await this.#guests.find(range)
+    const { found, hasGaps } = await readAvailable(items, async ({ owner: uid, value }) => {
+      const profile = await this.#context.directory.fullProfile(uid)
+      const { sinceMs, untilMs, invitedBy } = value
+      const state = this.#isPast(untilMs) ? 'expired' : profile ? profile.state : 'invited'
+      const groups = (await this.#groupsOf(uid)).flatMap(one => (one.isMember ? one.name : []))
+      const name = profile?.name ?? ''
+      const view = { uid, name, sinceMs, untilMs, invitedBy, groups }
+      return { ...view, state: state ?? 'active' } satisfies GuestView
+    })
+    return { guests: found, next, isPartial: isPartial || hasGaps }
+  }
+
+  /** Whether a group of the viewer has a guest with access. False for any other name. */
+  async areIn(group: string, viewer: string): Promise<boolean> {
+    const roster = this.#context.asUser(viewer).group(group)
+    let after: string | undefined
+    do {
+      const page = await this.#marks.list(group, { after, limit: groupLimits.changeUsers })
+      const uids = page.items.map(({ key }) => key)
+      if (uids.length === 0) return false
+      const members = await roster
+        .members({ uids })
+        .catch(ignoring('NOT_MEMBER', 'GROUP_NOT_FOUND', 'OUTSIDE_TENANT'))
+      if (members?.length !== 0) return members !== undefined
+      after = page.next
+    } while (after !== undefined)
+    return false
+  }
+
+  async #require(uid: string) {
+    const stored = await this.#guests.get(uid, uid)
+    if (stored === undefined) throw new RingsetError('ACCOUNT_NOT_FOUND', `${uid} is no guest`)
+    return stored
+  }
+
+  #isPast(untilMs: number): boolean {
+    return untilMs !== 0 && untilMs <= this.#context.records.wallMs()
+  }
+
+  /** False after a concurrent change. While another set is down, the task does the rest. */
+  async #change(uid: string, changes: readonly RecordChange[]): Promise<boolean> {
+    const { records } = this.#context
+    const version = randomInt(1, 2 ** 48)
+    const task = this.#tasks.putting('', {}, { dueAtMs: records.wallMs() + taskRetryMs })
+    if (!(await records.write(uid, [...changes, task], version))) return false
+    await this.#reconcile(uid, version).catch(ignoring('SET_UNAVAILABLE'))
+    return true
+  }
+
+  /** @param version of the task. The timer of the expiry replaces the task if it is unchanged. */
+  #reconcile(uid: string, version: number): Promise<void> {
+    return compareAndSet<void>(async () => {
+      const stored = await this.#guests.get(uid, uid)
+      const untilMs = stored?.value.untilMs ?? 0
+      const hasExpired = this.#isPast(untilMs)
+      const deactivations = new Deactivations(this.#context)
+      await (hasExpired ? deactivations.deactivate(uid, true) : deactivations.reactivate(uid, true))
+      await this.#context.directory.label(uid, 'isGuest', stored !== undefined)
+      await this.#markGroups(uid, stored !== undefined && !hasExpired)
+      // These writes may have undone those of a later change.
+      if ((await this.#guests.get(uid, uid))?.version !== stored?.version) return conflict
+      if (untilMs === 0 || hasExpired) await this.#tasks.delete(uid, '', version)
+      else await this.#tasks.put(uid, '', {}, { version, dueAtMs: untilMs })
+      return undefined
+    })
+  }
+
+  /** A guest who has left may be added again without a notice, so those groups are marked too. */
+  async #markGroups(uid: string, isMarked: boolean): Promise<void> {
+    const { hasGaps } = await readAvailable(await this.#groupsOf(uid), ({ name }) =>
+      isMarked ? this.#marks.put(name, uid, 0) : this.#marks.delete(name, uid)
+    )
+    if (hasGaps) throw new RingsetError('SET_UNAVAILABLE')
+  }
+
+  async #groupsOf(uid: string): Promise<{ name: string; isMember: boolean }[]> {
+    const groups = []
+    for await (const { session, role } of conversationsOf(this.#context, uid, true)) {
+      groups.push({ name: parseSession(session).routingKey, isMember: role !== undefined })
+    }
+    return groups
+  }
+}

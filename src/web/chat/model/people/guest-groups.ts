@@ -1,0 +1,73 @@
+import { signal } from '@preact/signals'
+import type { Conversation, Team } from '@ringset/sdk/client'
+
+/** The limit of one request. */
+const groupsAtOnce = 100
+/** The cluster marks a group some seconds after a back end has added a guest. */
+const recheckMs = 5_000
+/** No event reports an expiry or a promotion, so all answers are renewed at this interval. */
+const keptMs = 300_000
+
+/** Which of the user's groups have guests. */
+export class GuestGroups {
+  readonly #names = signal<ReadonlySet<string>>(new Set())
+  readonly #team: Pick<Team, 'groupsWithGuests'>
+  /** The number of members that each group had when it was last examined. */
+  readonly #memberCounts = new Map<string, number>()
+  readonly #rechecked = new Set<string>()
+  readonly #renewal = setInterval(() => this.renew(), keptMs)
+  #recheck: ReturnType<typeof setTimeout> | undefined
+
+  constructor(team: Pick<Team, 'groupsWithGuests'>) {
+    this.#team = team
+  }
+
+  has(name: string): boolean {
+    return this.#names.value.has(name)
+  }
+
+  /** Examines the groups that are new in the list, or whose number of members has changed. */
+  watch(conversations: readonly Conversation[]): void {
+    const changed = conversations
+      .flatMap(({ group }) => group ?? [])
+      .filter(({ name, memberCount }) => this.#memberCounts.get(name) !== memberCount)
+    for (const { name, memberCount } of changed) {
+      if (this.#memberCounts.has(name)) this.#rechecked.add(name)
+      this.#memberCounts.set(name, memberCount)
+    }
+    // A crowded group changes all the time, so a known group waits for the next recheck.
+    void this.#read(changed.map(({ name }) => name).filter(name => !this.#rechecked.has(name)))
+    if (this.#rechecked.size === 0) return
+    this.#recheck ??= setTimeout(() => {
+      this.#recheck = undefined
+      void this.#read([...this.#rechecked])
+      this.#rechecked.clear()
+    }, recheckMs)
+  }
+
+  /** Examines all groups again. */
+  renew(): void {
+    void this.#read([...this.#memberCounts.keys()])
+  }
+
+  stop(): void {
+    clearInterval(this.#renewal)
+    clearTimeout(this.#recheck)
+  }
+
+  /** A group keeps its mark until a complete answer lacks it. */
+  async #read(names: readonly string[]): Promise<void> {
+    for (let at = 0; at < names.length; at += groupsAtOnce) {
+      const asked = names.slice(at, at + groupsAtOnce)
+      const answer = await this.#team.groupsWithGuests(asked).catch(() => undefined)
+      const { groups = [], isPartial = true } = answer ?? {}
+      const before = [...this.#names.peek()]
+      const after = new Set([
+        ...before.filter(name => isPartial || !asked.includes(name)),
+        ...groups
+      ])
+      const isSame = after.size === before.length && before.every(name => after.has(name))
+      if (!isSame) this.#names.value = after
+    }
+  }
+}

@@ -1,0 +1,197 @@
+import { useSignal } from '@preact/signals'
+import { type Guest, type RingsetError, Team } from '@ringset/sdk/client'
+import { useEffect } from 'preact/hooks'
+import { guestTexts } from '../../language/guest-texts.ts'
+import { locale, t } from '../../language/language.ts'
+import { teamTexts } from '../../language/team-texts.ts'
+import type { Chat } from '../../model/chat.ts'
+import { PageError } from '../../model/explanation.ts'
+import { isolated } from '../../text/event-text.ts'
+import { dayOf, endOfDay } from '../../text/last-day.ts'
+import { Lock } from '../group/audience.tsx'
+import { TextField } from '../overlays/fields.tsx'
+import { confirmAction, Dialog, showOverlay, useOverlay } from '../overlays/overlay.tsx'
+import { linkOf, type Outcome, OutcomeItem, reasonOf, useSubmit } from './team.tsx'
+
+interface Props {
+  readonly chat: Chat
+}
+
+interface Changing extends Props {
+  onChange(): Promise<void>
+}
+
+/** Invites guests, and lists them. */
+export function GuestsDialog({ chat }: Props) {
+  const { notices } = useOverlay()
+  const texts = guestTexts()
+  const listed = useSignal<Awaited<ReturnType<Team['guests']>> | undefined>(undefined)
+  const load = async (before?: typeof listed.value): Promise<void> => {
+    const page = await new Team(chat.client).guests(before?.next)
+    const guests = [...(before?.guests ?? []), ...page.guests]
+    listed.value = { ...page, guests, isPartial: page.isPartial || before?.isPartial === true }
+  }
+  useEffect(() => void notices.attempt(load), [])
+  const onChange = (): Promise<void> => {
+    chat.guestGroups.renew()
+    return load()
+  }
+  const { guests, next, isPartial } = listed.value ?? {}
+  return (
+    <Dialog title={t.team.guests} class="team">
+      <InviteForm chat={chat} onChange={onChange} />
+      <section class="guest-list">
+        <h3>{texts.present}</h3>
+        <ul>
+          {guests?.map(guest => (
+            <GuestItem key={guest.uid} chat={chat} guest={guest} onChange={onChange} />
+          ))}
+        </ul>
+        <p class="hint" role="status">
+          {isPartial ? teamTexts().partial : guests?.length === 0 && !next && texts.none}
+        </p>
+        {next && (
+          <button
+            type="button"
+            class="text-button"
+            onClick={() => notices.attempt(() => load(listed.value))}
+          >
+            {teamTexts().more}
+          </button>
+        )}
+      </section>
+    </Dialog>
+  )
+}
+
+const accessOf = (values: FormData) => ({
+  groups: values.getAll('groups').map(String),
+  untilMs: endOfDay(`${values.get('lastDay')}`)
+})
+
+function InviteForm({ chat, onChange }: Changing) {
+  const texts = guestTexts()
+  const outcome = useSignal<Outcome | undefined>(undefined)
+  const form = useSubmit(async (values, element) => {
+    const label = `${values.get('user')}`.trim()
+    const name = `${values.get('name')}`.trim() || undefined
+    const access = accessOf(values)
+    if (access.groups.length === 0) throw new PageError(texts.chooseGroup)
+    const { mailed, notMailed, passOn, hasAccount } = teamTexts()
+    const invited = await new Team(chat.client)
+      .inviteGuest(label, access, name)
+      .catch((error: RingsetError) => {
+        const isOld = error.code === 'FEATURE_DISABLED'
+        throw new PageError(isOld ? texts.disabled : reasonOf(error, hasAccount))
+      })
+    element.reset()
+    const note = invited.mailed ? mailed : invited.mailed === false ? notMailed : passOn
+    outcome.value = { label, note, link: linkOf(`invitation=${invited.code}`) }
+    await onChange()
+  })
+  return (
+    <form {...form}>
+      <TextField label={texts.person} name="user" hint={texts.about} required autofocus />
+      <TextField label={t.accounts.fullName} name="name" maxLength={64} />
+      <AccessFields chat={chat} />
+      <div class="buttons">
+        <button type="submit" class="primary">
+          {texts.invite}
+        </button>
+      </div>
+      {outcome.value && <OutcomeItem {...outcome.value} />}
+    </form>
+  )
+}
+
+/** @param guest whose access is changed. */
+function AccessFields({ chat, guest }: Props & { readonly guest?: Guest }) {
+  const texts = guestTexts()
+  const groups = chat.conversations.items.value
+    .flatMap(({ group }) => (group?.state === 'member' && !group.dissolved ? group : []))
+    .filter(({ name }) => !guest?.groups.includes(name))
+    .sort((a, b) => (a.title || a.name).localeCompare(b.title || b.name))
+  const isCurrent = guest !== undefined && guest.untilMs > 0
+  return (
+    <>
+      <fieldset class="guest-groups">
+        <legend>{guest ? texts.furtherGroups : texts.groups}</legend>
+        <div>
+          {groups.map(group => (
+            <label key={group.name}>
+              <input type="checkbox" name="groups" value={group.name} />
+              <bdi>{group.title || group.name}</bdi>
+              <Lock group={group} />
+            </label>
+          ))}
+        </div>
+      </fieldset>
+      <label class="field">
+        {texts.lastDay}
+        <input
+          name="lastDay"
+          type="date"
+          min={dayOf(Date.now())}
+          defaultValue={isCurrent ? dayOf(guest.untilMs - 1) : ''}
+        />
+        <span class="hint">{texts.lastDayHint}</span>
+      </label>
+    </>
+  )
+}
+
+function GuestItem({ chat, guest, onChange }: Changing & { readonly guest: Guest }) {
+  const texts = guestTexts()
+  const { uid, state, untilMs, groups } = guest
+  const name = guest.name || uid
+  const lastDay = new Date(untilMs - 1).toLocaleDateString(locale.value, { dateStyle: 'medium' })
+  const facts = [
+    state !== 'active' && texts.states[state],
+    untilMs === 0 ? texts.endless : texts.until(lastDay),
+    groups.map(group => isolated(chat.groups.titleOf(group))).join(', ')
+  ]
+  const promote = async (): Promise<void> => {
+    await new Team(chat.client).promoteGuest(uid)
+    await onChange()
+  }
+  const button = (verb: string, onClick: () => void) => (
+    <button type="button" class="secondary" aria-label={`${verb}: ${name}`} onClick={onClick}>
+      {verb}
+    </button>
+  )
+  return (
+    <li>
+      <p>
+        <b dir="auto">{name}</b> {name !== uid && <bdi class="hint">{uid}</bdi>}
+      </p>
+      <p class="hint">{facts.filter(Boolean).join(' · ')}</p>
+      <div class="buttons">
+        {button(texts.change, () =>
+          showOverlay(<AccessDialog chat={chat} guest={guest} onChange={onChange} />)
+        )}
+        {button(texts.promote, () => confirmAction(texts.promoteQuestion(isolated(name)), promote))}
+      </div>
+    </li>
+  )
+}
+
+function AccessDialog({ chat, guest, onChange }: Changing & { readonly guest: Guest }) {
+  const { close } = useOverlay()
+  const form = useSubmit(async values => {
+    await new Team(chat.client).updateGuest(guest.uid, accessOf(values))
+    await onChange()
+    close()
+  })
+  return (
+    <Dialog title={guest.name || guest.uid} class="team">
+      <form {...form}>
+        <AccessFields chat={chat} guest={guest} />
+        <div class="buttons">
+          <button type="submit" class="primary">
+            {t.common.save}
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  )
+}

@@ -1,0 +1,117 @@
+import type { Browser } from 'playwright-core'
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { launchBrowser } from '../support/browser.ts'
+import { fillTeam, teamDirectory } from '../support/lived-in-team.ts'
+import { type Person, visit } from '../support/page-person.ts'
+import { isLongRun } from '../support/sample.ts'
+import { startTeamCluster, teamPassword } from '../support/team.ts'
+import { smallNodes, type TestCluster } from '../support/test-cluster.ts'
+
+let cluster: TestCluster
+let url: string
+let browser: Browser
+/** An administrator. */
+let ann: Person
+/** A guest with a phone. */
+let kim: Person
+const problems: string[] = []
+
+const api = () => cluster.cluster.control.api
+const header = ({ page }: Person) => page.locator('main header')
+
+/** A long run also examines the view at the other width. */
+async function inspect(person: Person, name: string): Promise<void> {
+  const own = person.page.viewportSize()!
+  const other = own.width === 390 ? { width: 1280, height: 800 } : { width: 390, height: 760 }
+  for (const size of isLongRun ? [other, own] : [own]) {
+    await person.page.setViewportSize(size)
+    problems.push(...(await person.violations()).map(text => `${name} ${size.width}: ${text}`))
+    await person.picture(`guests-${name}`)
+  }
+}
+
+async function accept(link: string, isPhone: boolean): Promise<Person> {
+  const person = await visit(browser, link, problems, { serviceWorkers: 'block', isPhone })
+  const fields = person.page.locator('input[type=password]')
+  await fields.first().waitFor()
+  for (const field of await fields.all()) await field.fill(teamPassword)
+  await person.page.keyboard.press('Enter')
+  await person.page.locator('.messenger').waitFor()
+  return person
+}
+
+beforeAll(async () => {
+  const starting = startTeamCluster(smallNodes, { directory: teamDirectory })
+  ;[browser, { test: cluster, url }] = await Promise.all([launchBrowser(), starting])
+  const { code } = await api().inviteAccount({ uid: 'ann', name: 'Ann Lee', role: 'administrator' })
+  await fillTeam(cluster)
+  const settings = { joining: 'open' }
+  await api().createGroup({ group: 'customer-platform', owner: 'ann', settings })
+  await api().createGroup({ group: 'platform', owner: 'bob', settings })
+  ann = await accept(`${url}/#invitation=${code}`, false)
+  await ann.listed(/^legal/).waitFor()
+})
+afterAll(() => Promise.all([browser?.close(), cluster?.close()]))
+afterEach(() => expect(problems.splice(0)).toEqual([]))
+
+it('the return key opens the open group with the exact name', async () => {
+  await ann.page.keyboard.press('Control+k')
+  await ann.page.keyboard.type('Platform')
+  await ann.page.keyboard.press('Enter')
+  await ann.page.getByRole('main', { name: 'Group platform' }).waitFor()
+})
+
+it('a closed group has a lock in the list and the header, which follows its setting', async () => {
+  await ann.listed(/^legal Closed group/).click()
+  await header(ann).getByRole('img', { name: 'Closed group' }).waitFor()
+  expect(await ann.listed(/Closed group/).count()).toBe(1)
+  await api().updateGroup({ group: 'finance', settings: { joining: 'closed' } })
+  await ann.listed(/^finance Closed group/).waitFor()
+})
+
+it('an administrator invites a guest, who sees only that group', async () => {
+  await ann.page.locator('.finder').getByRole('button').click()
+  await ann.choose('Guests')
+  await ann.dialog.getByLabel('E-mail address or user name').fill('kim@studio.example')
+  await ann.dialog.getByLabel('Your name').or(ann.dialog.getByLabel('Full name')).fill('Kim Park')
+  await ann.dialog.getByLabel(/^legal/).check()
+  await ann.dialog.getByLabel('Last day').fill(`${new Date().getFullYear() + 1}-03-31`)
+  await ann.choose('Invite the guest')
+  const link = await ann.dialog.getByLabel('kim@studio.example', { exact: true }).inputValue()
+  await ann.dialog.getByText(/invited · until Mar 31.*legal/).scrollIntoViewIfNeeded()
+  await inspect(ann, 'dialog')
+  await ann.page.keyboard.press('Escape')
+
+  kim = await accept(link, true)
+  await kim.listed(/^legal Closed group Has guests/).waitFor()
+  expect(await kim.page.locator('.conversation-item').count()).toBe(1)
+  await inspect(kim, 'own-list')
+  await ann.write('Welcome, Kim. The draft of the contract is due on Friday.')
+  await kim.listed(/^legal/).click()
+  await kim.write('Thank you. I will send it on Thursday.')
+  await kim.page.locator('main').getByText('Ann Lee').first().waitFor()
+  await inspect(kim, 'own-group')
+})
+
+it('the members see which people are guests, and which groups have some', async () => {
+  await ann.listed(/^legal Closed group Has guests/).waitFor()
+  await header(ann).getByText('Has guests').waitFor()
+  await ann.page.locator('main .user-name', { hasText: /Kim Park\s+Guest/ }).waitFor()
+  expect(await ann.listed(/Has guests/).count()).toBe(1)
+  await inspect(ann, 'group')
+})
+
+it('an administrator gives a guest a further group, and then makes the guest a member', async () => {
+  await ann.page.locator('.finder').getByRole('button').click()
+  await ann.choose('Guests', 'Change access: Kim Park')
+  await ann.dialog.getByLabel('design', { exact: true }).check()
+  await ann.choose('Save')
+  await ann.dialog.getByText(/until Mar 31.*legal.*design/).waitFor()
+  await ann.choose('Make a member: Kim Park', 'Make a member')
+  await ann.page.getByText('There are no guests.').waitFor()
+  await ann.page.keyboard.press('Escape')
+  await ann
+    .listed(/Has guests/)
+    .first()
+    .waitFor({ state: 'detached' })
+})

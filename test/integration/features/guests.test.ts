@@ -1,0 +1,237 @@
+import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import {
+  type BasicClient,
+  connect,
+  Directory,
+  Onboarding,
+  Team
+} from '@ringset/sdk/client/node/node.ts'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { CommandLine } from '../../support/command-line.ts'
+import { get, post } from '../../support/entry-harness.ts'
+import { teamPassword as password, startTeamCluster } from '../../support/team.ts'
+import { smallNodes, type TestCluster } from '../../support/test-cluster.ts'
+
+let test: TestCluster
+let url: string
+let api: ApiCalls
+let cli: CommandLine
+/** The token of an administrator, who is a member of `project` but not of `board`. */
+let root: string
+let ann: BasicClient
+
+const dayMs = 86_400_000
+const call = async (path: string, body: object, token = '') =>
+  (await post(`${url}/v1/${path}`, body, { authorization: `Bearer ${token}` })).body
+const codeOf = (work: Promise<unknown>) =>
+  work.then(
+    () => 'done',
+    error => error.code
+  )
+const eventually = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 20_000 })
+const membersOf = async (group: string) =>
+  (await api.listGroupMembers({ group })).members.map(({ uid }) => uid)
+const guestOf = async (uid: string) =>
+  (await api.listGuests({})).guests.find(guest => guest.uid === uid)
+const marked = async (...groups: string[]) => (await new Team(ann).groupsWithGuests(groups)).groups
+
+async function signIn(code: string): Promise<string> {
+  const { renewal } = await call('invitation/accept', { code, password })
+  return (await call('token', { renewal })).token
+}
+
+async function connected(uid: string): Promise<BasicClient> {
+  const client = test.client(uid, { entry: url })
+  await client.connect()
+  return client
+}
+
+const endOf = (client: BasicClient) =>
+  new Promise(resolve => client.on('state', ({ state }) => state === 'closed' && resolve(state)))
+
+/** A guest of a new group of Ann and Bob, which has the name of the guest. */
+async function newGuest(uid: string) {
+  await api.createGroup({ group: `of-${uid}`, owner: 'ann', members: ['bob'] })
+  const token = await signIn((await api.inviteGuest({ uid, groups: [`of-${uid}`] })).code)
+  const client = await connected(uid)
+  await eventually(() => codeOf(client.group(`of-${uid}`).info())).toBe('done')
+  return { client, token, group: `of-${uid}` }
+}
+
+beforeAll(async () => {
+  ;({ test, url } = await startTeamCluster(smallNodes, {
+    directory: { defaultGroups: ['all'], presence: 'team' }
+  }))
+  api = test.cluster.control.api
+  cli = new CommandLine(test.directory, test.directory)
+  root = await signIn((await api.inviteAccount({ uid: 'root', role: 'administrator' })).code)
+  for (const uid of ['ann', 'bob', 'cy']) await api.inviteAccount({ uid })
+  await api.createGroup({ group: 'all', owner: 'ann', settings: { joining: 'open' } })
+  await api.createGroup({ group: 'project', owner: 'root', members: ['ann'] })
+  await api.createGroup({ group: 'board', owner: 'ann' })
+  ann = await connected('ann')
+})
+afterAll(() => test?.close())
+
+describe('the invitation', () => {
+  it('needs an unused name, and on the chat page the permission to add to each group', async () => {
+    const invite = async (user: string, groups: string[], untilMs?: number) =>
+      (await call('admin/guests/invite', { user, groups, untilMs }, root)).code
+    expect(await invite('cy', ['project'])).toBe('ACCOUNT_EXISTS')
+    expect(await invite('listed', ['project'])).toBe('ACCOUNT_EXISTS')
+    expect(await invite('kim', ['project', 'board'])).toBe('NOT_MEMBER')
+    expect(await invite('kim', ['project'], 1)).toBe('BAD_REQUEST')
+    expect((await api.listGuests({})).guests).toEqual([])
+
+    const token = await signIn(await invite('ann@studio.example', ['project']))
+    const own = await get(`${url}/v1/profile`, { authorization: `Bearer ${token}` })
+    expect(own.body).toMatchObject({ handle: 'ann.guest', isGuest: true, canSearch: false })
+    expect(await membersOf('all')).not.toContain('ann@studio.example')
+    expect(await invite('ann@studio.example', ['project'])).toBe('ACCOUNT_EXISTS')
+    const role = { uid: 'ann@studio.example', role: 'viewer' }
+    expect(await codeOf(api.setAccountRole(role))).toBe('FORBIDDEN')
+  })
+
+  it('ends the connections that the uid had before, and survives a new ordinary link', async () => {
+    const early = await connected('lou')
+    const ended = endOf(early)
+    await api.inviteGuest({ uid: 'lou', groups: ['project'] })
+    await ended
+    const token = await signIn((await api.inviteAccount({ uid: 'lou' })).code)
+    expect((await call('list-people', {}, token)).code).toBe('FORBIDDEN')
+  })
+})
+
+describe('a guest', () => {
+  it('cannot widen the own access, and neither can a member', async () => {
+    const { client, group, token } = await newGuest('max')
+    await ann.group(group).update({ adding: 'members' })
+    await ann.group(group).invite()
+    const { code: invitation } = await ann.group('board').invite()
+    expect((await client.group(group).info()).invitation).toBeUndefined()
+    const attempts = [
+      client.group(group).add(['cy']),
+      client.group(group).invite(),
+      client.group('all').join(),
+      client.group('board').join({ invitation }),
+      client.group('mine').create(),
+      ann.group(group).setOwner('max')
+    ]
+    expect(new Set(await Promise.all(attempts.map(codeOf)))).toEqual(new Set(['FORBIDDEN']))
+    expect(await codeOf(ann.group('board').add(['max']))).toBe('ADD_REFUSED')
+    for (const handle of ['cy', 'unused']) {
+      expect((await call('profile', { handle }, token)).code).toBe('FORBIDDEN')
+    }
+    await api.setGroupRole({ group, uids: ['max'], role: 'admin' })
+    await ann.group(group).leave()
+    expect((await api.getGroup({ group })).owner).toBe('bob')
+  })
+
+  it('reaches the members of the own groups, and afterwards only those who have written', async () => {
+    const { client, group } = await newGuest('ned')
+    const names = async () =>
+      (
+        await client.request<{ profiles: { uid: string }[] }>('POST', 'profiles', {
+          body: { uids: ['ann', 'bob', 'cy'] }
+        })
+      ).profiles.map(({ uid }) => uid)
+    const write = (to: string) => codeOf(client.send({ to }, 'hello'))
+    expect(await names()).toEqual(['ann', 'bob'])
+    expect(await Promise.all(['ann', 'bob', 'cy', 'unused'].map(write))).toEqual([
+      'done',
+      'done',
+      'USER_UNKNOWN',
+      'USER_UNKNOWN'
+    ])
+    await ann.send({ to: 'ned' }, 'an answer')
+    await api.removeGroupMembers({ group, uids: ['ned'] })
+    await eventually(names).toEqual(['ann'])
+    expect([await write('ann'), await write('bob')]).toEqual(['done', 'USER_UNKNOWN'])
+    expect((await client.history({ to: 'bob' })).messages).toHaveLength(1)
+  })
+
+  it('marks a group to which a back end has added the guest, until the guest leaves', async () => {
+    const { client, group } = await newGuest('oda')
+    expect(await marked(group, 'board', 'unused')).toEqual([group])
+    await test.logicClient().group('board').add(['oda'])
+    await eventually(() => marked('board')).toEqual(['board'])
+    const outsider = await call('groups-with-guests', { groups: ['board'] }, root)
+    expect(outsider.groups).toEqual([])
+    await client.group('board').leave()
+    expect(await marked('board')).toEqual([])
+  })
+
+  it('stays a guest when the slot moves', async () => {
+    const { client, group } = await newGuest('pia')
+    const from = await test.setOf('pia')
+    const pinned = await cli.json('pin', 'add', 'pia', '--set', from === 's1' ? 's2' : 's1')
+    expect(pinned).toMatchObject({ moved: 1 })
+    await client.send({ group }, 'after the move')
+    expect(await codeOf(client.group('all').info())).toBe('NOT_MEMBER')
+  })
+})
+
+describe('the end of the status', () => {
+  it('an expiry ends connections and tokens, and an extension restores the access', async () => {
+    const { client, group, token } = await newGuest('quin')
+    const ended = endOf(client)
+    const login = () => call('login', { user: 'quin', password })
+    // A slow machine may need longer than the first periods to deliver the request.
+    for (let leftMs = 200; ; leftMs *= 2) {
+      const change = api.updateGuest({ uid: 'quin', untilMs: Date.now() + leftMs })
+      if ((await codeOf(change)) !== 'USAGE') break
+    }
+    await ended
+    await eventually(async () => (await call('profiles', { uids: [] }, token)).code).toBe('BANNED')
+    expect((await login()).code).toBe('BANNED')
+    await eventually(() => marked(group)).toEqual([])
+    expect(await guestOf('quin')).toMatchObject({ state: 'expired', groups: [group] })
+    expect(await codeOf(api.reactivateUser({ uid: 'quin' }))).toBe('USAGE')
+
+    const day = new Date(Date.now() + 30 * dayMs).toISOString().slice(0, 10)
+    await cli.json('user', 'guest', 'quin', '--until', day)
+    const untilMs = Date.parse(day) + dayMs
+    await eventually(() => guestOf('quin')).toMatchObject({ state: 'active', untilMs })
+    await eventually(async () => (await login()).uid).toBe('quin')
+    expect(await marked(group)).toEqual([group])
+  })
+
+  it('an extension does not undo the deactivation by an administrator', async () => {
+    await cli.json('user', 'invite', 'ray', '--guest', 'project', 'board')
+    await api.deactivateUser({ uid: 'ray' })
+    await api.updateGuest({ uid: 'ray', untilMs: Date.now() + dayMs })
+    expect((await cli.json('user', 'guests')).guests).toContainEqual(
+      expect.objectContaining({ uid: 'ray', state: 'deactivated' })
+    )
+  })
+
+  it('a promotion counts on the open connection, and adds the default groups', async () => {
+    const { client, group } = await newGuest('sol')
+    await call('admin/guests/promote', { uid: 'sol' }, root)
+    await client.group('of-a-member').create()
+    expect(await membersOf('all')).toContain('sol')
+    expect([await guestOf('sol'), await marked(group)]).toEqual([undefined, []])
+    await eventually(() => codeOf(new Directory(client).list())).toBe('done')
+    expect((await new Directory(client).own()).isGuest).toBeUndefined()
+  })
+
+  it('the tokens of a guest count only while the user is one, and are then renewed', async () => {
+    const { code } = await api.inviteGuest({ uid: 'uma', groups: ['project'] })
+    const signedIn = await new Onboarding(url).accept(code, password)
+    const { token } = await call('login', { user: 'uma', password })
+    const client = await connect({ entry: url, ...signedIn })
+    onTestFinished(() => client.close())
+    await api.promoteGuest({ uid: 'uma' })
+    await eventually(async () => (await call('list-people', {}, token)).code).toBe('TOKEN_EXPIRED')
+    await eventually(() => codeOf(new Directory(client).list())).toBe('done')
+    expect(await codeOf(connect({ entry: url, uid: 'uma', token }))).toBe('TOKEN_EXPIRED')
+  })
+
+  it('the export has the status, and the erasure removes it', async () => {
+    const { group } = await newGuest('tam')
+    expect((await api.exportUser({ uid: 'tam' })).user).toMatchObject({ guest: { until: null } })
+    await api.eraseUser({ uid: 'tam' })
+    await eventually(() => guestOf('tam')).toBeUndefined()
+    expect(await marked(group)).toEqual([])
+  })
+})
