@@ -56,6 +56,13 @@ const save = async (_: sdk.Message): Promise<void> => {
   { heading: 'Presence', before: `${client}const showOnline = show`, after: close },
   { heading: 'Browsers', before: 'const show = console.log\nconst showUnsent = console.log' },
   {
+    heading: 'Reading offline',
+    before: `import { MemoryStore } from 'ringset/client'
+const store = new MemoryStore()
+const show = (_: unknown): void => {}`,
+    after: `await listed\n${close}`
+  },
+  {
     heading: 'LogicClient',
     before: `import { LogicClient } from 'ringset'\nconst credentialFile = process.env.CREDENTIAL!`,
     after: 'await logic.close()'

@@ -466,13 +466,13 @@ describe('administration', () => {
   })
 })
 
-const nameFields = ['uid', 'uids', 'from', 'to', 'owner', 'members', 'group', 'room', 'session']
+const nameFields = 'uid uids from to owner members group groups room session'.split(' ')
 /** A tenant may restrict other users in its own groups. */
 const restrictions = /^(Remove|Mute|Unmute)GroupMembers|^DeclineGroupRequests/
 
 /** Other tests cover these. */
 const withoutNames =
-  /TeamLink|Call|^Import|^(GetKey|SendSms|SetAccountRole|List(Users|Groups|Accounts|Bots))$/
+  /TeamLink|Call|^Import|^(GetKey|SendSms|SetAccountRole|List(Users|Groups|Accounts|Bots|Guests))$/
 
 /** A request within the tenant, except for the field `foreign`. */
 function requestOf({ fields }: DescMessage, foreign?: string): object {
