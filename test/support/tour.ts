@@ -54,6 +54,7 @@ const listings: Readonly<Record<string, Listing>> = {
   search: [`--as ${uid} Юлия`, 'Юлия'],
   'thread list': [`--as ${uid}`],
   'user devices': [uid],
+  'user guests': [],
   'user list': ['', 'Jürgen'],
   'user sign-ins': [uid],
   'user team-links': [],
