@@ -274,6 +274,8 @@ export class Gate implements ClientLinks {
       if (connection.tokenAsked !== false || !timed) return
       throw new SimFailure('tokens', `${end.name} was not asked for a token before its own expired`)
     }
+    // A sign-in that waits in the queue gets no data. Its token is checked again when it opens.
+    if (sent.kind === 'QUEUED') return
     if (!authenticated || !timed || kernel.nowMs() <= tokenUntilMs + expiryMs) return
     const text = `${end.name} is sent ${sent.kind}, but its token expired at ${tokenUntilMs}`
     throw new SimFailure('tokens', text)

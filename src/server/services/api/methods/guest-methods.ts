@@ -34,7 +34,7 @@ function untilText(untilMs: number): string {
 function checkExpiry({ clock }: Call, untilMs: number): void {
   const leftMs = untilMs - clock.wallMs()
   if (untilMs === 0 || (leftMs > 0 && leftMs <= expiryMaxMs)) return
-  throw new RingsetError('BAD_REQUEST', 'untilMs must be 0, or within the next ten years')
+  throw new RingsetError('BAD_REQUEST', 'the expiry must be in the future, within ten years')
 }
 
 /**

@@ -96,7 +96,8 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
       await protectOperator(call, uid)
       if (change === 'deactivate') await keepAnAdministrator(call, uid)
       else if (await new Guests(call).hasExpired(uid)) {
-        throw new RingsetError('BAD_REQUEST', 'the access of this guest has expired: extend it')
+        const text = 'the access of this guest has expired: extend it with `ringset user guest`'
+        throw new RingsetError('BAD_REQUEST', text)
       }
       const { groups, ...outcome } = await new Deactivations(call)[change](uid)
       return {

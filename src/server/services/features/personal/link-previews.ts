@@ -8,7 +8,7 @@ import { parseSession } from '@ringset/core/protocol/session.ts'
 import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { ParserThread } from '../../foundation/parsing/parser-thread.ts'
-import { PageFetcher, previewLimits } from './page-fetcher.ts'
+import { PageFetcher, previewLimits, type Requester } from './page-fetcher.ts'
 
 /** Adds the preview of a link to a message that is stored, as an edit of its sender (ADR 204). */
 export class LinkPreviews {
@@ -28,7 +28,7 @@ export class LinkPreviews {
 
   /** Undefined if there is no preview, or the user may not add it. */
   async add(
-    uid: string,
+    requester: Requester,
     session: string,
     msgid: number,
     link: string
@@ -36,9 +36,9 @@ export class LinkPreviews {
     const { config, table } = this.#context
     if (!config.linkPreviews.enabled || !hasLevel(table().table, featureLevels.serviceFields))
       return undefined
-    this.#requests.of(uid).take()
+    this.#requests.of(requester.uid).take()
     try {
-      return await this.#add(uid, session, msgid, link)
+      return await this.#add(requester, session, msgid, link)
     } catch (error) {
       if (isFinalRefusal(error)) return undefined
       throw error
@@ -49,7 +49,8 @@ export class LinkPreviews {
     this.#pages.close()
   }
 
-  async #add(uid: string, session: string, target: number, link: string) {
+  async #add(requester: Requester, session: string, target: number, link: string) {
+    const { uid } = requester
     const user = this.#context.asUser(uid)
     await user.check(session)
     const message = await this.#read(uid, session, target)
@@ -68,7 +69,7 @@ export class LinkPreviews {
       return shown.url === url ? shown : undefined
     }
 
-    const preview = await this.#pages.previewOf(uid, url)
+    const preview = await this.#pages.previewOf(requester, url)
     if (preview === undefined) return undefined
     await user.edit({ session, msgid: target, body: { ...content, preview } }, { previewOf })
     return preview

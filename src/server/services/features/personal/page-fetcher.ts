@@ -15,10 +15,18 @@ export const previewLimits = {
   fetchesOfUser: 2
 } as const
 
+/** The user who asks for a preview. */
+export interface Requester {
+  readonly uid: string
+  readonly isGuest: boolean
+}
+
 /** Fetches web pages for previews. It keeps no results. */
 export class PageFetcher {
   readonly #parser: ParserThread
   readonly #http: PublicHttpClient
+  /** For guests, who must not read the pages of `linkPreviews.allowedNetworks`. */
+  readonly #publicHttp: PublicHttpClient
   /** The user of each running fetch. */
   readonly #running: string[] = []
 
@@ -28,25 +36,27 @@ export class PageFetcher {
       ...config.outbound,
       allowedNetworks: config.linkPreviews.allowedNetworks
     })
+    this.#publicHttp = new PublicHttpClient({ ...config.outbound, allowedNetworks: [] })
   }
 
   /** All failures of a fetch have the result undefined: their causes would reveal private names. */
-  async previewOf(uid: string, url: string): Promise<LinkPreview | undefined> {
+  async previewOf({ uid, isGuest }: Requester, url: string): Promise<LinkPreview | undefined> {
     const own = this.#running.filter(user => user === uid)
     if (this.#running.length >= previewLimits.fetches || own.length >= previewLimits.fetchesOfUser)
       throw new RingsetError('RATE_LIMITED')
     this.#running.push(uid)
-    return await this.#fetch(uid, url)
+    return await this.#fetch(isGuest ? this.#publicHttp : this.#http, uid, url)
       .catch(() => undefined)
       .finally(() => this.#running.splice(this.#running.indexOf(uid), 1))
   }
 
   close(): void {
     this.#http.close()
+    this.#publicHttp.close()
   }
 
-  async #fetch(uid: string, url: string): Promise<LinkPreview | undefined> {
-    const { status, headers, body } = await this.#http.request(url, {
+  async #fetch(http: PublicHttpClient, uid: string, url: string): Promise<LinkPreview | undefined> {
+    const { status, headers, body } = await http.request(url, {
       headers: { accept: 'text/html', 'user-agent': 'ringset link preview' },
       timeoutMs: previewLimits.timeoutMs,
       answerBytes: previewLimits.pageBytes,

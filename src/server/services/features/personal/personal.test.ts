@@ -31,6 +31,7 @@ const fetcherWith = (allowedNetworks: string[]) =>
     },
     parser
   )
+const ann = { uid: 'ann', isGuest: false }
 const entry = new EntryHarness()
 let origin = ''
 let base = ''
@@ -50,16 +51,17 @@ afterAll(async () => {
 })
 
 it('fetches no page from a private address, and none for a draft of an old client', async () => {
-  expect(await fetcherWith([]).previewOf('ann', origin)).toBeUndefined()
+  expect(await fetcherWith([]).previewOf(ann, origin)).toBeUndefined()
   expect((await post(`${base}/link-preview`, { url: origin }, entry.bearer('ann'))).body).toEqual(
     {}
   )
   const fetcher = fetcherWith(['127.0.0.1'])
   const found = { url: origin, title: 'Tom & Jerry', description: 'Cats' }
-  expect(await fetcher.previewOf('ann', origin)).toEqual(found)
-  expect(await fetcher.previewOf('ann', `${origin}/gbk`)).toMatchObject({ title: '你好' })
+  expect(await fetcher.previewOf(ann, origin)).toEqual(found)
+  expect(await fetcher.previewOf(ann, `${origin}/gbk`)).toMatchObject({ title: '你好' })
   for (const url of [`${origin}/moved`, 'file:///etc/passwd', '?'])
-    expect(await fetcher.previewOf('ann', url)).toBeUndefined()
+    expect(await fetcher.previewOf(ann, url)).toBeUndefined()
+  expect(await fetcher.previewOf({ uid: 'kim', isGuest: true }, origin)).toBeUndefined()
   expect(requests).toEqual(['/', '/gbk', '/moved'])
 })
 

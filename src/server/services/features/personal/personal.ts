@@ -19,7 +19,7 @@ export function personalService(previews: LinkPreviews, wallMs: () => number): E
   }
 }
 
-function addPreviewRoutes({ routes }: EntryContext, previews: LinkPreviews): void {
+function addPreviewRoutes({ routes, callers }: EntryContext, previews: LinkPreviews): void {
   routes.app.addHook('onClose', async () => previews.close())
   routes.add(
     {
@@ -37,7 +37,8 @@ function addPreviewRoutes({ routes }: EntryContext, previews: LinkPreviews): voi
     async ({ caller, body: { session, msgid, link } }) => {
       if (readSession(session) === undefined)
         throw new RingsetError('BAD_REQUEST', 'session is invalid')
-      return { preview: await previews.add(caller.uid, session, msgid, link) }
+      const requester = { uid: caller.uid, isGuest: await callers.isGuest(caller) }
+      return { preview: await previews.add(requester, session, msgid, link) }
     }
   )
   routes.add(
