@@ -96,6 +96,7 @@ it('conversations and threads that were never opened are readable offline', asyn
   await ann.sees('At the lake')
   await ann.listed(/long/).click()
   await ann.sees('Earlier messages are not on this device')
+  await ann.sees('Earlier unread messages are not on this device')
   expect(await ann.violations()).toEqual([])
 })
 

@@ -223,6 +223,7 @@ export const chinese: Texts = {
     notOnDevice: {
       all: '这些消息不在此设备上，连接后将显示。',
       earlier: '更早的消息不在此设备上。',
+      unread: '更早的未读消息不在此设备上。',
       later: '之后的消息不在此设备上。'
     },
     notLoaded: '消息加载失败。',

@@ -247,6 +247,7 @@ export const english = {
     notOnDevice: {
       all: 'These messages are not on this device. They are shown once you are connected.',
       earlier: 'Earlier messages are not on this device.',
+      unread: 'Earlier unread messages are not on this device.',
       later: 'Later messages are not on this device.'
     },
     notLoaded: 'The messages could not be loaded.',

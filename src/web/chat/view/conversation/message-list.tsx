@@ -126,6 +126,10 @@ export function Rows({ chat, open, rows }: RowsProps) {
           {dayText(row.atMs, Date.now())}
         </button>
       </li>
+    ) : row.kind === 'unread' && open?.snapshot.value.isStored && open.lacksUnread ? (
+      <li key={row.key} class="separator unread">
+        {t.conversation.notOnDevice.unread}
+      </li>
     ) : (
       <Separator key={row.key} row={row} chat={chat} />
     )
