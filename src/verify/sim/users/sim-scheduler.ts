@@ -121,9 +121,11 @@ export class SimScheduler extends RouteRole {
       this.#latest.set(session, latest)
       this.isBusy = false
       this.#world.counted(msgid > 0 ? 'permit used' : 'permit revoked')
-      const isRight =
-        (msgid === 0 ? latest === before : latest === before + 1 && latest === msgid) &&
-        [...acknowledged].every(one => one === msgid)
+      const hasGrown = msgid === 0 ? latest === before : latest === before + 1 && latest === msgid
+      // Notices of expiry take msgids too, so only the acknowledgements tell in such a world.
+      const { retention, groups, keptMessages } = this.#world.swarm
+      const expires = retention && !groups && keptMessages > 0
+      const isRight = (hasGrown || expires) && [...acknowledged].every(one => one === msgid)
       // The loss of a set may lose messages and permits.
       if (isRight || latest >= eraMessages) return
       const text = `permit ${permit} has msgid ${msgid}, but ${session} has grown from ${before} to ${latest}, with acknowledgements for [${[...acknowledged]}]`
