@@ -12,13 +12,13 @@ const libraries = (names: string): string =>
     .join()
 
 /** A Janus on loopback. `config` is its entry of `calls.mediaServers`. */
-export async function startJanus(parent: string, id: string) {
+export async function startJanus(parent: string, id: string, sessionTimeoutSeconds = 60) {
   const folder = join(parent, id)
   const [port] = await freePorts(1)
   const files = {
     secret: `secret-of-${id}`,
-    'janus.jcfg': `general: { api_secret = "secret-of-${id}"; log_to_file = "${folder}/log"; interface = "127.0.0.1" }
-      plugins: { disable = "${libraries('audiobridge duktape echotest lua nosip recordplay textroom videocall voicemail')}" }
+    'janus.jcfg': `general: { api_secret = "secret-of-${id}"; log_to_file = "${folder}/log"; interface = "127.0.0.1"; session_timeout = ${sessionTimeoutSeconds} }
+      plugins: { disable = "${libraries('duktape echotest lua nosip recordplay textroom videocall voicemail')}" }
       transports: { disable = "${libraries('mqtt nanomsg pfunix rabbitmq websockets')}" }`,
     'janus.transport.http.jcfg': `general: { http = true; ip = "127.0.0.1"; port = ${port} }`,
     'janus.plugin.sip.jcfg': 'general: { local_ip = "127.0.0.1" }'

@@ -2,10 +2,17 @@ import { createHmac, randomBytes, randomUUID } from 'node:crypto'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { callLimits, type EndReason } from '@ringset/core/protocol/calls/call-types.ts'
 import type { HttpClient } from '@ringset/net/http-client.ts'
-import type { MediaLink, MediaServer, OpenLink, PhoneProgress, Trunk } from './media-server.ts'
+import type {
+  MediaLink,
+  MediaServer,
+  OpenLink,
+  PhoneHandles,
+  PhoneProgress,
+  Trunk
+} from './media-server.ts'
 
 type Body = { readonly request: string; readonly [field: string]: unknown }
-type Plugin = 'videoroom' | 'streaming' | 'sip'
+type Plugin = 'videoroom' | 'streaming' | 'sip' | 'audiobridge'
 
 /** The used fields of the answers and events of Janus. */
 interface Answer {
@@ -14,23 +21,41 @@ interface Answer {
   readonly error?: { readonly code: number }
   readonly data?: { readonly id: number }
   readonly jsep?: { readonly type: string; readonly sdp: string }
+  readonly plugins?: object
+  readonly 'session-timeout'?: number
   readonly plugindata?: {
     readonly data: {
       readonly error_code?: number
       readonly result?: { readonly event: string; readonly code?: number }
+      readonly participants?: readonly { readonly id: number; readonly setup: boolean }[]
       readonly stream?: { readonly ports: readonly { readonly port: number }[] }
     }
   }
 }
 
-const codes = { unauthorized: 403, noRoom: 426, roomExists: 427, noMountpoint: 455, noSession: 458 }
+const codes = {
+  unauthorized: 403,
+  noRoom: 426,
+  roomExists: 427,
+  noMountpoint: 455,
+  noSession: 458,
+  noMixer: 485,
+  mixerExists: 486
+}
 const requestLimits = { timeoutMs: 4_000, answerBytes: 1024 * 1024 }
 const pollsMax = 20
+const sessionTimeoutSecondsMax = 60
+/**
+ * Asks the trunk to probe the call, and so to end it after a crash of Janus (RFC 4028). The
+ * interval is the shortest that the standard allows.
+ */
+const sessionTimer = { 'Session-Expires': '90;refresher=uas' }
 /** Janus asks each publisher to stay below it. */
 const bitsPerSecond = 1_500_000
 /** By the status of SIP. Other failures are `failed`. */
 const phoneEnds: Record<number, EndReason> = {
   200: 'completed',
+  408: 'missed',
   480: 'missed',
   486: 'busy',
   487: 'missed',
@@ -126,13 +151,61 @@ export class Janus implements MediaServer {
     await this.#message(link, handle, { request: 'start' }, jsep('answer', answer))
   }
 
-  async dial(
+  async dial(link: MediaLink, trunk: Trunk, number: string, offer: string): Promise<OpenLink> {
+    const handle = await this.#open(link, 'sip')
+    await this.#invite(link, handle, trunk, number, { jsep: jsep('offer', offer) })
+    return { handle }
+  }
+
+  async checkMixer(): Promise<void> {
+    const { plugins = {}, 'session-timeout': seconds = 0 } = await this.#request('/info')
+    for (const plugin of ['sip', 'audiobridge']) {
+      if (!(`janus.plugin.${plugin}` in plugins))
+        throw failure(`Janus lacks the plugin \`${plugin}\``)
+    }
+    if (seconds === 0 || seconds > sessionTimeoutSecondsMax)
+      throw failure(`\`session_timeout\` of Janus must be from 1 to ${sessionTimeoutSecondsMax}`)
+  }
+
+  /** The two plugins exchange sound by a WebRTC connection from Janus to itself. */
+  async dialIntoMixer(
     link: MediaLink,
+    trunk: Trunk,
+    number: string,
+    codec: 'pcma' | 'pcmu'
+  ): Promise<PhoneHandles> {
+    const mixer = await this.#open(link, 'audiobridge')
+    const room = this.#idOf(link.room)
+    const settings = { is_private: true, sampling_rate: 8_000, audiolevel_ext: false }
+    await this.#message(link, mixer, { request: 'create', room, ...settings }).catch(
+      allowing(codes.mixerExists)
+    )
+    const join = { request: 'join', room, id: this.#idOf(link.name), codec, generate_offer: true }
+    const { jsep: offer } = await this.#message(link, mixer, join)
+    if (offer === undefined) throw failure('the mixer of Janus has made no offer')
+    const phone = await this.#attach(link, 'sip')
+    await this.#invite(link, phone, trunk, number, { jsep: offer, headers: sessionTimer })
+    return { phone, mixer }
+  }
+
+  async mix(link: MediaLink, handle: number, sdp: string): Promise<void> {
+    // Waiting for the result would consume the events of the call.
+    await this.#post(link, handle, { request: 'configure' }, { type: 'answer', sdp })
+  }
+
+  async isMixed(link: MediaLink, handle: number): Promise<boolean> {
+    const body = { request: 'listparticipants', room: this.#idOf(link.room) }
+    const { participants = [] } = (await this.#post(link, handle, body)).plugindata?.data ?? {}
+    return participants.some(({ id, setup }) => id === this.#idOf(link.name) && setup)
+  }
+
+  async #invite(
+    link: MediaLink,
+    handle: number,
     { host, user, password }: Trunk,
     number: string,
-    offer: string
-  ): Promise<OpenLink> {
-    const handle = await this.#open(link, 'sip')
+    { jsep: offer, headers }: { jsep: object; headers?: object }
+  ): Promise<void> {
     await this.#message(link, handle, {
       request: 'register',
       type: 'guest',
@@ -143,10 +216,10 @@ export class Janus implements MediaServer {
     const body = {
       request: 'call',
       uri: `sip:${number}@${host}`,
+      headers,
       ...(password && { authuser: user, secret: password })
     }
-    await this.#post(link, handle, body, jsep('offer', offer))
-    return { handle }
+    await this.#post(link, handle, body, offer)
   }
 
   async redirect(link: MediaLink, handle: number, offer: string): Promise<void> {
@@ -155,9 +228,12 @@ export class Janus implements MediaServer {
 
   async progress(link: MediaLink, handle: number): Promise<PhoneProgress> {
     // A poll blocks without an event, so this causes one: the refusal of an unknown request.
-    const { transaction } = await this.#post(link, handle, { request: 'mark' })
+    const mark = await this.#post(link, handle, { request: 'mark' }).catch(
+      allowing(codes.noSession)
+    )
+    if (mark === undefined) return { end: 'lost' }
     const progress: PhoneProgress = {}
-    for (const event of await this.#eventsUntil(link, transaction)) {
+    for (const event of await this.#eventsUntil(link, mark.transaction)) {
       const { result, error_code } = event.plugindata?.data ?? {}
       if (event.jsep?.type === 'answer') progress.sdp = event.jsep.sdp
       if (result?.event === 'accepted') progress.isPickedUp = true
@@ -181,6 +257,11 @@ export class Janus implements MediaServer {
     await this.#once('streaming', { request: 'destroy', id }).catch(allowing(codes.noMountpoint))
   }
 
+  async closeMixer(name: string): Promise<void> {
+    const body = { request: 'destroy', room: this.#idOf(name) }
+    await this.#once('audiobridge', body).catch(allowing(codes.noMixer))
+  }
+
   #idOf(name: string): number {
     return createHmac('sha256', this.#secret()).update(name).digest().readUIntBE(0, 6) + 2
   }
@@ -193,6 +274,10 @@ export class Janus implements MediaServer {
   async #open(link: MediaLink, plugin: Plugin): Promise<number> {
     await this.close(link)
     await this.#request('', { janus: 'create', id: this.#idOf(link.name) })
+    return await this.#attach(link, plugin)
+  }
+
+  async #attach(link: MediaLink, plugin: Plugin): Promise<number> {
     return (
       await this.#request(this.#pathOf(link), { janus: 'attach', plugin: `janus.plugin.${plugin}` })
     ).data!.id

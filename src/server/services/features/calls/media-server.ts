@@ -20,6 +20,12 @@ export interface Trunk {
   readonly password: string | undefined
 }
 
+/** The two handles of a telephone in a conference: that of its call, and that at the mixer. */
+export interface PhoneHandles {
+  readonly phone: number
+  readonly mixer: number
+}
+
 /** What has happened to a call to a telephone since the last request. */
 export interface PhoneProgress {
   sdp?: string | undefined
@@ -43,12 +49,27 @@ export interface MediaServer {
   /** Completes `subscribe`. */
   accept(link: MediaLink, handle: number, answer: string): Promise<void>
   dial(link: MediaLink, trunk: Trunk, number: string, offer: string): Promise<OpenLink>
+  /** A link that no longer exists has the end `lost`. */
   progress(link: MediaLink, handle: number): Promise<PhoneProgress>
   /** Restarts ICE for a call to a telephone. `progress` has the answer. */
   redirect(link: MediaLink, handle: number, offer: string): Promise<void>
+  /** Resolves if the server can mix sound, and ends a link a minute after its last use. */
+  checkMixer(): Promise<void>
+  /** Calls a telephone for the mixer of the link's room. `progress` has the answer for `mix`. */
+  dialIntoMixer(
+    link: MediaLink,
+    trunk: Trunk,
+    number: string,
+    codec: 'pcma' | 'pcmu'
+  ): Promise<PhoneHandles>
+  /** Completes `dialIntoMixer`. */
+  mix(link: MediaLink, handle: number, answer: string): Promise<void>
+  /** Whether the mixer is connected to the telephone of this link. */
+  isMixed(link: MediaLink, handle: number): Promise<boolean>
   /** A link ends a minute after the last call for it. */
   keep(link: MediaLink): Promise<void>
-  /** These two ignore what does not exist. */
+  /** These three ignore what does not exist. */
   close(link: MediaLink): Promise<void>
   closeRoom(room: string): Promise<void>
+  closeMixer(room: string): Promise<void>
 }

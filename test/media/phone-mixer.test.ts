@@ -1,0 +1,62 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { HttpClient } from '@ringset/net/http-client.ts'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { Janus } from '../../src/server/services/features/calls/janus.ts'
+import type { PhoneProgress } from '../../src/server/services/features/calls/media-server.ts'
+import { startJanus } from '../support/calls/janus.ts'
+import { startTrunk, tones } from '../support/calls/telephones.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'ringset-mixer-'))
+const http = new HttpClient()
+const trunk = startTrunk(folder, 5072)
+const account = { host: '127.0.0.1:5072', user: 'office', password: undefined }
+const invite = 'INVITE 90;refresher=uas'
+let server: Awaited<ReturnType<typeof startJanus>>
+let janus: Janus
+
+beforeAll(async () => {
+  server = await startJanus(folder, 'j1', 3)
+  janus = new Janus(server.config.url, () => 'secret-of-j1', http)
+  await janus.checkMixer()
+})
+afterAll(() => {
+  server?.kill()
+  trunk.close()
+  http.close()
+  rmSync(folder, { recursive: true })
+})
+
+async function dial(room: string, ...kind: Parameters<typeof trunk.telephone>) {
+  const telephone = await trunk.telephone(...kind)
+  const link = { room, name: telephone.number }
+  const { phone, mixer } = await janus.dialIntoMixer(link, account, telephone.number, 'pcma')
+  const poll = async (): Promise<PhoneProgress> => {
+    const progress = await janus.progress(link, phone)
+    if (progress.sdp) await janus.mix(link, mixer, progress.sdp)
+    return progress
+  }
+  return { ...telephone, link, poll, isMixed: () => janus.isMixed(link, mixer) }
+}
+
+it('a busy telephone is reported, and one that rings is cancelled', async () => {
+  const [busy, away] = await Promise.all([dial('none', 'busy'), dial('none', 'away')])
+  await expect.poll(busy.poll).toEqual({ end: 'busy' })
+  expect(await away.isMixed()).toBe(false)
+  await janus.close(away.link)
+  await expect.poll(away.requests).toEqual([invite, 'CANCEL'])
+  await janus.closeMixer('none')
+})
+
+it('three telephones hear only the others, and Janus hangs up when it is not polled', async () => {
+  const legs = await Promise.all(tones.map(tone => dial('three', 'answers', tone)))
+  const heard = async () => {
+    await Promise.all(legs.map(leg => leg.poll()))
+    return legs.map(leg => leg.hears())
+  }
+  await expect.poll(heard).toEqual(tones.map(own => tones.filter(tone => tone !== own)))
+  for (const leg of legs) expect(await leg.isMixed()).toBe(true)
+  for (const leg of legs) await expect.poll(leg.requests).toEqual([invite, 'BYE'])
+  expect(await legs[0]!.poll()).toEqual({ end: 'lost' })
+})

@@ -1,0 +1,99 @@
+import { spawn } from 'node:child_process'
+import { createSocket, type Socket } from 'node:dgram'
+import { once } from 'node:events'
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { programPath } from '../programs.ts'
+
+/** The digit by which telephones.xml chooses. `brief` hangs up after a second. */
+const behaviours = { answers: 1, busy: 2, away: 3, brief: 4 } as const
+/** In Hz. None is a harmonic of another. */
+export const tones = [440, 700, 1_150] as const
+const samplesPerSecond = 8_000
+const amplitude = 6_000
+const headerBytes = 12
+
+/** The linear value of each byte of G.711 A-law. */
+const levels = Array.from({ length: 256 }, (_, byte) => {
+  const bits = byte ^ 0x55
+  const exponent = (bits >> 4) & 7
+  const step = ((bits & 15) << 4) + 8
+  return (bits & 0x80 ? 1 : -1) * (exponent === 0 ? step : (step + 256) << (exponent - 1))
+})
+const encode = (value: number): number =>
+  levels.reduce(
+    (best, level, byte) =>
+      Math.abs(level - value) < Math.abs(levels[best]! - value) ? byte : best,
+    0
+  )
+const angleOf = (hertz: number, sample: number) => (2 * Math.PI * hertz * sample) / samplesPerSecond
+
+/** The amplitude of one frequency in a packet. A Hann window separates the tones. */
+function amplitudeIn(sound: Buffer, hertz: number): number {
+  const sum = (wave: (angle: number) => number) =>
+    sound.reduce((total, byte, i) => {
+      const weight = Math.sin((Math.PI * i) / sound.length) ** 2
+      return total + weight * levels[byte]! * wave(angleOf(hertz, i))
+    }, 0)
+  return (4 * Math.hypot(sum(Math.cos), sum(Math.sin))) / sound.length
+}
+
+/** A trunk that is played by sipp. Each of its telephones sends a tone, and listens. */
+export function startTrunk(folder: string, port: number) {
+  const logFile = join(folder, `trunk-${port}.log`)
+  const scenario = fileURLToPath(new URL('telephones.xml', import.meta.url))
+  const words = `-i 127.0.0.1 -p ${port} -nostdin -trace_err -trace_logs -log_file`.split(' ')
+  const child = spawn(programPath('sipp'), [...words, logFile, '-sf', scenario], {
+    stdio: 'ignore',
+    cwd: folder
+  })
+  const sockets: Socket[] = []
+  const lines = () => (existsSync(logFile) ? readFileSync(logFile, 'utf8').split('\n') : [])
+
+  async function telephone(behaviour: keyof typeof behaviours, tone: number = tones[0]) {
+    const socket = createSocket('udp4').bind(0, '127.0.0.1')
+    sockets.push(socket)
+    await once(socket, 'listening')
+    const number = `+49${behaviours[behaviour]}${socket.address().port}`
+    // Each tone has a whole number of periods in a tenth of a second.
+    const wave = Array.from({ length: samplesPerSecond / 10 }, (_, i) =>
+      encode(amplitude * Math.sin(angleOf(tone, i)))
+    )
+    const received: Buffer[] = []
+    let sent = 0
+    // The packets of the mixer are the clock of the telephone.
+    socket.on('message', (packet, from) => {
+      const sound = packet.subarray(
+        headerBytes + (packet[0]! & 0x10 ? 4 + 4 * packet.readUInt16BE(14) : 0)
+      )
+      received.push(sound)
+      const header = Buffer.from([0x80, 8, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1])
+      header.writeUInt16BE(received.length & 0xffff, 2)
+      header.writeUInt32BE(sent, 4)
+      const own = sound.map(() => wave[sent++ % wave.length]!)
+      socket.send([header, own], from.port, from.address)
+    })
+    return {
+      number,
+      /** The tones in most of the last 25 packets. */
+      hears: () =>
+        tones.filter(
+          hertz =>
+            received.slice(-25).filter(sound => amplitudeIn(sound, hertz) > amplitude / 10).length >
+            12
+        ),
+      /** The SIP requests that it has received. An INVITE has its session timer. */
+      requests: () =>
+        lines()
+          .filter(line => line.includes(number))
+          .map(line => line.replace(` ${number}`, '').trim())
+    }
+  }
+
+  function close(): void {
+    child.kill('SIGKILL')
+    for (const socket of sockets) socket.close()
+  }
+  return { telephone, close }
+}
