@@ -315,6 +315,7 @@ function apiPort(protocol: 'http' | 'grpc' | 'grpc with TLS'): Listener {
         metrics: noMetrics,
         asBackend: () => undefined,
         devices: { close: () => {} },
+        dialOuts: { close: () => {} },
         table: () => ({ table })
       }
       const dispatcher = new Dispatcher(used as never, {

@@ -270,7 +270,8 @@ it('a key gets only the data of its scopes', { timeout }, async () => {
  */
 const neverPermitted = [
   /\/(admin|console)\/|\/login$|\/calls\/(answer|decline|leave|media)$|^PUT \/v1\/files/,
-  /^(REQUEST|Request|SetAccountRole|InviteGuest|SendSms|GetCallServers|ImportMessages)$/
+  /^(REQUEST|Request|SetAccountRole|InviteGuest|SendSms|GetCallServers|ImportMessages)$/,
+  /^DialConference$/
 ]
 
 it('each operation has got a request that succeeds for some caller', () => {

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { HttpClient } from '@ringset/net/http-client.ts'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { Janus } from '../../src/server/services/features/calls/janus.ts'
 import type { PhoneProgress } from '../../src/server/services/features/calls/media-server.ts'
 import { startJanus } from '../support/calls/janus.ts'
@@ -19,7 +19,7 @@ let janus: Janus
 beforeAll(async () => {
   server = await startJanus(folder, 'j1', 3)
   janus = new Janus(server.config.url, () => 'secret-of-j1', http)
-  await janus.checkMixer()
+  expect(await janus.checkMixer()).toEqual({ linkTimeoutMs: 3_000 })
 })
 afterAll(() => {
   server?.kill()
@@ -37,7 +37,7 @@ async function dial(room: string, ...kind: Parameters<typeof trunk.telephone>) {
     if (progress.sdp) await janus.mix(link, mixer, progress.sdp)
     return progress
   }
-  return { ...telephone, link, poll, isMixed: () => janus.isMixed(link, mixer) }
+  return { ...telephone, link, poll, isMixed: async () => (await janus.areMixed([link]))?.[0] }
 }
 
 it('a busy telephone is reported, and one that rings is cancelled', async () => {
@@ -47,6 +47,7 @@ it('a busy telephone is reported, and one that rings is cancelled', async () => 
   await janus.close(away.link)
   await expect.poll(away.requests).toEqual([invite, 'CANCEL'])
   await janus.closeMixer('none')
+  expect(await away.isMixed()).toBeUndefined()
 })
 
 it('three telephones hear only the others, and Janus hangs up when it is not polled', async () => {
@@ -57,6 +58,23 @@ it('three telephones hear only the others, and Janus hangs up when it is not pol
   }
   await expect.poll(heard).toEqual(tones.map(own => tones.filter(tone => tone !== own)))
   for (const leg of legs) expect(await leg.isMixed()).toBe(true)
+  // The questions to the mixer do not keep the links alive.
+  for (const leg of legs) await expect.poll(leg.isMixed).toBe(false)
   for (const leg of legs) await expect.poll(leg.requests).toEqual([invite, 'BYE'])
   expect(await legs[0]!.poll()).toEqual({ end: 'lost' })
+})
+
+it('the mixer shows that a telephone has hung up, without a poll of its link', async () => {
+  const brief = await dial('brief', 'brief')
+  await expect.poll(() => brief.poll().then(brief.isMixed)).toBe(true)
+  const stillMixed = () => janus.keep(brief.link).then(brief.isMixed)
+  await expect.poll(stillMixed).toBe(false)
+  expect(await brief.poll()).toEqual({ end: 'completed' })
+})
+
+it.each([0, 61])('a session timeout of %i s cannot enforce a limit', async seconds => {
+  const other = await startJanus(folder, `t${seconds}`, seconds)
+  onTestFinished(() => void other.kill())
+  const checked = new Janus(other.config.url, () => `secret-of-t${seconds}`, http).checkMixer()
+  await expect(checked).rejects.toThrow('`session_timeout` of Janus must be from 1 to 60')
 })

@@ -54,12 +54,13 @@ import { addAccounts, addFactors, personalize, removeUsers } from './write-peopl
 
 /**
  * The kinds of rows, the collections and the commands that one process cannot write: they need a
- * failed set or a second entry point. The recording fails if it lacks any other.
+ * failed set, a second entry point or a media server. The recording fails if it lacks any other.
  */
 const unrecorded = [
   'command restateSome',
   'era',
   'postponed-erasures',
+  'record dial-receipt',
   'record local-audit',
   'record stopped-task',
   'record wanted-handle',

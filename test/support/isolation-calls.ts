@@ -229,6 +229,8 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await post(caller, 'leave', call)
     await api('end-call', { place, ...(await start()) })
     await api('get-call-servers')
+    const conference = { uid: uids[0], numbers: ['+4930123456', '+4930123457'] }
+    await refused(api('dial-conference', conference), 'CALL_NOT_ALLOWED')
     await refused(api('send-sms', { to: '+4930123456', text: 'a' }), 'BAD_REQUEST')
   }
 }

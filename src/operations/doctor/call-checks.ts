@@ -16,7 +16,7 @@ export async function callChecks(control: ClusterControl): Promise<Finding[]> {
       ? [fail(check, servers.message, 'Correct `calls.turn.secretFile`.')]
       : []
   }
-  const { turnUrls, username, credential, mediaServers, problems } = servers
+  const { turnUrls, username, credential, mediaServers, problems, mixerProblems } = servers
   const ofTurn = turnUrls.map(url =>
     probeTurn(url, username, credential).then(
       ({ reachesPrivate }) =>
@@ -44,5 +44,14 @@ export async function callChecks(control: ClusterControl): Promise<Finding[]> {
         )
       : ok(check, `media server ${id} answers`)
   )
-  return [...(await Promise.all(ofTurn)), ...ofMedia]
+  const ofMixers = mediaServers.flatMap((id, i) =>
+    mixerProblems[i]
+      ? fail(
+          check,
+          `media server ${id} cannot mix telephones: ${mixerProblems[i]}`,
+          'Enable the plugins `sip` and `audiobridge` of Janus, and keep its default `session_timeout`.'
+        )
+      : []
+  )
+  return [...(await Promise.all(ofTurn)), ...ofMedia, ...ofMixers]
 }

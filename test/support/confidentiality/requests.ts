@@ -197,6 +197,7 @@ const values: Readonly<Record<string, Values>> = {
   'ImportMessages.messages': ({ uid, text }) => [[{ position: 1, from: uid, atMs: 1, text }]],
   'ImportUsers.users': always([{ id: 'U1', name: 'vera', uid: victim }]),
   'SendSms.to': always('+12025550100'),
+  'DialConference.numbers': always(['+12025550100', '+12025550101']),
   'CreateBot.uid': always('acme-new:bot'),
   'UpdateBot.uid': always(victimBot),
   'DeleteBot.uid': always(victimBot),
@@ -222,7 +223,7 @@ const plainFields = new Set(
   sdkVersion environment rotates deviceKey deviceName ifNew isSaved hours link url download hasVideo
   number hasEncoder hasFailed pieces received action generation feed sdp showsText type
   disposition expires reader deviceClass poller passive typing clientId knownChecksum
-  deferred localTime timeZone`.split(/\s+/)
+  deferred localTime timeZone ringSeconds maxDurationSeconds`.split(/\s+/)
 )
 
 /** The holder of such a secret is no outsider, so the requests have a wrong one or none. */

@@ -30,7 +30,7 @@ const unmarked = {
     ...records(`account-list group-name default-group local-deactivation deactivation-change
       deactivation-notice file-message file-session own-file file-usage local-call call-line
       push-devices quiet-hours stream-digests stream-end local-guest guest-change group-guest
-      permit`)
+      permit dial-receipt`)
   ],
   'They are other forms of marked data: for large sizes, imports, the archive or recovery.': [
     ...words(`group-bucket group-staged replaced-buckets replaced-bucket restatements base

@@ -21,5 +21,10 @@ export const callErrors = {
     903,
     'A media server has failed.',
     'Try again. An operator can run `ringset doctor`.'
+  ),
+  LINE_BUSY: refusal(
+    980,
+    'The user already has a call to telephones.',
+    'Wait for its end, end it with `EndCall`, or use another user of `calls.phone.users`.'
   )
 } as const

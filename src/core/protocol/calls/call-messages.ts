@@ -5,8 +5,8 @@ import { stringAtKey } from '../search/pack-tokens.ts'
 
 /** The `customType` of the notices of a call is this prefix and a step. */
 export const callTypePrefix = 'ringset.call.'
-/** `missed` replaces `ended` if the callee should be notified. */
-const steps = ['started', 'answered', 'ended', 'missed'] as const
+/** `missed` replaces `ended` if the callee should be notified. A leg is a dialed telephone. */
+const steps = ['started', 'answered', 'ended', 'missed', 'leg.answered', 'leg.ended'] as const
 export type CallStep = (typeof steps)[number]
 
 /** Undefined for other messages. Users cannot send notices, so they cannot forge a step. */

@@ -10,6 +10,11 @@ export const callLimits = {
   members: 16,
   /** Calls in which one user takes part at once. Encoders of `calls.streamers` do not count. */
   perUser: 4,
+  /** The numbers of one dial-out, and the dial-outs of one user in 24 hours. */
+  telephones: 8,
+  dialOutsPerDay: 1_000,
+  /** The cluster hangs up a dial-out this long before its limit. */
+  hangUpMs: 7_000,
   /**
    * Characters of one chunk of signalling, and the chunks that may wait for one device from
    * another.
@@ -18,7 +23,7 @@ export const callLimits = {
   waitingChunks: 16
 } as const
 
-/** `pair`: two users. `conference`: in a group. `stream`: in a room. `phone`: to a telephone. */
+/** `pair`: two users. `conference`: in a group. `stream`: in a room. `phone`: to telephones. */
 export const callKinds = ['pair', 'conference', 'stream', 'phone'] as const
 export type CallKind = (typeof callKinds)[number]
 

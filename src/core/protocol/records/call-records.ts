@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { callKinds, endReasons } from '../calls/call-types.ts'
+import { callKinds, callLimits, endReasons } from '../calls/call-types.ts'
 import { collection } from './declaration.ts'
 
 export const mediaState = z.object({
@@ -17,6 +17,32 @@ const member = mediaState.extend({
 })
 export type StoredMember = z.output<typeof member>
 
+const end = z.object({ reason: z.enum(endReasons), atMs: z.number() })
+
+const telephone = z.object({
+  number: z.string(),
+  /** At the media server. Missing until the number is dialed. */
+  handles: z.object({ phone: z.number(), mixer: z.number() }).optional(),
+  answeredAtMs: z.number().optional(),
+  /** Its sound has reached the mixer. */
+  isMixed: z.boolean().optional(),
+  end: end.optional()
+})
+export type Telephone = z.output<typeof telephone>
+
+const dialOut = z.object({
+  telephones: z.array(telephone),
+  /** The answers and ends of the telephones, in the order of their notices. */
+  steps: z.array(z.object({ leg: z.number(), step: z.enum(['answered', 'ended']) })),
+  ringsUntilMs: z.number(),
+  /** No telephone is connected from this time on. */
+  limitAtMs: z.number(),
+  /** The media server hangs up this long after the last request for a telephone. */
+  linkTimeoutMs: z.number(),
+  /** The loop that has the lease to poll the media server. It renews `checkedAtMs`. */
+  poller: z.string()
+})
+
 const call = z.object({
   id: z.string(),
   place: z.string(),
@@ -25,7 +51,7 @@ const call = z.object({
   hasVideo: z.boolean(),
   startedAtMs: z.number(),
   answeredAtMs: z.number().optional(),
-  end: z.object({ reason: z.enum(endReasons), atMs: z.number() }).optional(),
+  end: end.optional(),
   members: z.array(member),
   /** The newest legs that have left this place. A late request cannot bring them back. */
   formerLegs: z.array(z.string()),
@@ -46,7 +72,9 @@ const call = z.object({
   /** The stream comes from an encoder, by SRTP. */
   hasEncoder: z.boolean().optional(),
   number: z.string().optional(),
-  isDialed: z.boolean().optional()
+  isDialed: z.boolean().optional(),
+  /** A conference of telephones, which has no members. From feature level 7 on. */
+  dialOut: dialOut.optional()
 })
 export type StoredCall = z.output<typeof call>
 
@@ -66,6 +94,14 @@ export const callRecords = {
   active: collection({
     name: 'call-line',
     schema: z.array(z.object({ place: z.string(), leg: z.string(), atMs: z.number() })),
+    erasure: 'owner',
+    export: 'operational'
+  }),
+  /** For a day, by the hash of its `Idempotency-Key`: a dial-out of the user. It has no numbers. */
+  receipt: collection({
+    name: 'dial-receipt',
+    schema: z.object({ id: z.string(), limitAtMs: z.number(), contentId: z.string() }),
+    quota: callLimits.dialOutsPerDay,
     erasure: 'owner',
     export: 'operational'
   })

@@ -32,6 +32,7 @@ export const apiScopes = {
   bots: 'create, change and delete bots, and so act as any bot',
   'calls:read': 'list running calls and their members',
   'calls:write': 'end calls, and test their servers',
+  'calls:dial': 'dial conferences of telephones; not part of `all`',
   'sms:send': 'send text messages to phones; not part of `all`',
   'groups:read': 'see groups and their members',
   'groups:write': 'create, change and dissolve groups',
@@ -42,6 +43,8 @@ export const apiScopes = {
 
 /** It makes its holder an administrator, so an operator must name it. */
 export const rolesScope: keyof typeof apiScopes = 'accounts:roles'
+
+export const dialScope: keyof typeof apiScopes = 'calls:dial'
 
 export const smsScope: keyof typeof apiScopes = 'sms:send'
 
@@ -61,7 +64,7 @@ export const mayHandle = (scopes: readonly string[], name: string): boolean =>
 
 /** The scopes of `--scope all`. */
 export const usualScopes = Object.keys(apiScopes).filter(
-  scope => scope !== rolesScope && scope !== smsScope && scope !== handlersScope
+  scope => ![rolesScope, dialScope, smsScope, handlersScope].some(named => named === scope)
 )
 
 export const apiKeyLimits = { keys: 256, scopes: 64 } as const

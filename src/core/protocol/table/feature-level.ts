@@ -60,7 +60,9 @@ export const featureLevels = {
   /** The fields `deferred`, `permit` and `reminder` of a message, and so the schedule. */
   deferredMessages: 7,
   /** Accounts of guests, which an older node would serve like those of members. */
-  guests: 7
+  guests: 7,
+  /** Conferences of telephones, whose legs an older node would drop from the record. */
+  dialOuts: 7
 } as const
 
 /** The highest feature level that this program knows. */

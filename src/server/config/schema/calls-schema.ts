@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { file, id, line, listOf, milliseconds, webAddress, yesOrNo } from './fields.ts'
+import { file, id, line, listOf, milliseconds, webAddress, word, yesOrNo } from './fields.ts'
 
 const hourMs = 3_600_000
 const keepPrivate = 'Only the user of the node should be able to read it.'
@@ -70,7 +70,7 @@ const phone = z.strictObject({
     }
   ),
   users: listOf(uid, 1_000, {
-    about: 'The uid of a user who may call telephones.',
+    about: 'The uid of a user who may call telephones, and for whom back ends may dial them.',
     tradeOff: 'Each has one such call at a time.',
     isSettable: true
   }),
@@ -78,6 +78,10 @@ const phone = z.strictObject({
     range: { initial: 2 * hourMs, min: 60_000, max: 24 * hourMs },
     about: 'A call to a telephone ends after this time.',
     tradeOff: 'It limits the cost of a forgotten call.'
+  }),
+  codec: word(['pcma', 'pcmu'], 'pcma', {
+    about: 'The variant of G.711 that conferences of telephones offer to the trunk.',
+    tradeOff: 'Trunks in North America and Japan may accept only `pcmu`.'
   })
 })
 

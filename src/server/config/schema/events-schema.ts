@@ -139,6 +139,8 @@ export const eventTypes = [
   'call.started',
   'call.answered',
   'call.ended',
+  'call.leg.answered',
+  'call.leg.ended',
   'reaction.added',
   'reaction.removed',
   'group.changed',

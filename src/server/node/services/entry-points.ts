@@ -1,5 +1,6 @@
 import { version } from '@ringset/core/base/version.ts'
 import { arbiterEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import { callRecords } from '@ringset/core/protocol/records/call-records.ts'
 import { importRecords } from '@ringset/core/protocol/records/import-records.ts'
 import { scheduleRecords } from '@ringset/core/protocol/records/schedule-records.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
@@ -93,10 +94,18 @@ export class EntryPoints {
     // Without entry points, the API servers delete expired records and run their own tasks.
     const { handleImportTasks } = await import('#services/features/import/erased-users.ts')
     const { ScheduleTasks } = await import('#services/features/schedule/schedule-tasks.ts')
+    const { handleDialOutTasks } = await import('#services/features/calls/call-service.ts')
     const context = await administration.context()
     handleImportTasks(context)
     new ScheduleTasks(context).handle()
-    const tasks = [importRecords.write, scheduleRecords.item, scheduleRecords.permit]
+    const stopPolling = handleDialOutTasks(context)
+    this.#servers.push({ close: async () => stopPolling() })
+    const tasks = [
+      importRecords.write,
+      scheduleRecords.item,
+      scheduleRecords.permit,
+      callRecords.call
+    ]
     this.#handleDueRecords(
       parts,
       routes,

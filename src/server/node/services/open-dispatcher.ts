@@ -4,6 +4,7 @@ import { Dispatcher } from '#services/api/dispatcher.ts'
 import type { ApiFiles, ApiPorts } from '#services/api/method.ts'
 import { SyncDevices } from '#services/api/sync/sync.ts'
 import { CallStore } from '#services/features/calls/call-store.ts'
+import { DialOuts } from '#services/features/calls/dial-outs.ts'
 import type { AuditLog } from '#services/foundation/audit/audit-log.ts'
 import type { ServiceContext } from '#services/foundation/context/context.ts'
 import type { Forwarder } from '#services/foundation/devices/forwarder.ts'
@@ -25,9 +26,11 @@ export function openDispatcher(
   const devicesMax = () =>
     Math.min(config.limits.connectionsPerTransfer, descriptors / descriptorsPerDevice)
   let files: Promise<ApiFiles> | undefined
+  const calls = new CallStore(context)
   const ports: ApiPorts = {
     ...context,
-    calls: new CallStore(context),
+    calls,
+    dialOuts: new DialOuts(context, calls),
     sms: new SmsGateway(parts.config, routes.records, parts.clock.wallMs),
     devices: new SyncDevices(context, { forwarder, bootId, devicesMax }),
     askGateway: (...request) => routes.gateways.ask(...request),

@@ -199,9 +199,10 @@ export class Dispatcher {
     })
   }
 
-  /** Ends the calls that wait for events. */
+  /** Ends the calls that wait for events, and leaves the dial-outs to other nodes. */
   close(): void {
     this.#ports.devices.close()
+    this.#ports.dialOuts.close()
   }
 
   /** Rejects with API_KEY_INVALID, API_KEY_EXPIRED, NO_TABLE, and as `UserCallers` does. */

@@ -7,6 +7,7 @@ import type { Current } from '@ringset/net/reloaded.ts'
 import type { ApiRequest, ApiResponse, MethodName } from '@ringset/net/rpc/api-calls.ts'
 import type { SmsGateway } from '../adapters/sms/sms-gateway.ts'
 import type { CallStore } from '../features/calls/call-store.ts'
+import type { DialOuts } from '../features/calls/dial-outs.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import type { NodeBackend } from '../foundation/context/node-backend.ts'
 import type { UserRequest } from '../foundation/context/user-gateway.ts'
@@ -34,6 +35,7 @@ export interface ApiPorts extends ServiceContext {
   readonly tokenKeys: Current<readonly Buffer[]>
   files(): Promise<ApiFiles>
   readonly calls: CallStore
+  readonly dialOuts: DialOuts
   readonly sms: SmsGateway
   readonly devices: SyncDevices
   /** One attempt of a request to a handler, at a gateway of the user's set. */

@@ -3,7 +3,7 @@ import { t } from '../language/language.ts'
 
 type Shown = Pick<Message, 'content'> & { readonly isNotice?: boolean }
 
-/** Of a notice about a call: `started`, `answered`, `ended` or `missed`. */
+/** Of a notice about a call: `started`, `answered`, `ended`, `missed`, or `leg.` and a step. */
 export function callStepOf({ isNotice, content }: Shown): string | undefined {
   return isNotice ? /^ringset\.call\.(.+)/.exec(content.customType ?? '')?.[1] : undefined
 }
@@ -21,8 +21,12 @@ export function endText(reason: unknown, durationMs: number): string {
 /** A notice about a call in the user's language. Undefined for other messages. */
 export function callText(message: Shown): string | undefined {
   const step = callStepOf(message)
-  const { hasVideo, number, reason, durationMs } = message.content.fields ?? {}
-  if (step === 'started')
-    return t.calls[hasVideo ? 'video' : 'voice'] + (number ? ` · ${number}` : '')
-  return step === 'answered' ? t.calls.answered : step && endText(reason, Number(durationMs))
+  const { hasVideo, number, numbers, reason, durationMs } = message.content.fields ?? {}
+  if (step === undefined) return undefined
+  if (step === 'started') {
+    const called = Array.isArray(numbers) ? numbers.join(', ') : number
+    return t.calls[hasVideo ? 'video' : 'voice'] + (called ? ` · ${called}` : '')
+  }
+  const text = step.endsWith('answered') ? t.calls.answered : endText(reason, Number(durationMs))
+  return step.startsWith('leg.') ? `${number} · ${text}` : text
 }

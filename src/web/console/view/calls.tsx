@@ -6,7 +6,7 @@ const kinds: Record<string, string> = {
   pair: 'Call of two',
   conference: 'Conference in',
   stream: 'Live stream in',
-  phone: 'Call to a telephone'
+  phone: 'Telephone call'
 }
 
 export function CallsPage() {

@@ -1,8 +1,14 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { callLimits } from '@ringset/core/protocol/calls/call-types.ts'
+import { dialScope } from '@ringset/core/protocol/table/api-keys.ts'
+import { featureLevels } from '@ringset/core/protocol/table/feature-level.ts'
 import { callTargetOf } from '../../features/calls/call-access.ts'
 import { turnCredentials } from '../../features/calls/turn-credentials.ts'
-import type { Methods } from '../method.ts'
+import { inRange, type Methods, requireLevel } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
+import { maskedNumber } from './sms-methods.ts'
+
+const ringSecondsRange = [5, 120] as const
 
 export const callMethods = {
   listCalls: {
@@ -22,7 +28,7 @@ export const callMethods = {
               state,
               startedAtMs,
               server,
-              uids: members.map(({ uid }) => uid)
+              uids: kind === 'phone' ? [from] : members.map(({ uid }) => uid)
             }
           }),
         nextPageToken: next && pageTokenOf(call, next, 'calls'),
@@ -32,14 +38,43 @@ export const callMethods = {
   },
   getCallServers: {
     names: () => [],
-    async run(_, { caller, calls, config }) {
+    async run(_, { caller, calls, config, table }) {
       if (caller.tenant) throw new RingsetError('SCOPE_MISSING', 'it needs a key without a tenant')
       const [{ urls: turnUrls = [], username = '', credential = '' } = {}] = turnCredentials(
         config.calls.turn
       )('', calls.nowMs())
       const mediaServers = config.calls.mediaServers.map(({ id }) => id)
       const problems = await Promise.all(mediaServers.map(id => calls.servers.problemOf(id)))
-      return { turnUrls, username, credential, mediaServers, problems }
+      const isDialing = table().table?.apiKeys?.some(({ scopes }) => scopes.includes(dialScope))
+      const mixerProblems = await Promise.all(
+        mediaServers.map(async (id, i) => {
+          if (!isDialing || problems[i]) return ''
+          return await calls.servers
+            .get(id)
+            .checkMixer()
+            .then(() => '', reasonOf)
+        })
+      )
+      return { turnUrls, username, credential, mediaServers, problems, mixerProblems }
+    }
+  },
+  dialConference: {
+    audit: {
+      of: 'all',
+      title: ({ uid, numbers }) => `Dial ${numbers.map(maskedNumber).join(', ')} for ${uid}`
+    },
+    names: ({ uid }) => [uid],
+    async run(request, call) {
+      const { idempotency, config, dialOuts } = call
+      requireLevel(call, featureLevels.dialOuts)
+      if (idempotency === undefined)
+        throw new RingsetError('BAD_REQUEST', 'DialConference needs an Idempotency-Key')
+      const longestSeconds = Math.floor(config.calls.phone.maxDurationMs / 1_000)
+      const { uid, numbers, maxDurationSeconds = longestSeconds } = request
+      const { ringSeconds = callLimits.ringMs / 1_000 } = request
+      const ringMs = 1_000 * inRange('ringSeconds', ringSeconds, ...ringSecondsRange)
+      const limitMs = 1_000 * inRange('maxDurationSeconds', maxDurationSeconds, 1, longestSeconds)
+      return await dialOuts.start({ uid, numbers, ringMs, limitMs, idempotency })
     }
   },
   endCall: {

@@ -90,15 +90,13 @@ export class CallAccess {
   }
 
   /** Also applies the quotas and the hook. Resolves with false if the callee must not be rung. */
-  async checkStart(uid: string, place: CallTarget, number: string | undefined): Promise<boolean> {
+  async checkStart(uid: string, place: CallTarget, numbers: readonly string[]): Promise<boolean> {
     const { config } = this.#context
     if (!this.isOffered(uid, place)) throw new RingsetError('CALL_NOT_ALLOWED')
-    if (
-      place.kind === 'phone' &&
-      !config.calls.phone.allowedPrefixes.some(prefix => number?.startsWith(prefix))
-    ) {
+    const isAllowed = (number: string) =>
+      config.calls.phone.allowedPrefixes.some(prefix => number.startsWith(prefix))
+    if (place.kind === 'phone' && !numbers.every(isAllowed))
       throw new RingsetError('CALL_NOT_ALLOWED', 'this number may not be called')
-    }
     await this.checkMember(uid, place)
     if (place.kind !== 'pair' && place.kind !== 'conference') return true
     const caller = this.#context.asUser(uid)

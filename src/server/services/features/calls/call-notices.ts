@@ -4,6 +4,7 @@ import type { Content } from '@ringset/core/protocol/content/content-types.ts'
 import type { StoredCall } from '@ringset/core/protocol/records/call-records.ts'
 import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 import { infoOf } from './call-rules.ts'
+import { type DialOut, isDialOut } from './dial-out-rules.ts'
 
 interface Notice {
   readonly uid: string
@@ -20,14 +21,43 @@ const unanswered: Partial<Record<EndReason, string>> = {
   failed: 'The call could not connect'
 }
 
+type MakeNotice = (step: CallStep, uid: string, text: string, more?: object) => Notice
+
+function endText(reason: EndReason, durationMs: number): string {
+  const seconds = Math.round(durationMs / 1_000)
+  return unanswered[reason] ?? `Call ended after ${Math.floor(seconds / 60)} min ${seconds % 60} s`
+}
+
+/** The notices between the start and the end. `answered` follows the second answer of a leg. */
+function legNotices({ from, dialOut }: DialOut, notice: MakeNotice): Notice[] {
+  const second = dialOut.steps.filter(({ step }) => step === 'answered')[1]
+  return dialOut.steps.flatMap(one => {
+    const { number, answeredAtMs, end } = dialOut.telephones[one.leg]!
+    const ofLeg = (text: string, more = {}): Notice => {
+      const made = notice(`leg.${one.step}`, from, `${number}: ${text}`, { number, ...more })
+      return { ...made, key: `${made.key} ${one.leg}` }
+    }
+    if (one.step === 'answered') {
+      const ofCall = one === second ? [notice('answered', from, 'Call answered')] : []
+      return [ofLeg('Call answered'), ...ofCall]
+    }
+    const { reason, atMs } = end!
+    const durationMs = Math.max(atMs - (answeredAtMs ?? atMs), 0)
+    return ofLeg(endText(reason, durationMs), { reason, durationMs })
+  })
+}
+
 /**
  * The messages of a call so far. Later events only append to the list. The texts are for clients
  * that do not know calls.
  */
 export function noticesOf(call: StoredCall): Notice[] {
   const { id, kind, from, hasVideo, number, end } = call
-  const notice = (step: CallStep, uid: string, text: string, more = {}): Notice => {
-    const fields = { id, kind, from, hasVideo, ...(number && { number }), ...more }
+  const numbers = call.dialOut?.telephones.map(telephone => telephone.number)
+  const called = numbers?.join(', ') ?? number
+  const notice: MakeNotice = (step, uid, text, more = {}) => {
+    const dialed = { ...(number && { number }), ...(numbers && { numbers }) }
+    const fields = { id, kind, from, hasVideo, ...dialed, ...more }
     return {
       uid,
       key: `call ${id} ${step}`,
@@ -37,23 +67,21 @@ export function noticesOf(call: StoredCall): Notice[] {
   const started = notice(
     'started',
     from,
-    number ? `Call to ${number}` : hasVideo ? 'Video call' : 'Voice call'
+    called ? `Call to ${called}` : hasVideo ? 'Video call' : 'Voice call'
   )
   if (kind === 'stream') return [started]
   const callee = peerOf(parseSession(call.place), from)
   const notices = kind === 'pair' && end?.reason === 'busy' ? [] : [started]
-  if (callee && call.answeredAtMs !== undefined)
+  if (isDialOut(call)) notices.push(...legNotices(call, notice))
+  else if (callee && call.answeredAtMs !== undefined)
     notices.push(notice('answered', callee, 'Call answered'))
   if (end === undefined) return notices
   const { reason } = end
   const { durationMs } = infoOf(call, 0)
-  const seconds = Math.round(durationMs / 1_000)
-  const text =
-    unanswered[reason] ?? `Call ended after ${Math.floor(seconds / 60)} min ${seconds % 60} s`
   // The user who has started a conference may have left its group. A message of the callee would
   // make the caller a contact, so the caller also reports that the call was declined.
   const sender = callee === undefined ? '' : from
   const step = reason === 'missed' || reason === 'busy' ? 'missed' : 'ended'
-  const last = notice(step, sender, text, { reason, durationMs })
+  const last = notice(step, sender, endText(reason, durationMs), { reason, durationMs })
   return [...notices, { ...last, uncounted: notices.length > 0 }]
 }

@@ -3,6 +3,9 @@ import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import { mediaState } from '@ringset/core/protocol/records/call-records.ts'
 import { z } from 'zod'
 
+/** E.164. */
+export const phoneNumber = /^\+[1-9]\d{6,14}$/
+
 const place = z.string().max(hardLimits.sessionBytes).describe('A session, or `room/NAME`.')
 const leg = z
   .string()
@@ -27,11 +30,7 @@ export const callRequests = {
     place,
     leg,
     hasVideo: z.boolean(),
-    number: z
-      .string()
-      .regex(/^\+[1-9]\d{6,14}$/)
-      .optional()
-      .describe('Of a telephone.'),
+    number: z.string().regex(phoneNumber).optional().describe('Of a telephone.'),
     hasEncoder: z.boolean().optional().describe('The stream comes by SRTP.')
   }),
   answer: inCall,

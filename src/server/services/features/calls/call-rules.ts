@@ -6,6 +6,14 @@ import {
   type MediaState
 } from '@ringset/core/protocol/calls/call-types.ts'
 import type { StoredCall, StoredMember } from '@ringset/core/protocol/records/call-records.ts'
+import {
+  applyDialOutTimeouts,
+  applyPoll,
+  type DialOut,
+  endDialOut,
+  isDialOut,
+  type PollEvent
+} from './dial-out-rules.ts'
 
 /*
  * The rules of a call, as a pure state machine. The log of the home set orders its events, by
@@ -43,6 +51,9 @@ export type CallEvent =
       readonly call: NewCall
       readonly isPeerBusy: boolean
     } & SignedInDevice)
+  /** Begins `call`, unless the place has one. */
+  | { readonly type: 'dial-out'; readonly call: DialOut }
+  | PollEvent
   | ({ readonly type: 'answer'; readonly id: string } & SignedInDevice)
   | ({ readonly type: 'decline'; readonly id: string } & Device)
   | ({ readonly type: 'leave'; readonly id: string; readonly hasFailed: boolean } & Device)
@@ -59,8 +70,8 @@ export const isBusyIn = (call: StoredCall, uid: string, nowMs: number): boolean 
   call.members.some(member => member.uid === uid && nowMs - member.seenAtMs < doubtMs)
 
 /**
- * The call of a place after an event. A `start` may only end a dead call: it is repeated after
- * that end is announced. Throws CALL_OVER and CALL_FULL.
+ * The call of a place after an event. A `start` or `dial-out` may only end a dead call: it is
+ * repeated after that end is announced. Throws CALL_OVER, CALL_FULL and LINE_BUSY.
  */
 export function applyEvent(
   before: StoredCall | undefined,
@@ -68,9 +79,11 @@ export function applyEvent(
   nowMs: number
 ): StoredCall {
   if (event.type === 'start') return start(before, event, nowMs)
+  if (event.type === 'dial-out') return startDialOut(before, event.call, nowMs)
   if (before?.id !== event.id) throw new RingsetError('CALL_OVER')
   const call = applyTimeouts(before, nowMs)
   if (event.type === 'answer') return answer(call, event, nowMs)
+  if (event.type === 'poll') return isDialOut(call) ? applyPoll(call, event, nowMs) : call
   if (call.end) return call
   const isRinging = call.answeredAtMs === undefined
   switch (event.type) {
@@ -97,6 +110,7 @@ export function applyEvent(
 /** Applies the timeouts. */
 export function applyTimeouts(stored: StoredCall, nowMs: number): StoredCall {
   if (stored.end) return stored
+  if (isDialOut(stored)) return applyDialOutTimeouts(stored, nowMs)
   const isResumed = nowMs - stored.checkedAtMs > outageMs
   const call = isResumed ? { ...stored, checkedAtMs: nowMs, resumedAtMs: nowMs } : stored
   if (call.answeredAtMs === undefined && nowMs - call.startedAtMs >= callLimits.ringMs)
@@ -125,6 +139,7 @@ function start(
   if (before === undefined || before.end) return createCall(before, event, nowMs)
   const call = applyTimeouts(before, nowMs)
   if (call.end || memberOf(call, event)) return call
+  if (isDialOut(call)) throw new RingsetError('CALL_FULL')
   const others = call.members.filter(({ uid }) => uid !== event.uid)
   if (call.kind === 'conference' || others.some(({ uid }) => isBusyIn(call, uid, nowMs)))
     return addMember(call, event, nowMs)
@@ -134,6 +149,13 @@ function start(
     'lost',
     Math.min(...call.members.map(member => member.seenAtMs))
   )
+}
+
+function startDialOut(before: StoredCall | undefined, wanted: DialOut, nowMs: number): StoredCall {
+  if (before === undefined || before.end) return { ...wanted, formerLegs: before?.formerLegs ?? [] }
+  const call = applyTimeouts(before, nowMs)
+  if (call.end) return call
+  throw new RingsetError('LINE_BUSY')
 }
 
 function createCall(
@@ -225,6 +247,7 @@ function removeMembers(call: StoredCall, leaves: Filter): StoredCall {
 }
 
 function endCall(call: StoredCall, reason: EndReason, atMs: number): StoredCall {
+  if (isDialOut(call)) return endDialOut(call, reason, atMs)
   return { ...removeMembers(call, () => true), end: { reason, atMs } }
 }
 

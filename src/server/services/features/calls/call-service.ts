@@ -4,11 +4,29 @@ import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { EntryService } from '../../foundation/routes/service.ts'
 import { callRequests } from './call-requests.ts'
 import { CallStore } from './call-store.ts'
+import { DialOutPollers } from './dial-out-pollers.ts'
 import { MediaRequests } from './media-requests.ts'
 import { Signalling } from './signalling.ts'
 
 const answer = z.looseObject({}).describe('See docs/internals/calls.md.')
 const options = { bodyLimit: 32 * 1024 }
+
+/**
+ * The tasks of calls for an API server in a cluster without entry points. Such a cluster has only
+ * dial-outs, and so no sign-ins to check. Returns the function that stops the polling.
+ */
+export function handleDialOutTasks(context: ServiceContext): () => void {
+  const store = new CallStore(context)
+  const pollers = new DialOutPollers(context, store)
+  store.runTasks(
+    async () => false,
+    call => pollers.takeOver(call)
+  )
+  return () => {
+    pollers.close()
+    store.servers.close()
+  }
+}
 
 /** The routes and tasks of calls: see docs/internals/calls.md. */
 export function callService(context: ServiceContext): EntryService {
@@ -16,6 +34,7 @@ export function callService(context: ServiceContext): EntryService {
     const store = new CallStore(context)
     const signalling = new Signalling(context, store)
     const media = new MediaRequests(context, store)
+    const pollers = new DialOutPollers(context, store)
     const access = 'guest'
     const post = <Body>(
       name: string,
@@ -27,10 +46,16 @@ export function callService(context: ServiceContext): EntryService {
         { method: 'POST', path: `/calls/${name}`, access, summary, body, options, answer },
         async call => Object(await handle(call.caller, call.body))
       )
-    store.runTasks(caller => callers.hasEnded(caller))
+    store.runTasks(
+      caller => callers.hasEnded(caller),
+      call => pollers.takeOver(call)
+    )
     for (const name of ['started', 'ended', 'failed', 'moved'])
       context.metrics.count(`calls_${name}_total`, 0)
-    routes.app.addHook('onClose', async () => store.servers.close())
+    routes.app.addHook('onClose', async () => {
+      pollers.close()
+      store.servers.close()
+    })
     routes.add(
       {
         method: 'GET',

@@ -1,5 +1,6 @@
 import { ignoring, isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
 import { callLimits, streamAnnouncement } from '@ringset/core/protocol/calls/call-types.ts'
+import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
 import {
   callRecords,
   type StoredCall,
@@ -14,6 +15,7 @@ import { ignoreUnavailable } from '../../foundation/records/sets.ts'
 import { CallAccess, type CallTarget, callTargetOf } from './call-access.ts'
 import { noticesOf } from './call-notices.ts'
 import { applyEvent, applyTimeouts, type CallEvent, checkMs, infoOf } from './call-rules.ts'
+import { type DialOut, isDialOut, leaseMs } from './dial-out-rules.ts'
 import type { MediaLink } from './media-server.ts'
 import { MediaServers } from './media-servers.ts'
 
@@ -47,11 +49,12 @@ export class CallStore {
     return Math.floor(this.#context.clock.wallMs())
   }
 
-  /** For entry points. */
-  runTasks(hasEnded: HasEnded): void {
-    this.#context.records.onDue(this.#calls, ({ value }) =>
-      this.#check(value, hasEnded).catch(ignoring('CALL_OVER'))
-    )
+  /** @param takeOver gets a running dial-out whose lease has expired. It must write the record. */
+  runTasks(hasEnded: HasEnded, takeOver: (call: DialOut) => Promise<void>): void {
+    this.#context.records.onDue(this.#calls, ({ value }) => {
+      const done = isDialOut(value) && !value.end ? takeOver(value) : this.#check(value, hasEnded)
+      return done.catch(ignoring('CALL_OVER'))
+    })
   }
 
   async get({ owner, id }: CallTarget): Promise<StoredCall | undefined> {
@@ -71,16 +74,21 @@ export class CallStore {
     }
   }
 
-  /** Rejects as `applyEvent` throws. */
-  async apply(place: CallTarget, event: CallEvent): Promise<StoredCall> {
+  /**
+   * Rejects as `applyEvent` throws.
+   * @param withNew a change at the owner of the place, which is written together with a new call.
+   */
+  async apply(place: CallTarget, event: CallEvent, withNew?: RecordChange): Promise<StoredCall> {
     let hasEffects = false
-    const call = await this.#change(place, before => {
+    const change = (before: StoredCall | undefined): StoredCall => {
       // A new call would replace what is left to do for the previous one.
-      const mustWait = event.type === 'start' && before?.end && !isSettled(before)
+      const isStart = event.type === 'start' || event.type === 'dial-out'
+      const mustWait = isStart && before?.end && !isSettled(before)
       const after = mustWait ? before : applyEvent(before, event, this.nowMs())
       hasEffects = event.type !== 'report' && !isSettled(after)
       return after
-    })
+    }
+    const call = await this.#change(place, change, withNew)
     if (hasEffects)
       await this.#settle(place, call)
         .catch(ignoring('MEDIA_FAILED', 'CALL_OVER'))
@@ -119,17 +127,20 @@ export class CallStore {
 
   #change(
     { owner, id }: CallTarget,
-    change: (call: StoredCall | undefined) => StoredCall
+    change: (call: StoredCall | undefined) => StoredCall,
+    withNew?: RecordChange
   ): Promise<StoredCall> {
-    const { metrics } = this.#context
+    const { metrics, records } = this.#context
     return compareAndSet<StoredCall>(async () => {
       const { value: before, version = 0 } = (await this.#calls.get(owner, id)) ?? {}
       const call = change(before)
       if (JSON.stringify(call) === JSON.stringify(before)) return call
-      const dueAtMs =
-        call.end && isSettled(call) ? this.nowMs() + keptMs : call.checkedAtMs + checkMs
-      if (!(await this.#calls.put(owner, id, call, { version, dueAtMs }))) return conflict
+      const checkAtMs = call.checkedAtMs + (isDialOut(call) ? leaseMs : checkMs)
+      const dueAtMs = call.end && isSettled(call) ? this.nowMs() + keptMs : checkAtMs
       const earlier = before?.id === call.id ? before : undefined
+      const changes = [this.#calls.putting(id, call, { version, dueAtMs })]
+      if (withNew && !earlier) changes.push(withNew)
+      if (!(await records.write(owner, changes))) return conflict
       if (!earlier) metrics.count('calls_started_total')
       if (earlier && earlier.generation !== call.generation) metrics.count('calls_moved_total')
       if (call.end && !earlier?.end) {
@@ -145,7 +156,7 @@ export class CallStore {
     const announce = async (): Promise<void> => {
       for (const notice of notices.slice(call.announced)) await this.#announce(place, notice)
     }
-    await Promise.all([announce(), this.#revoke(call)])
+    await Promise.all([announce(), this.revoke(call)])
     await this.patch(call, ({ announced, unrevoked }) => ({
       announced: Math.max(announced, notices.length),
       unrevoked: unrevoked.filter(leg => !call.unrevoked.includes(leg))
@@ -168,7 +179,8 @@ export class CallStore {
     }
   }
 
-  async #revoke(call: StoredCall): Promise<void> {
+  /** Closes the links of the legs that have left, and the room of a call that has ended. */
+  async revoke(call: StoredCall): Promise<void> {
     const { unrevoked, members, end } = call
     // The links of a server that cannot be reached end by themselves.
     if (unrevoked.length === 0 || (end && (await this.servers.problemOf(call.server!)))) return
@@ -177,7 +189,9 @@ export class CallStore {
       const sources = [leg, ...members.map(member => member.leg)]
       await Promise.all(sources.map(source => server.close(this.linkOf(call, leg, source))))
     }
-    if (end && call.kind !== 'phone') await server.closeRoom(this.linkOf(call, '').room)
+    const { room } = this.linkOf(call, '')
+    if (end && isDialOut(call)) await server.closeMixer(room)
+    if (end && call.kind !== 'phone') await server.closeRoom(room)
   }
 
   /** The record is deleted afterwards, unless this writes it. */

@@ -157,7 +157,7 @@ export class Janus implements MediaServer {
     return { handle }
   }
 
-  async checkMixer(): Promise<void> {
+  async checkMixer(): Promise<{ linkTimeoutMs: number }> {
     const { plugins = {}, 'session-timeout': seconds = 0 } = await this.#request('/info')
     for (const plugin of ['sip', 'audiobridge']) {
       if (!(`janus.plugin.${plugin}` in plugins))
@@ -165,6 +165,7 @@ export class Janus implements MediaServer {
     }
     if (seconds === 0 || seconds > sessionTimeoutSecondsMax)
       throw failure(`\`session_timeout\` of Janus must be from 1 to ${sessionTimeoutSecondsMax}`)
+    return { linkTimeoutMs: seconds * 1_000 }
   }
 
   /** The two plugins exchange sound by a WebRTC connection from Janus to itself. */
@@ -193,10 +194,14 @@ export class Janus implements MediaServer {
     await this.#post(link, handle, { request: 'configure' }, { type: 'answer', sdp })
   }
 
-  async isMixed(link: MediaLink, handle: number): Promise<boolean> {
-    const body = { request: 'listparticipants', room: this.#idOf(link.room) }
-    const { participants = [] } = (await this.#post(link, handle, body)).plugindata?.data ?? {}
-    return participants.some(({ id, setup }) => id === this.#idOf(link.name) && setup)
+  async areMixed(links: readonly MediaLink[]): Promise<boolean[] | undefined> {
+    const body = { request: 'listparticipants', room: this.#idOf(links[0]!.room) }
+    const answer = await this.#once('audiobridge', body).catch(allowing(codes.noMixer))
+    if (answer === undefined) return undefined
+    const { participants = [] } = answer.plugindata?.data ?? {}
+    return links.map(({ name }) =>
+      participants.some(({ id, setup }) => id === this.#idOf(name) && setup)
+    )
   }
 
   async #invite(

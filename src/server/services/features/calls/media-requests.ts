@@ -1,7 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
 import type { StoredCall } from '@ringset/core/protocol/records/call-records.ts'
-import { readKeyFile } from '#config/secrets.ts'
 import type { Caller } from '../../foundation/callers/callers.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { callTargetOf } from './call-access.ts'
@@ -9,6 +8,7 @@ import type { CallRequest } from './call-requests.ts'
 import { memberOf } from './call-rules.ts'
 import type { CallStore } from './call-store.ts'
 import type { MediaLink } from './media-server.ts'
+import { trunkOf } from './media-servers.ts'
 
 type Request = CallRequest<'media'>
 
@@ -105,13 +105,7 @@ export class MediaRequests {
         if (isDialed) throw new RingsetError('CALL_OVER', 'a call dials only once')
         return { isDialed: true }
       })
-      const { trunk, user, passwordFile } = this.#config.calls.phone
-      const account = {
-        host: trunk!,
-        user: user!,
-        password: passwordFile && readKeyFile(passwordFile)
-      }
-      return await server.dial(link, account, call.number!, sdp)
+      return await server.dial(link, trunkOf(this.#config), call.number!, sdp)
     }
     if (action !== 'progress') throw unsuitable()
     const { isPickedUp, end, sdp: answer } = await server.progress(link, handle)

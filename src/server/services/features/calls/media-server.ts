@@ -53,8 +53,8 @@ export interface MediaServer {
   progress(link: MediaLink, handle: number): Promise<PhoneProgress>
   /** Restarts ICE for a call to a telephone. `progress` has the answer. */
   redirect(link: MediaLink, handle: number, offer: string): Promise<void>
-  /** Resolves if the server can mix sound, and ends a link a minute after its last use. */
-  checkMixer(): Promise<void>
+  /** Resolves if the server can mix sound, and ends a link within a minute after its last use. */
+  checkMixer(): Promise<{ linkTimeoutMs: number }>
   /** Calls a telephone for the mixer of the link's room. `progress` has the answer for `mix`. */
   dialIntoMixer(
     link: MediaLink,
@@ -64,8 +64,11 @@ export interface MediaServer {
   ): Promise<PhoneHandles>
   /** Completes `dialIntoMixer`. */
   mix(link: MediaLink, handle: number, answer: string): Promise<void>
-  /** Whether the mixer is connected to the telephone of this link. */
-  isMixed(link: MediaLink, handle: number): Promise<boolean>
+  /**
+   * For links of one room: whether the mixer is connected to each telephone. Undefined if the mixer
+   * does not exist. This is no use of the links, so it does not postpone their end.
+   */
+  areMixed(links: readonly MediaLink[]): Promise<boolean[] | undefined>
   /** A link ends a minute after the last call for it. */
   keep(link: MediaLink): Promise<void>
   /** These three ignore what does not exist. */

@@ -7,7 +7,7 @@ import type { ClusterConfig } from '#config/schema/schema.ts'
 import { readKeyFile } from '#config/secrets.ts'
 import { RecentAnswers } from '../../foundation/callers/recent-answers.ts'
 import { Janus } from './janus.ts'
-import type { MediaServer } from './media-server.ts'
+import type { MediaServer, Trunk } from './media-server.ts'
 
 /** The configured media servers, and which of them work. */
 export class MediaServers {
@@ -59,16 +59,38 @@ export class MediaServers {
     id: string
     hasEncoder?: boolean | undefined
   }): Promise<string | undefined> {
-    const rankOf = (id: string) =>
-      createHash('sha256').update(`${call.id} ${id}`).digest().readUInt32BE()
-    const ids = this.#config.filter(one => one.publicHost || !call.hasEncoder).map(({ id }) => id)
-    for (const id of ids.sort((a, b) => rankOf(a) - rankOf(b))) {
-      if ((await this.problemOf(id)) === '') return id
+    for (const { id, publicHost } of this.#rankedFor(call.id)) {
+      if ((publicHost || !call.hasEncoder) && (await this.problemOf(id)) === '') return id
     }
     return undefined
+  }
+
+  /** Like `choose`, among the servers that pass `checkMixer`. Rejects with MEDIA_FAILED. */
+  async chooseMixer(callId: string): Promise<{ server: string; linkTimeoutMs: number }> {
+    for (const { id: server } of this.#rankedFor(callId)) {
+      if ((await this.problemOf(server)) !== '') continue
+      try {
+        return { server, ...(await this.get(server).checkMixer()) }
+      } catch (error) {
+        this.#failures.warn(server, { server, reason: reasonOf(error) })
+      }
+    }
+    throw new RingsetError('MEDIA_FAILED', 'no media server can mix telephones')
+  }
+
+  #rankedFor(callId: string) {
+    const rankOf = ({ id }: { id: string }) =>
+      createHash('sha256').update(`${callId} ${id}`).digest().readUInt32BE()
+    return this.#config.toSorted((a, b) => rankOf(a) - rankOf(b))
   }
 
   close(): void {
     this.#http.close()
   }
+}
+
+/** The account at the SIP trunk, which must be configured. Throws if its password is unreadable. */
+export function trunkOf({ calls }: Pick<ClusterConfig, 'calls'>): Trunk {
+  const { trunk, user, passwordFile } = calls.phone
+  return { host: trunk!, user: user!, password: passwordFile && readKeyFile(passwordFile) }
 }

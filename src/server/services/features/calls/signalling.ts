@@ -59,7 +59,7 @@ export class Signalling {
     const { kind } = place
     const { leg, hasVideo } = request
     this.#starts.of(uid).take()
-    const mayRing = await store.access.checkStart(uid, place, request.number)
+    const mayRing = await store.access.checkStart(uid, place, [request.number ?? ''])
     const wanted = {
       id: randomBytes(8).toString('hex'),
       place: place.id,

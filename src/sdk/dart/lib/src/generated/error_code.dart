@@ -410,6 +410,9 @@ extension type const ErrorCode(String name) {
   /// A media server has failed.
   static const mediaFailed = ErrorCode('MEDIA_FAILED');
 
+  /// The user already has a call to telephones.
+  static const lineBusy = ErrorCode('LINE_BUSY');
+
   /// No running instance handles this request for this user.
   static const noHandler = ErrorCode('NO_HANDLER');
 

@@ -1,0 +1,152 @@
+import { randomBytes } from 'node:crypto'
+import { reasonOf } from '@ringset/core/base/errors.ts'
+import type { Telephone } from '@ringset/core/protocol/records/call-records.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import { uncharged } from '../../foundation/budgets/call-work.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
+import { callTargetOf } from './call-access.ts'
+import type { CallStore } from './call-store.ts'
+import { type DialOut, isDialOut, type LegReport, lastUseMs } from './dial-out-rules.ts'
+import type { Trunk } from './media-server.ts'
+
+/** A telephone that has answered hears nothing until the next poll. */
+const pollMs = { ringing: 250, answered: 1_000 } as const
+
+const isRinging = ({ answeredAtMs, end }: Telephone): boolean => answeredAtMs === undefined && !end
+
+/**
+ * Runs a loop for each dial-out whose lease this process has. The loop polls the media server,
+ * which also keeps the links alive, and stores what it learns. It does not poll while it cannot
+ * reach the record, so a call that cannot be ended expires.
+ */
+export class DialOutPollers {
+  readonly #config: ServiceContext['config']
+  readonly #store: CallStore
+  readonly #failures: FailureLog
+  #isClosed = false
+
+  constructor({ config, log }: ServiceContext, store: CallStore) {
+    this.#config = config
+    this.#store = store
+    this.#failures = new FailureLog(log, 'dial_out_failed')
+  }
+
+  /** Dials and polls in the background. Call it only once, after the call is stored. */
+  dial(call: DialOut, trunk: Trunk): void {
+    const { codec } = this.#config.calls.phone
+    const dialLeg = async ({ number }: Telephone, leg: number): Promise<LegReport> => {
+      if (this.#store.nowMs() >= call.dialOut.ringsUntilMs) return { leg, end: 'failed' }
+      const link = this.#linkOf(call, leg)
+      const handles = await this.#serverOf(call)
+        .dialIntoMixer(link, trunk, number, codec)
+        .catch(error => this.#warn(call, error))
+      return handles ? { leg, handles } : { leg, end: 'failed' }
+    }
+    void uncharged(async () => {
+      const reports = await Promise.all(call.dialOut.telephones.map(dialLeg))
+      await this.#run(call, call.dialOut.poller, reports)
+    }).catch(error => this.#warn(call, error))
+  }
+
+  /** Takes the lease of a call, and polls in the background. It never dials. */
+  async takeOver(call: DialOut): Promise<void> {
+    const poller = randomBytes(8).toString('hex')
+    const event = { type: 'poll', id: call.id, poller, takesOver: true, reports: [] } as const
+    await this.#store.apply(callTargetOf(call.place), event)
+    void this.#run(call, poller, [])
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  /** Never rejects. */
+  async #run(first: DialOut, poller: string, unstored: LegReport[]): Promise<void> {
+    const store = this.#store
+    const { id, from, dialOut } = first
+    const place = callTargetOf(first.place)
+    let reports = unstored
+    let permittedAtMs = first.startedAtMs
+    do {
+      try {
+        const call = await store.apply(place, { type: 'poll', id, poller, reports })
+        reports = []
+        if (call.end || !isDialOut(call) || call.dialOut.poller !== poller) return
+        if (call.checkedAtMs !== permittedAtMs) {
+          if ((await store.access.findExcluded([from], place)).length > 0)
+            return void (await store.apply(place, { type: 'end', id, reason: 'stopped' }))
+          permittedAtMs = call.checkedAtMs
+        }
+        await idle(pollMs[call.dialOut.telephones.some(isRinging) ? 'ringing' : 'answered'])
+        if (!this.#isClosed) reports = await this.#poll(call)
+      } catch (error) {
+        if (Object(error).code === 'CALL_OVER') return await this.#hangUp(first)
+        this.#warn(first, error)
+        await idle(pollMs.answered)
+      }
+    } while (!this.#isClosed && store.nowMs() < dialOut.limitAtMs)
+  }
+
+  async #poll(call: DialOut): Promise<LegReport[]> {
+    const { telephones } = call.dialOut
+    const legs = [...telephones.keys()].filter(leg => !telephones[leg]!.end)
+    let hasFailed = false
+    const fail = (error: unknown): undefined => {
+      hasFailed = true
+      this.#warn(call, error)
+    }
+    // The mixer is asked first, so that a leg that has left it also has the reason of its end.
+    const mixed = await this.#mixedOf(call, legs).catch(fail)
+    const reports = await Promise.all(
+      legs.map(async leg => ({ leg, ...mixed?.get(leg), ...(await this.#ask(call, leg, fail)) }))
+    )
+    // Another server would have to dial again.
+    const isLost = hasFailed && (await this.#store.servers.problemOf(call.server!)) !== ''
+    return isLost ? reports.map(report => ({ end: 'lost', ...report })) : reports
+  }
+
+  async #mixedOf(call: DialOut, legs: number[]): Promise<Map<number, Omit<LegReport, 'leg'>>> {
+    const answered = legs.filter(leg => !isRinging(call.dialOut.telephones[leg]!))
+    if (answered.length === 0) return new Map()
+    const mixed = await this.#serverOf(call).areMixed(answered.map(leg => this.#linkOf(call, leg)))
+    return new Map(answered.map((leg, i) => [leg, mixed ? { isMixed: mixed[i] } : { end: 'lost' }]))
+  }
+
+  /** Only this uses the link of a leg after the dialing. */
+  async #ask(
+    call: DialOut,
+    leg: number,
+    fail: (error: unknown) => undefined
+  ): Promise<Omit<LegReport, 'leg'>> {
+    const { handles } = call.dialOut.telephones[leg]!
+    if (handles === undefined || this.#store.nowMs() >= lastUseMs(call)) return {}
+    const server = this.#serverOf(call)
+    const link = this.#linkOf(call, leg)
+    const { sdp, isPickedUp, end } = (await server.progress(link, handles.phone).catch(fail)) ?? {}
+    if (sdp && !end) await server.mix(link, handles.mixer, sdp).catch(fail)
+    return { isPickedUp, ...(end && { end }) }
+  }
+
+  /** Another call has replaced the record, possibly while this one was still being dialed. */
+  async #hangUp(call: DialOut): Promise<void> {
+    const unrevoked = call.dialOut.telephones.map((_, leg) => `${leg}`)
+    await this.#store
+      .revoke({ ...call, unrevoked, end: { reason: 'stopped', atMs: this.#store.nowMs() } })
+      .catch(error => this.#warn(call, error))
+  }
+
+  #serverOf({ server }: DialOut) {
+    return this.#store.servers.get(server)
+  }
+
+  #linkOf(call: DialOut, leg: number) {
+    return this.#store.linkOf(call, `${leg}`)
+  }
+
+  #warn({ id, server }: DialOut, error: unknown): undefined {
+    this.#failures.warn(server!, { call: id, server, reason: reasonOf(error) })
+  }
+}
+
+/** Its timer does not keep a stopped node running. */
+const idle = (delayMs: number) => new Promise(resolve => void setTimeout(resolve, delayMs).unref())

@@ -1,0 +1,283 @@
+import { randomUUID } from 'node:crypto'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { callChecks } from '../../src/operations/doctor/call-checks.ts'
+import { startJanus } from '../support/calls/janus.ts'
+import { startTrunk, tones } from '../support/calls/telephones.ts'
+import { CommandLine } from '../support/command-line.ts'
+import { TestCluster } from '../support/test-cluster.ts'
+
+type Roles = ClusterConfigInput['nodes'][number]['roles']
+type Telephone = Awaited<ReturnType<typeof trunk.telephone>>
+
+const folder = mkdtempSync(join(tmpdir(), 'ringset-dial-out-'))
+const trunk = startTrunk(folder, 5074)
+const invite = 'INVITE 90;refresher=uas'
+const sessionTimeoutSeconds = 25
+const untilLimit = { timeout: 70_000, interval: 100 }
+const users = ['two', 'three', 'busy', 'away', 'brief', 'erased', 'crash', 'acme-1']
+let janus: Awaited<ReturnType<typeof startJanus>>
+let test: TestCluster
+let cli: CommandLine
+let apiUrl: string
+let key: string
+
+afterAll(() => {
+  trunk.close()
+  rmSync(folder, { recursive: true })
+})
+
+/** The node `n1` has the routers, and the first list of services. Each other list is a node. */
+function withCluster(...services: ('api' | 'entry')[][]): void {
+  beforeAll(async () => {
+    janus = await startJanus(folder, `j${services.length}`, sessionTimeoutSeconds)
+    const ports = await freePorts(7)
+    const port = () => ports.pop()!
+    const core: Roles = [
+      { role: 'arbiter', replica: 1 },
+      { role: 'router', set: 's1', replica: 1 },
+      { role: 'transfer', id: 't1', set: 's1', tcpPort: port() },
+      { role: 'logic', id: 'l1', set: 's1' }
+    ]
+    const nodes = services.map((names, i) => {
+      const roles: Roles = names.map(role => ({ role, id: `${role}1`, httpPort: port() }))
+      for (const role of roles)
+        if (role.role === 'api') apiUrl = `http://127.0.0.1:${role.httpPort}`
+      const all = i === 0 ? [...core, ...roles] : roles
+      return { id: `n${i + 1}`, peerPort: port(), controlPort: port(), roles: all }
+    })
+    const phone = { trunk: '127.0.0.1:5074', user: 'office', allowedPrefixes: ['+49'], users }
+    test = await TestCluster.start({
+      cluster: {
+        name: 'dial',
+        slotCount: 16,
+        tenants: [{ id: 'acme', prefix: 'acme-', slots: 1 }]
+      },
+      sets: [{ id: 's1' }],
+      nodes,
+      events: { keepMs: 600_000 },
+      calls: { mediaServers: [janus.config], phone }
+    })
+    cli = new CommandLine(test.directory, test.directory)
+    key = (await cli.json('key', 'create', 'dialer', '--scope', 'calls:dial')).key
+  })
+  afterAll(async () => {
+    await test?.close()
+    janus?.kill()
+  })
+}
+
+async function dial(uid: string, legs: Pick<Telephone, 'number'>[], fields = {}, headers = {}) {
+  const answer = await fetch(`${apiUrl}/v1/dial-conference`, {
+    method: 'POST',
+    headers: {
+      authorization: `Bearer ${key}`,
+      'content-type': 'application/json',
+      'idempotency-key': randomUUID(),
+      ...headers
+    },
+    body: JSON.stringify({ uid, numbers: legs.map(({ number }) => number), ...fields })
+  })
+  return Object(await answer.json())
+}
+
+const answering = (count: number) =>
+  Promise.all(tones.slice(0, count).map(tone => trunk.telephone('answers', tone)))
+
+async function expectTalk(legs: Telephone[]): Promise<void> {
+  const own = tones.slice(0, legs.length)
+  await expect
+    .poll(() => legs.map(leg => leg.hears()))
+    .toEqual(own.map(tone => own.filter(other => other !== tone)))
+}
+
+const expectHungUp = (legs: Telephone[]) =>
+  expect
+    .poll(() => legs.map(leg => leg.requests()), untilLimit)
+    .toEqual(legs.map(() => [invite, 'BYE']))
+
+/** Waits for the last event of a call. Each event is its type, the index of its leg, and a reason. */
+async function eventsOf(id: string, legs: Telephone[]): Promise<string[]> {
+  const read = async () => {
+    const { stdout } = await cli.run('events', 'list', '--from', 'oldest', '--json')
+    const events = stdout
+      .trim()
+      .split('\n')
+      .map(line => JSON.parse(line))
+    return events.flatMap(({ type, data: { call } }) => {
+      const leg = legs.findIndex(({ number }) => number === call?.number)
+      return call?.id === id ? `${type}${leg < 0 ? '' : ` ${leg}`} ${call.reason ?? ''}`.trim() : []
+    })
+  }
+  const last = async () => (await read()).at(-1)
+  await expect.poll(last, { ...untilLimit, interval: 1_000 }).toMatch(/^call\.ended/)
+  return await read()
+}
+
+describe('in one process', () => {
+  withCluster(['api', 'entry'])
+
+  it('two telephones hear each other, are listed and ended, and a retry does not dial', async () => {
+    const legs = await answering(2)
+    const retry = () => dial('two', legs, {}, { 'idempotency-key': 'once' })
+    const dialed = await retry()
+    const { id, place } = dialed
+    await expectTalk(legs)
+    expect((await dial('two', legs)).code).toBe('LINE_BUSY')
+    expect(await cli.json('call', 'list')).toMatchObject([
+      { id, place, kind: 'phone', state: 'active', uids: ['two'] }
+    ])
+    await cli.json('call', 'end', place)
+    await expectHungUp(legs)
+    expect((await eventsOf(id, legs)).toSorted()).toEqual([
+      'call.answered',
+      'call.ended stopped',
+      'call.leg.answered 0',
+      'call.leg.answered 1',
+      'call.leg.ended 0 stopped',
+      'call.leg.ended 1 stopped',
+      'call.started'
+    ])
+    const audit = JSON.stringify(await cli.json('audit'))
+    expect(audit).toContain(`Dial ${legs.map(leg => `+491…${leg.number.slice(-2)}`).join(', ')}`)
+    for (const { number } of legs) expect(audit + test.logs(['n1'], 1e6)).not.toContain(number)
+    // The node forgets the answers that it has given.
+    await test.killAll()
+    await test.startAll()
+    expect(await retry()).toEqual(dialed)
+    expect(await cli.json('call', 'list')).toEqual([])
+  })
+
+  it('three hear each other, although a fourth is busy and a fifth does not answer', async () => {
+    const legs = await answering(3)
+    const all = [...legs, await trunk.telephone('busy'), await trunk.telephone('away')]
+    const { id, place } = await dial('three', all, { ringSeconds: 5 })
+    await expect.poll(all[4]!.requests).toEqual([invite, 'CANCEL'])
+    await expectTalk(legs)
+    expect(await test.cluster.control.api.endCall({ place, id })).toEqual({ changed: true })
+    await expectHungUp(legs)
+    expect(await eventsOf(id, all)).toEqual(
+      expect.arrayContaining(['call.leg.ended 3 busy', 'call.leg.ended 4 missed'])
+    )
+  })
+
+  it.each([
+    ['busy', 'busy'],
+    ['away', 'missed'],
+    ['brief', 'completed']
+  ] as const)('a call of two ends if one side is %s', async (behaviour, reason) => {
+    const legs = [await trunk.telephone('answers'), await trunk.telephone(behaviour)]
+    const { id } = await dial(behaviour, legs, { ringSeconds: 5 })
+    expect((await eventsOf(id, legs)).slice(-3)).toEqual([
+      `call.leg.ended 1 ${reason}`,
+      'call.leg.ended 0 stopped',
+      `call.ended ${reason}`
+    ])
+    await expectHungUp(legs.slice(0, 1))
+  })
+
+  it('the scope, the tenant, the prefixes and the limits apply', async () => {
+    const legs = await answering(2)
+    const keyWith = async (name: string, ...options: string[]) => {
+      const created = await cli.json('key', 'create', name, '--scope', ...options)
+      return { authorization: `Bearer ${created.key}` }
+    }
+    const ofTenant = await keyWith('acme', 'calls:dial', '--tenant', 'acme')
+    const refused = [
+      dial('two', legs, {}, await keyWith('usual', 'all')),
+      dial('two', legs, {}, ofTenant),
+      dial('acme-2', legs, {}, ofTenant),
+      dial('two', [legs[0]!, { number: '+19005550100' }]),
+      dial('two', legs, { maxDurationSeconds: 7_201 }),
+      dial('two', legs, { maxDurationSeconds: 76 })
+    ]
+    expect((await Promise.all(refused)).map(({ code }) => code)).toEqual([
+      'SCOPE_MISSING',
+      'OUTSIDE_TENANT',
+      'CALL_NOT_ALLOWED',
+      'CALL_NOT_ALLOWED',
+      'BAD_REQUEST',
+      'BAD_REQUEST'
+    ])
+    const { place } = await dial('acme-1', legs, {}, ofTenant)
+    await expectTalk(legs)
+    await test.cluster.control.api.endCall({ place })
+    await expectHungUp(legs)
+    expect(await callChecks(test.cluster.control)).toMatchObject([{ level: 'ok' }])
+  })
+
+  it('the erasure of the user hangs up, and leaves no number in the notes', async () => {
+    const legs = await answering(2)
+    const { place } = await dial('erased', legs)
+    await expectTalk(legs)
+    const texts = async () => {
+      const { messages } = await test.logicClient().history('erased', { session: place }, 1, 99)
+      return messages.map(({ text }) => text).join()
+    }
+    expect(await texts()).toContain(legs[0]!.number)
+    await test.cluster.control.api.eraseUser({ uid: 'erased', exact: true })
+    await expectHungUp(legs)
+    await expect.poll(() => cli.json('call', 'list')).toEqual([])
+    await expect.poll(texts).not.toContain('+49')
+  })
+
+  it('Janus hangs up before the limit after a late crash of all nodes', async () => {
+    const legs = await answering(2)
+    const { id, limitAtMs } = await dial('crash', legs, { ringSeconds: 5, maxDurationSeconds: 45 })
+    await expectTalk(legs)
+    // A session that was used at this time would last until 10 s after the limit.
+    await expect.poll(Date.now, untilLimit).toBeGreaterThan(limitAtMs - 15_000)
+    await test.killAll()
+    expect(legs.map(leg => leg.requests())).toEqual([[invite], [invite]])
+    await expectHungUp(legs)
+    expect(Date.now()).toBeLessThan(limitAtMs)
+    await test.startAll()
+    expect((await eventsOf(id, legs)).at(-1)).toBe('call.ended stopped')
+  })
+
+  it('a restarted node takes the call over, and ends it at the limit', async () => {
+    await expectTakeover(async () => {
+      await test.killAll()
+      await test.startAll()
+    })
+  })
+
+  it('after a crash of Janus the call is lost, and the trunk gets no BYE', async () => {
+    const legs = await answering(2)
+    const { id } = await dial('two', legs)
+    await expectTalk(legs)
+    janus.kill()
+    expect((await eventsOf(id, legs)).slice(-3)).toEqual([
+      'call.leg.ended 0 lost',
+      'call.leg.ended 1 lost',
+      'call.ended lost'
+    ])
+    expect(legs.map(leg => leg.requests())).toEqual([[invite], [invite]])
+  })
+})
+
+describe('with a node for the API', () => {
+  withCluster(['entry'], ['api'])
+
+  it('the entry point takes the call over, and ends it at the limit', async () => {
+    await expectTakeover(() => test.cluster.killNode('n2'))
+  })
+})
+
+/** Without a takeover, Janus would hang up more than 20 s before the limit. */
+async function expectTakeover(crash: () => Promise<unknown>): Promise<void> {
+  const legs = await answering(2)
+  const { id, limitAtMs } = await dial('crash', legs, { ringSeconds: 5, maxDurationSeconds: 60 })
+  await expectTalk(legs)
+  const states = async () => (await test.cluster.control.api.listCalls({})).calls
+  await expect.poll(states).toMatchObject([{ state: 'active' }])
+  await crash()
+  await expectHungUp(legs)
+  expect(limitAtMs - Date.now()).toBeGreaterThan(0)
+  expect(limitAtMs - Date.now()).toBeLessThan(8_000)
+  expect((await eventsOf(id, legs)).at(-1)).toBe('call.ended stopped')
+}
