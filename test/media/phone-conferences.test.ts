@@ -63,7 +63,7 @@ function withCluster(...services: ('api' | 'entry')[][]): void {
       calls: { mediaServers: [janus.config], phone }
     })
     cli = new CommandLine(test.directory, test.directory)
-    key = (await cli.json('key', 'create', 'dialer', '--scope', 'calls:dial')).key
+    key = (await cli.json<{ key: string }>('key', 'create', 'dialer', '--scope', 'calls:dial')).key
   })
   afterAll(async () => {
     await test?.close()
@@ -100,7 +100,7 @@ const expectHungUp = (legs: Telephone[]) =>
     .poll(() => legs.map(leg => leg.requests()), untilLimit)
     .toEqual(legs.map(() => [invite, 'BYE']))
 
-/** Waits for the last event of a call. Each event is its type, the index of its leg, and a reason. */
+/** Waits for the last event of a call. Each is its type, the index of its leg, and a reason. */
 async function eventsOf(id: string, legs: Telephone[]): Promise<string[]> {
   const read = async () => {
     const { stdout } = await cli.run('events', 'list', '--from', 'oldest', '--json')
@@ -142,9 +142,10 @@ describe('in one process', () => {
       'call.leg.ended 1 stopped',
       'call.started'
     ])
-    const audit = JSON.stringify(await cli.json('audit'))
+    // The log of a node also has its entries of the audit log.
+    const audit = test.logs(['n1'], 1e6)
     expect(audit).toContain(`Dial ${legs.map(leg => `+491…${leg.number.slice(-2)}`).join(', ')}`)
-    for (const { number } of legs) expect(audit + test.logs(['n1'], 1e6)).not.toContain(number)
+    for (const { number } of legs) expect(audit).not.toContain(number)
     // The node forgets the answers that it has given.
     await test.killAll()
     await test.startAll()
@@ -212,7 +213,7 @@ describe('in one process', () => {
 
   it('the erasure of the user hangs up, and leaves no number in the notes', async () => {
     const legs = await answering(2)
-    const { place } = await dial('erased', legs)
+    const { id, place } = await dial('erased', legs)
     await expectTalk(legs)
     const texts = async () => {
       const { messages } = await test.logicClient().history('erased', { session: place }, 1, 99)
@@ -221,7 +222,7 @@ describe('in one process', () => {
     expect(await texts()).toContain(legs[0]!.number)
     await test.cluster.control.api.eraseUser({ uid: 'erased', exact: true })
     await expectHungUp(legs)
-    await expect.poll(() => cli.json('call', 'list')).toEqual([])
+    expect((await eventsOf(id, legs)).at(-1)).toBe('call.ended stopped')
     await expect.poll(texts).not.toContain('+49')
   })
 

@@ -13,7 +13,7 @@ export interface Survivors {
   /** Invites a user, and returns a token of that user. */
   invited(uid: string, fields?: object): Promise<string>
   readonly password: string
-  api(method: string, body?: object): Promise<Json>
+  api(method: string, body?: object, tenant?: string, idempotencyKey?: string): Promise<Json>
   /** @param operation such as `PUT quiet-hours`. Without a method, it is POST if it has a body. */
   atEntry(operation: string, body?: object, token?: string): Promise<Json>
 }
@@ -230,7 +230,7 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await api('end-call', { place, ...(await start()) })
     await api('get-call-servers')
     const conference = { uid: uids[0], numbers: ['+4930123456', '+4930123457'] }
-    await refused(api('dial-conference', conference), 'CALL_NOT_ALLOWED')
+    await refused(api('dial-conference', conference, '', 'once'), 'CALL_NOT_ALLOWED')
     await refused(api('send-sms', { to: '+4930123456', text: 'a' }), 'BAD_REQUEST')
   }
 }

@@ -78,8 +78,8 @@ function atEntry(operation: string, body?: object, token?: string) {
   const [path, method] = operation.split(' ').reverse()
   return request(`${entry}/v1/${path}`, body, token, method)
 }
-const api = (name: string, body = {}, tenant = '') =>
-  request(`${apiOrigin}/v1/${name}`, body, keys[tenant])
+const api = (name: string, body = {}, tenant = '', idempotencyKey = '') =>
+  request(`${apiOrigin}/v1/${name}`, body, keys[tenant], 'POST', idempotencyKey)
 const codeOf = (call: Promise<unknown>) =>
   call.then(
     () => 'OK',

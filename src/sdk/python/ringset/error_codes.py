@@ -133,6 +133,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "CALL_OVER": (901, False, False, "The call has ended, or continues on another device.", "Start a new call."),
     "CALL_FULL": (902, False, False, "The call has no free place.", "A room has one publisher. More than four members need `calls.mediaServers`."),
     "MEDIA_FAILED": (903, False, False, "A media server has failed.", "Try again. An operator can run `ringset doctor`."),
+    "LINE_BUSY": (980, False, False, "The user already has a call to telephones.", "Wait for its end, end it with `EndCall`, or use another user of `calls.phone.users`."),
     "NO_HANDLER": (950, False, True, "No running instance handles this request for this user.", "Check the name. `ringset status` lists the instances, with their sets and tenants."),
     "HANDLER_REFUSED": (951, False, False, "The handler has refused the request.", "The application defines the `reason` and the text of this error."),
     "HANDLER_FAILED": (952, True, False, "The handler has ended with an unexpected error.", "The log of its instance has the cause."),

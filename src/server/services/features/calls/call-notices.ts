@@ -85,3 +85,11 @@ export function noticesOf(call: StoredCall): Notice[] {
   const last = notice(step, sender, endText(reason, durationMs), { reason, durationMs })
   return [...notices, { ...last, uncounted: notices.length > 0 }]
 }
+
+/** For the notices that follow the erasure of the user. */
+export function withoutNumbers(call: StoredCall): StoredCall {
+  const number = '[erased]'
+  if (!isDialOut(call)) return { ...call, number }
+  const telephones = call.dialOut.telephones.map(telephone => ({ ...telephone, number }))
+  return { ...call, dialOut: { ...call.dialOut, telephones } }
+}

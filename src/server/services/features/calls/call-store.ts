@@ -13,7 +13,7 @@ import type { Collection } from '../../foundation/records/collection.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
 import { ignoreUnavailable } from '../../foundation/records/sets.ts'
 import { CallAccess, type CallTarget, callTargetOf } from './call-access.ts'
-import { noticesOf } from './call-notices.ts'
+import { noticesOf, withoutNumbers } from './call-notices.ts'
 import { applyEvent, applyTimeouts, type CallEvent, checkMs, infoOf } from './call-rules.ts'
 import { type DialOut, isDialOut, leaseMs } from './dial-out-rules.ts'
 import type { MediaLink } from './media-server.ts'
@@ -154,13 +154,26 @@ export class CallStore {
   async #settle(place: CallTarget, call: StoredCall): Promise<void> {
     const notices = noticesOf(call)
     const announce = async (): Promise<void> => {
-      for (const notice of notices.slice(call.announced)) await this.#announce(place, notice)
+      if (call.announced >= notices.length) return
+      const wasErased = await this.#areNumbersErased(call)
+      const shown = wasErased ? noticesOf(withoutNumbers(call)) : notices
+      for (const notice of shown.slice(call.announced)) await this.#announce(place, notice)
+      // An erasure that has begun meanwhile may have missed these notices.
+      if (!wasErased && (await this.#areNumbersErased(call)))
+        await this.#context.asBackend().eraseUser(call.from)
     }
     await Promise.all([announce(), this.revoke(call)])
     await this.patch(call, ({ announced, unrevoked }) => ({
       announced: Math.max(announced, notices.length),
       unrevoked: unrevoked.filter(leg => !call.unrevoked.includes(leg))
     }))
+  }
+
+  /** Whether the user of a call to telephones was erased since its start. */
+  async #areNumbersErased({ kind, from, startedAtMs }: StoredCall): Promise<boolean> {
+    if (kind !== 'phone') return false
+    const { state, finishedAtMs = 0 } = await this.#context.asBackend().erasure(from)
+    return state === 'running' || finishedAtMs >= startedAtMs
   }
 
   async #announce(

@@ -33,6 +33,9 @@ class World {
   readonly api = this.node()
   entry = this.node()
   isBanned = false
+  erasedAtMs = 0
+  erasures = 0
+  onNotice = (): void => {}
 
   node() {
     const node = { isUp: true, losesAnswers: 0 }
@@ -59,7 +62,14 @@ class World {
           if (this.isBanned) throw new RingsetError('BANNED')
         }
       }),
-      asBackend: () => ({ append: async ({ key, body }: Notice) => this.notices.set(key, body) })
+      asBackend: () => ({
+        append: async ({ key, body }: Notice) => {
+          this.onNotice()
+          this.notices.set(key, body)
+        },
+        erasure: async () => ({ finishedAtMs: this.erasedAtMs }),
+        eraseUser: async () => this.erasures++
+      })
     } as unknown as ServiceContext
     const store = new CallStore(context)
     const unreachable = new Proxy(this.mixer, { get: () => () => never })
@@ -237,6 +247,21 @@ it('a ban of the user ends the call', async () => {
   world.isBanned = true
   await world.pass(5_000)
   expect([world.mixer.connected(), world.steps.at(-1)]).toEqual([[], 'ended stopped'])
+})
+
+it('an erasure is repeated after a notice that it may have missed, and ends the numbers', async () => {
+  await world.connect(a, b, c)
+  world.onNotice = () => {
+    world.erasedAtMs ||= Date.now()
+  }
+  world.mixer.hangUp(a)
+  await world.pass(2_000)
+  expect([world.erasures, world.steps.at(-1)]).toEqual([1, `leg.ended ${a} completed`])
+  world.notices.clear()
+  world.isBanned = true
+  await world.pass(5_000)
+  expect([world.erasures, world.notices.size]).toEqual([1, 3])
+  expect(JSON.stringify([...world.notices])).not.toContain('+49')
 })
 
 it('a retry dials nothing: at once, at another node, and after the end', async () => {
