@@ -9,7 +9,7 @@ import type { StoredCall, Telephone } from '@ringset/core/protocol/records/call-
 export type DialOut = StoredCall & { dialOut: NonNullable<StoredCall['dialOut']> }
 
 /** The process that polls the media server renews its lease at this interval. */
-export const renewalMs = 3_000
+const renewalMs = 3_000
 /** The task of the call takes over this long after the last renewal. */
 export const leaseMs = 10_000
 /**

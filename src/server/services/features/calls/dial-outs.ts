@@ -26,7 +26,7 @@ export interface DialRequest {
   readonly idempotency: { readonly id: string; readonly contentId: string }
 }
 
-export interface Dialed {
+interface Dialed {
   readonly id: string
   readonly place: string
   readonly limitAtMs: number
