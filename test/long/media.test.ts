@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, it } from 'vitest'
 
-const timeout = 600_000
+const timeout = 900_000
 
 // Needs Linux, and root or `sudo` without a password.
 it('the tests with sound and video pass in a network of their own', { timeout }, async () => {

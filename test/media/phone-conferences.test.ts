@@ -21,6 +21,8 @@ const sessionTimeoutSeconds = 25
 const untilLimit = { timeout: 70_000, interval: 100 }
 const users = ['two', 'three', 'busy', 'away', 'brief', 'erased', 'crash', 'acme-1']
 let janus: Awaited<ReturnType<typeof startJanus>>
+/** It has no session timeout, so it must get no conference. */
+let unfit: typeof janus
 let test: TestCluster
 let cli: CommandLine
 let apiUrl: string
@@ -34,7 +36,9 @@ afterAll(() => {
 /** The node `n1` has the routers, and the first list of services. Each other list is a node. */
 function withCluster(...services: ('api' | 'entry')[][]): void {
   beforeAll(async () => {
-    janus = await startJanus(folder, `j${services.length}`, sessionTimeoutSeconds)
+    const own = mkdtempSync(join(folder, 'janus-'))
+    janus = await startJanus(own, 'fit', sessionTimeoutSeconds)
+    unfit = await startJanus(own, 'unfit', 0)
     const ports = await freePorts(7)
     const port = () => ports.pop()!
     const core: Roles = [
@@ -60,7 +64,7 @@ function withCluster(...services: ('api' | 'entry')[][]): void {
       sets: [{ id: 's1' }],
       nodes,
       events: { keepMs: 600_000 },
-      calls: { mediaServers: [janus.config], phone }
+      calls: { mediaServers: [janus.config, unfit.config], phone }
     })
     cli = new CommandLine(test.directory, test.directory)
     key = (await cli.json<{ key: string }>('key', 'create', 'dialer', '--scope', 'calls:dial')).key
@@ -68,6 +72,7 @@ function withCluster(...services: ('api' | 'entry')[][]): void {
   afterAll(async () => {
     await test?.close()
     janus?.kill()
+    unfit?.kill()
   })
 }
 
@@ -208,7 +213,11 @@ describe('in one process', () => {
     await expectTalk(legs)
     await test.cluster.control.api.endCall({ place })
     await expectHungUp(legs)
-    expect(await callChecks(test.cluster.control)).toMatchObject([{ level: 'ok' }])
+    expect(await callChecks(test.cluster.control)).toMatchObject([
+      { level: 'ok' },
+      { level: 'ok' },
+      { level: 'fail' }
+    ])
   })
 
   it('the erasure of the user hangs up, and leaves no number in the notes', async () => {
@@ -240,13 +249,6 @@ describe('in one process', () => {
     expect((await eventsOf(id, legs)).at(-1)).toBe('call.ended stopped')
   })
 
-  it('a restarted node takes the call over, and ends it at the limit', async () => {
-    await expectTakeover(async () => {
-      await test.killAll()
-      await test.startAll()
-    })
-  })
-
   it('after a crash of Janus the call is lost, and the trunk gets no BYE', async () => {
     const legs = await answering(2)
     const { id } = await dial('two', legs)
@@ -258,6 +260,17 @@ describe('in one process', () => {
       'call.ended lost'
     ])
     expect(legs.map(leg => leg.requests())).toEqual([[invite], [invite]])
+  })
+})
+
+describe('without an entry point', () => {
+  withCluster(['api'])
+
+  it('a restarted API server takes the call over, and ends it at the limit', async () => {
+    await expectTakeover(async () => {
+      await test.killAll()
+      await test.startAll()
+    })
   })
 })
 
