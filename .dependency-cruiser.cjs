@@ -305,6 +305,7 @@ const layers = {
   'operations/console/api': [
     'core/protocol/table',
     'core/protocol',
+    'net',
     'server/services/control',
     'operations/doctor'
   ],

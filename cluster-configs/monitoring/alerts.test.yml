@@ -254,6 +254,31 @@ tests:
         exp_samples:
           - { value: 1, labels: '{cluster="c",node="n1",severity="warning"}' }
 
+  - name: DiskFillsUp
+    interval: 1m
+    input_series:
+      - series: ringset_disk_full_in_seconds{cluster="c",node="m1",disk="m1"}
+        values: 2600000x70
+      - series: ringset_disk_full_in_seconds{cluster="c",node="m2",disk="m2"}
+        values: 1641600x70
+      - series: ringset_disk_full_in_seconds{cluster="c",node="m2-s1",disk="m2"}
+        values: 1650000x70
+      - series: ringset_disk_full_in_seconds{cluster="c",node="m3",disk="m3"}
+        values: 0x70
+      - series: ringset_disk_nearly_full{cluster="c",node="m3"}
+        values: 1x70
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetDiskFillsUp",alertstate="firing"}
+        eval_time: 59m
+    alert_rule_test:
+      - alertname: RingsetDiskFillsUp
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: { cluster: c, disk: m2, severity: warning }
+            exp_annotations:
+              summary: The disk of m2 is full in about 19 days.
+              description: Set or shorten retention.maxAgeMs, enlarge the disk, or add a set on other machines.
+
   - name: DiskNearlyFull
     interval: 1m
     input_series:

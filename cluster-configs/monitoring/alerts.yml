@@ -130,6 +130,17 @@ groups:
           summary: The disk of {{ $labels.node }} is above its watermark.
           description: Enlarge the disk, or add a set.
 
+      - alert: RingsetDiskFillsUp
+        expr: |
+          min by (cluster, disk) (
+            ringset_disk_full_in_seconds unless on (cluster, node) ringset_disk_nearly_full == 1
+          ) / 86400 < 30
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'The disk of {{ $labels.disk }} is full in about {{ printf "%.0f" $value }} days.'
+          description: Set or shorten retention.maxAgeMs, enlarge the disk, or add a set on other machines.
+
       - alert: RingsetDiskNearlyFull
         expr: ringset_disk_nearly_full == 1
         for: 1m

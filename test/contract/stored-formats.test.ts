@@ -596,6 +596,24 @@ routerScript.push(
   })
 )
 
+const usage = { value: Buffer.from('70000'), dueAtMs: 0, isTask: false }
+routerScript.push(
+  step('writeRecords', {
+    ...ann,
+    owner: 'ann',
+    id: 81,
+    changes: [{ key: 'u/file-usage/', version: 0, content: usage }]
+  }),
+  [
+    'append',
+    writer => {
+      const notes = { session: 'p2p/ann/ann', uid: 'ann', deviceId: 'phone', clientMsgId: 1 }
+      const payload = { ...notes, type: 2, body: Buffer.from('hello') }
+      writeAppend(writer, ann.slot, ann.slotEpoch, { localMembers: 3, targetSets: [] }, payload)
+    }
+  ]
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

@@ -120,6 +120,7 @@ const consoleReads = Object.keys({
   hello: 0,
   overview: 0,
   history: 0,
+  statistics: 0,
   'past-alerts': 0,
   doctor: 0,
   people: 0,

@@ -149,6 +149,7 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     await expectAccessible()
     const pages = [
       ['Metrics', page.getByRole('img', { name: /Messages per second.* s1: / })],
+      ['Statistics', page.getByRole('row', { name: /not measured for six days/ })],
       ['Alerts', page.getByRole('row', { name: /fail nodes node a1/ })],
       ['Integrations', page.getByText('There is no key')],
       ['Settings', page.getByText('limits.bodyBytes')],
@@ -162,7 +163,7 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
       await expectAccessible()
     }
     await open('Audit log')
-    await pages[4][1].waitFor()
+    await pages[5][1].waitFor()
     expect(await page.getByText(/ringset-probe-\w/).count()).toBe(0)
     await open('Drills')
     const [report] = await Promise.all([page.context().waitForEvent('page'), open('leader-kill')])

@@ -193,6 +193,11 @@ async function writeServices(site: ReleaseSite) {
     // The home of the group introduces her to the new set.
     await mei.send({ group: 'large' }, 'from another set')
     await new Account(raj).changePassword(teamPassword, `${teamPassword} again`)
+    // The sets save their statistics once a minute, and have the files after the census.
+    await eventually('the statistics are saved', 240_000, async () => {
+      const { days } = await site.test.cluster.control.api.getStatistics({ days: 1 })
+      return days[0]?.fileBytes !== undefined
+    })
     return { apiKey, ...bots, ...(await addFactors(site, mei)) }
   } finally {
     await Promise.all([mei.close(), raj.close()])
@@ -202,7 +207,9 @@ async function writeServices(site: ReleaseSite) {
 function packFolder(): Buffer {
   const files = ['nodes', 'files']
     .flatMap(name => readdirSync(join(directory, name), { recursive: true, withFileTypes: true }))
-    .filter(file => file.isFile() && !/^(LOG|LOCK)|^(node|placement)\./.test(file.name))
+    .filter(
+      file => file.isFile() && !/^(LOG|LOCK)|^(node|placement|disk-history)\./.test(file.name)
+    )
     .map(({ parentPath, name }) => join(parentPath, name))
     .map(path => [relative(directory, path), readFileSync(path, 'base64')])
   return gzipSync(JSON.stringify(Object.fromEntries(files)))

@@ -36,6 +36,7 @@ export const consoleCalls: Record<keyof Reads, 'GET'> & Record<keyof Writes, 'PO
   groups: 'GET',
   'team-links': 'GET',
   guests: 'GET',
+  statistics: 'GET',
   'group-members': 'GET',
   calls: 'GET',
   choices: 'GET',

@@ -231,6 +231,7 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await api('get-call-servers')
     const conference = { uid: uids[0], numbers: ['+4930123456', '+4930123457'] }
     await refused(api('dial-conference', conference, '', 'once'), 'CALL_NOT_ALLOWED')
+    await api('get-statistics')
     await refused(api('send-sms', { to: '+4930123456', text: 'a' }), 'BAD_REQUEST')
   }
 }

@@ -355,7 +355,12 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   },
   SEQUENCE: { name: 'orders', count: 100 },
   SEQUENCE_OK: { first: 1_001, count: 100 },
-  RENEW: { transferId: 't1', transferBootId: bootId, connections: 130 },
+  RENEW: {
+    transferId: 't1',
+    transferBootId: bootId,
+    connections: 130,
+    partitions: [{ partition: 'acme-', connections: 128 }]
+  },
   RENEW_OK: { leaseMs: 10_000 },
   DELIVER: { transferBootId: bootId, items: [{ connIds: [130, 131], page }], mark },
   NOTIFY: { transferBootId: bootId, items: [{ connIds: [130, 131], notice }] },

@@ -9,20 +9,64 @@ import type {
 } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { problemsOf } from '@ringset/server/services/control/problems.ts'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { exitCodes } from '../../failure.ts'
-import { type ClusterOptions, withCluster } from '../../options.ts'
+import { type ClusterOptions, wholeNumber, withCluster } from '../../options.ts'
 import { pictureOf } from '../../output/rates.ts'
+import { statisticsLines } from '../../output/statistics/statistics-lines.ts'
 import { statusLines } from '../../output/status-lines.ts'
-import { print, printJson } from '../../output/terminal.ts'
-import { sampleOf, withControl } from '../../target.ts'
+import { note, noteJson, print, printJson } from '../../output/terminal.ts'
+import { sampleOf, withApi, withControl } from '../../target.ts'
 
 /** Time for an election, or for a new leader to reach its followers. */
 const settleMs = 1_000
 
+interface StatusOptions extends ClusterOptions {
+  readonly history?: number
+  readonly until?: string
+  readonly set?: string
+  readonly tenant?: string
+  readonly csv?: true
+}
+
 export function configureStatus(command: Command): void {
-  withCluster(command, 'ringset status', 'ringset status --json')
-  command.action((options: ClusterOptions) => status(options))
+  command
+    .addOption(
+      new Option('--history [days]', 'show users, messages and bytes for each day, up to 731')
+        .preset('30')
+        .argParser(wholeNumber(1, 731))
+    )
+    .option('--until <date>', 'with --history: the last day in UTC (default: today)')
+    .option('--set <id>', 'with --history: only this set')
+    .option('--tenant <name>', 'with --history: only this tenant')
+    .addOption(new Option('--csv', 'with --history: print CSV').conflicts('json'))
+  withCluster(
+    command,
+    'ringset status',
+    'ringset status --json',
+    'ringset status --history',
+    'ringset status --history 31 --until 2027-03-31 --csv > march.csv'
+  )
+  command.action((options: StatusOptions) => {
+    if (options.history !== undefined) return history(options)
+    const stray = (['until', 'set', 'tenant', 'csv'] as const).find(name => name in options)
+    if (stray !== undefined) command.error(`error: --${stray} needs --history`)
+    return status(options)
+  })
+}
+
+async function history(options: StatusOptions): Promise<void> {
+  const { history: days, until, set, tenant } = options
+  const request = { days, until, set, tenant, format: options.csv && 'csv' }
+  const statistics = await withApi(options, api => api.getStatistics(request))
+  if (options.json) printJson(statistics)
+  else if (options.csv) for (const line of statistics.csv!.trimEnd().split('\r\n')) print(line)
+  else for (const line of statisticsLines(statistics)) print(line)
+  if (!statistics.isPartial) return
+  process.exitCode = exitCodes.degraded
+  const warning = 'a set does not respond, so the figures that it stores are missing'
+  if (options.json) noteJson({ warning })
+  else note(warning)
 }
 
 async function status(options: ClusterOptions): Promise<void> {

@@ -11,6 +11,7 @@ import { promiseChecks } from '../doctor/promise-checks.ts'
 import { publicExpiryMs } from '../doctor/security-checks.ts'
 import { impairedSets, unstableGroups } from '../doctor/service-checks.ts'
 import { type Resource, shortageRemedies, shortagesIn } from '../doctor/shortage-checks.ts'
+import { diskOutlooks, forecastRemedy, outlookText } from '../doctor/storage-checks.ts'
 import type { Observation } from './observer.ts'
 import { withoutSecrets } from './without-secrets.ts'
 
@@ -161,6 +162,11 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   ProcessStarved: shortageRule('processor'),
   SlowLink: shortageRule('link'),
   DiskAboveWatermark: rule('warning', 5, 'Enlarge it, or add a set.', watermark('disk', 'disk')),
+  DiskFillsUp: rule('warning', 60, sentence(forecastRemedy), ({ sample }) =>
+    diskOutlooks(sample)
+      .filter(({ isUrgent }) => isUrgent)
+      .map(outlook => [outlook.node, sentence(outlookText(outlook))])
+  ),
   DiskNearlyFull: rule(
     'critical',
     1,

@@ -14,6 +14,7 @@ import {
   keyFacts,
   listMembers,
   settingsFacts,
+  statisticsOf,
   tasksWithNames,
   userFacts,
   withNames
@@ -101,6 +102,7 @@ class ConsoleService {
         overview: ({ known }, operator) => this.#overview(known, operator),
         history: async ({ known }) =>
           historyColumns((await observer.look()).history.points(), known),
+        statistics: ({ name }) => statisticsOf(place, name),
         'past-alerts': () => this.#alerts.past(),
         doctor: () => this.#findings(),
         people: ({ name }) => findPeople(place, name),

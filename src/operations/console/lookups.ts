@@ -11,6 +11,7 @@ import type {
   ListPage,
   Person,
   SettingsFacts,
+  Statistics,
   Task,
   UserFacts
 } from './api/console-api.ts'
@@ -164,6 +165,17 @@ export async function groupFacts(
     memberCount,
     set: view.owner(view.slotOf(routingKey))?.setId ?? ''
   }
+}
+
+export async function statisticsOf(host: ConsoleHost, query: string): Promise<Statistics> {
+  const { days, set, tenant, format } = Object.fromEntries(new URLSearchParams(query))
+  const api = await host.api('')
+  return await api.getStatistics({
+    days: /^\d{1,3}$/.test(days ?? '') ? Number(days) : undefined,
+    set: set || undefined,
+    tenant: tenant || undefined,
+    format: format === 'csv' ? format : undefined
+  })
 }
 
 export async function keyFacts(observer: Observer): Promise<ApiKeyFacts[]> {

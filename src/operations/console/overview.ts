@@ -20,6 +20,7 @@ import { advise, connectionsWatermark } from '../autoscale/measured-load.ts'
 import { attentionOf } from '../doctor/cluster-checks.ts'
 import { promiseChecks } from '../doctor/promise-checks.ts'
 import { serviceOf } from '../doctor/service-checks.ts'
+import { diskOutlooks } from '../doctor/storage-checks.ts'
 import { hasBrokenInvariant } from './alert-rules.ts'
 import type {
   ClusterNode,
@@ -65,6 +66,7 @@ export function clusterFacts(
       members: membersOf(set.router, set)
     })),
     nodes,
+    disks: diskOutlooks(sample),
     usersOnline: running.reduce((sum, { id }) => sum + (history.newestOf(id).users ?? 0), 0),
     watermarks: {
       cpu: watermarks.cpuPercent / 100,

@@ -29,6 +29,7 @@ import { nodeKeys } from './security-checks.ts'
 import { serviceChecks } from './service-checks.ts'
 import { limitChecks, shortageChecks, shortagesIn } from './shortage-checks.ts'
 import { sinkChecks } from './sink-checks.ts'
+import { forecastChecks } from './storage-checks.ts'
 
 /** The arbiters log few entries, and each of them is a routing table. */
 const arbiterBehindMax = 20
@@ -88,6 +89,7 @@ export function clusterChecks(
     ...processes(sample),
     ...draining(sample),
     ...disks(sample, config),
+    ...forecastChecks(sample),
     ...damage(sample),
     ...settings(sample),
     ...promiseChecks(sample),
@@ -115,6 +117,7 @@ export function attentionOf(sample: ClusterSample, promises = promiseChecks(samp
     ...modeChecks(sample),
     ...invariants(sample),
     ...disks(sample, undefined),
+    ...forecastChecks(sample),
     ...clientPorts(sample).filter(({ level }) => level === 'fail'),
     ...nodeKeys(sample),
     ...settings(sample),

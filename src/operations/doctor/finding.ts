@@ -10,6 +10,21 @@ export interface Finding {
   readonly remedy: string
 }
 
+/** The forecast for one disk. */
+export interface DiskOutlook {
+  /** The first of the nodes that share the disk. */
+  readonly node: string
+  /** Names all of them, as in `m1` or `a1 and 8 other nodes`. */
+  readonly nodes: string
+  readonly freeBytes: number
+  /** Undefined in the first days. */
+  readonly growthBytesPerDay: number | undefined
+  /** Such as `full in about 19 days`. */
+  readonly forecast: string
+  /** The disk is full within 30 days, but is not full yet. */
+  readonly isUrgent: boolean
+}
+
 export const ok = (check: string, text: string): Finding => ({
   check,
   level: 'ok',
@@ -39,7 +54,7 @@ export function orOk(findings: readonly Finding[], check: string, text: string):
 /** Groups of checks that judge one subject by different figures. */
 const relatedChecks: readonly (readonly string[])[] = [
   ['resources', 'event-loops'],
-  ['disk-space', 'node-disks'],
+  ['disk-space', 'node-disks', 'disk-forecast'],
   ['config', 'configuration']
 ]
 

@@ -89,6 +89,8 @@ export interface DataFolder {
   restoredTableFile(nodeId: string): string
   /** The time of the newest backup. */
   lastBackupFile(nodeId: string): string
+  /** The daily use of the disk, for its forecast. */
+  diskHistoryFile(nodeId: string): string
 }
 
 /** Paths only; creates nothing. */
@@ -122,6 +124,7 @@ export function dataFolder(directory: string): DataFolder {
     nodeFolder,
     restoredTableFile: nodeId => join(nodeFolder(nodeId), 'restored-table'),
     lastBackupFile: nodeId => join(nodeFolder(nodeId), 'last-backup'),
+    diskHistoryFile: nodeId => join(nodeFolder(nodeId), 'disk-history.json'),
     placementFile: nodeId => join(nodeFolder(nodeId), 'placement.json'),
     nodeLogFile: nodeId => join(nodeFolder(nodeId), 'node.log')
   }

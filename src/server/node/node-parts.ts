@@ -5,6 +5,7 @@ import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import type { ClusterConfig, NodeConfig } from '#config/schema/schema.ts'
 import type { RequestLog } from '#services/adapters/events/request-log.ts'
 import type { NodeFaults } from './faults/node-faults.ts'
+import type { DiskForecast } from './guards/disk-forecast.ts'
 import type { DiskGuard } from './guards/disk-guard.ts'
 import type { ShortageGuard } from './guards/shortage-guard.ts'
 import type { LiveSettings } from './live-settings.ts'
@@ -31,6 +32,7 @@ export interface NodeParts {
   readonly network: PeerNetwork
   readonly runner: RoleRunner
   readonly disk: DiskGuard
+  readonly forecast: DiskForecast
   readonly shortages: ShortageGuard
   readonly promises: PromiseWatch
   readonly requestLog: RequestLog

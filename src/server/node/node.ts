@@ -33,6 +33,7 @@ import { RouteHandler } from './control/route-handler.ts'
 import { HopLog } from './faults/hop-log.ts'
 import { createNodeFaults } from './faults/node-faults.ts'
 import { crash } from './faults/process-faults.ts'
+import { DiskForecast } from './guards/disk-forecast.ts'
 import { DiskGuard } from './guards/disk-guard.ts'
 import { LagGuard, lagGuardOptions } from './guards/lag-guard.ts'
 import { RepairGuard } from './guards/repair-guard.ts'
@@ -59,6 +60,7 @@ import { buildRoles, type NodeRoles } from './roles.ts'
 import { Administration } from './services/administration.ts'
 import { EntryPoints, type StartConsole } from './services/entry-points.ts'
 import { EventExports, openRequestLog } from './services/event-exports.ts'
+import { recordStatistics, retainedBytes } from './services/set-statistics.ts'
 import { soleGroups } from './sole-groups.ts'
 import { TableCache } from './table-cache.ts'
 
@@ -128,10 +130,10 @@ export class Node implements RunningNode {
   readonly #placement: Placement
   readonly #runner: RoleRunner
   readonly #lagGuard: LagGuard
-  readonly #diskGuard: DiskGuard
   readonly #parts: NodeParts
   readonly #entryPoints: EntryPoints
   #guards: Periodic | undefined
+  #checkStatistics: (() => void) | undefined
   #database: Database | undefined
   #addresses: AddressBook | undefined
   #roles: NodeRoles | undefined
@@ -197,7 +199,6 @@ export class Node implements RunningNode {
       },
       onPeer: (endpoint, up, refused) => this.#runner.peer(endpoint, up, refused)
     })
-    this.#diskGuard = this.#guardDisk(config, clock)
     this.#parts = {
       config,
       settings,
@@ -211,7 +212,8 @@ export class Node implements RunningNode {
       keeper: this.#keeper,
       network: this.#network,
       runner: this.#runner,
-      disk: this.#diskGuard,
+      disk: this.#guardDisk(config, clock),
+      forecast: this.#forecastDisk(config, clock),
       shortages: this.#guardShortages(),
       promises: this.#watchPromises(settings, node, clock),
       requestLog: this.#openRequestLog(config, node, bootId, clock),
@@ -285,6 +287,13 @@ export class Node implements RunningNode {
       nowMs: clock.nowMs,
       handOver: () => this.#roles?.handOver(({ willing }) => willing) ?? []
     })
+  }
+
+  #forecastDisk(config: ClusterConfig, { wallMs }: Clock): DiskForecast {
+    const { dataDirectory, nodeId } = this.#options
+    const folder = dataFolder(dataDirectory)
+    const space = () => this.#parts.disk.space
+    return new DiskForecast({ folder, nodeId, config, log: this.#log, wallMs, space })
   }
 
   #watchPromises(settings: LiveSettings, node: NodeConfig, clock: Clock): PromiseWatch {
@@ -396,24 +405,15 @@ export class Node implements RunningNode {
       this.#roles = await buildRoles(this.#parts, this.#database)
       this.#addresses = new AddressBook(config, this.#network, this.#keeper, this.#placement)
       this.#keeper.onAdopted(() => this.#runner.tableAdopted())
-      await this.#diskGuard.check()
-      const repairGuard = this.#guardRepairs()
-      const rotation = this.#rotateLog()
+      await this.#parts.disk.check()
       const history = new History(this.#parts, this.#roles)
-      let checks = 0
-      this.#guards = new Periodic(guardMs, () => {
-        repairGuard.check()
-        history.check()
-        this.#parts.shortages.check()
-        if (++checks % idleDiskChecks !== 0 && this.#runner.isIdle && !this.#diskGuard.low) return
-        void this.#diskGuard.check()
-        void rotation.check()
-      })
+      this.#guards = this.#startGuards(this.#roles, history)
       await this.#network.listen()
       this.#runner.start()
       const routes = new RouteHandler(this.#parts)
       await this.#roles.listen(routes)
       const roles = this.#roles
+      this.#checkStatistics = recordStatistics(this.#parts, roles, routes)
       this.#administration = new Administration(this.#parts, routes, roles)
       await this.#entryPoints.start(this.#parts, this.#roles, routes, this.#administration)
       this.#exports = new EventExports(this.#parts)
@@ -425,6 +425,22 @@ export class Node implements RunningNode {
       await this.close()
       throw error
     }
+  }
+
+  #startGuards(roles: NodeRoles, history: History): Periodic {
+    const repairGuard = this.#guardRepairs()
+    const rotation = this.#rotateLog()
+    let checks = 0
+    return new Periodic(guardMs, () => {
+      repairGuard.check()
+      history.check()
+      this.#parts.shortages.check()
+      this.#checkStatistics?.()
+      void this.#parts.forecast.check(() => retainedBytes(this.#parts, roles))
+      if (++checks % idleDiskChecks !== 0 && this.#runner.isIdle && !this.#parts.disk.low) return
+      void this.#parts.disk.check()
+      void rotation.check()
+    })
   }
 
   /** Opens before the database: a long recovery must not look like a dead process. */

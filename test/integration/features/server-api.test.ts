@@ -472,7 +472,7 @@ const restrictions = /^(Remove|Mute|Unmute)GroupMembers|^DeclineGroupRequests/
 
 /** Other tests cover these. */
 const withoutNames =
-  /TeamLink|Call|^Import|^(GetKey|SendSms|SetAccountRole|List(Users|Groups|Accounts|Bots|Guests))$/
+  /TeamLink|Call|^Import|^(Get(Key|Statistics)|SendSms|SetAccountRole|List(Users|Groups|Accounts|Bots|Guests))$/
 
 /** A request within the tenant, except for the field `foreign`. */
 function requestOf({ fields }: DescMessage, foreign?: string): object {

@@ -196,6 +196,8 @@ const values: Readonly<Record<string, Values>> = {
   'SetBotCommands.uid': ({ caller }) => [caller.relation === 'bot' ? caller.uid : victimBot],
   'ImportMessages.messages': ({ uid, text }) => [[{ position: 1, from: uid, atMs: 1, text }]],
   'ImportUsers.users': always([{ id: 'U1', name: 'vera', uid: victim }]),
+  'GetStatistics.tenant': optional(always('acme')),
+  'GetStatistics.set': optional(always('s1')),
   'SendSms.to': always('+12025550100'),
   'DialConference.numbers': always(['+12025550100', '+12025550101']),
   'CreateBot.uid': always('acme-new:bot'),
@@ -223,7 +225,7 @@ const plainFields = new Set(
   sdkVersion environment rotates deviceKey deviceName ifNew isSaved hours link url download hasVideo
   number hasEncoder hasFailed pieces received action generation feed sdp showsText type
   disposition expires reader deviceClass poller passive typing clientId knownChecksum
-  deferred localTime timeZone ringSeconds maxDurationSeconds`.split(/\s+/)
+  deferred localTime timeZone ringSeconds maxDurationSeconds days until format`.split(/\s+/)
 )
 
 /** The holder of such a secret is no outsider, so the requests have a wrong one or none. */

@@ -19,6 +19,10 @@ const unmarked = {
   'Only the console and the control port return them, and no outsider has a role.': records(
     'audit-api local-audit audit-head sink-webhook own-key open-alert past-alert'
   ),
+  'They have only sums over many users. A key with a tenant gets those of its tenant.': [
+    ...words('daily-counts file-bytes'),
+    ...records('local-day local-day-users file-census')
+  ],
   'They have only hashes and secrets with which a caller is verified.': records(
     `passkey password-change factor-proof ticket provider-session known-source known-name
     local-address local-team-link push-address`
@@ -30,7 +34,7 @@ const unmarked = {
     ...records(`account-list group-name default-group local-deactivation deactivation-change
       deactivation-notice file-message file-session own-file file-usage local-call call-line
       push-devices quiet-hours stream-digests stream-end local-guest guest-change group-guest
-      permit dial-receipt`)
+      permit dial-receipt counted-files`)
   ],
   'They are other forms of marked data: for large sizes, imports, the archive or recovery.': [
     ...words(`group-bucket group-staged replaced-buckets replaced-bucket restatements base

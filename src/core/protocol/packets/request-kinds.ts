@@ -72,6 +72,10 @@ const connection = struct({ uid, route })
 const registration = struct({ uid, route, issuedAtMs: uint(), highWaterMark })
 const cursors = list(cursor, hardLimits.listItems)
 const watched = list(uid, hardLimits.watchedUsers)
+const partitions = added(
+  optional(list(record({ partition: text(hardLimits.uidBytes), connections: uint() }), 256)),
+  undefined
+)
 const counted = added(optional(bool()), undefined)
 const append = struct(
   {
@@ -238,11 +242,14 @@ export const requestKinds = {
     struct({ connections: uint() }),
     fromClients
   ),
-  /** A gateway's lease; kept in the leader's memory, not logged. */
+  /**
+   * A gateway's lease; kept in the leader's memory, not logged. `partitions` has the connections of
+   * users who are signed in, by `partitionOf`.
+   */
   ...request(
     'RENEW',
     80,
-    struct({ transferId: name, transferBootId: id48(), connections: uint() }),
+    struct({ transferId: name, transferBootId: id48(), connections: uint(), partitions }),
     struct({ leaseMs: uint() }),
     { clients: false, gateways: false, users: false, waits: false }
   )

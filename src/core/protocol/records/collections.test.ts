@@ -83,7 +83,11 @@ it('the stored keys of the collections do not change', () => {
     s/open-alert/
     s/sms-budget/
     s/past-alert/
-    s/stopped-task/"
+    s/stopped-task/
+    s/local-day/
+    s/local-day-users/
+    u/counted-files/
+    s/file-census/"
   `)
   expect(new Set(collections.map(({ name }) => name)).size).toBe(collections.length)
 })

@@ -10,6 +10,7 @@ import { indexRecords } from './index-records.ts'
 import { operatorRecords } from './operator-records.ts'
 import { personalRecords } from './personal-records.ts'
 import { scheduleRecords } from './schedule-records.ts'
+import { statisticsRecords } from './statistics-records.ts'
 import { teamRecords } from './team-records.ts'
 
 /** All collections of records. Access and the export of a user follow from this list. */
@@ -26,7 +27,8 @@ export const collections = [
   scheduleRecords,
   mqttRecords,
   indexRecords,
-  operatorRecords
+  operatorRecords,
+  statisticsRecords
 ].flatMap(group => Object.values<Declaration<unknown>>(group))
 
 const byName = new Map(collections.map(collection => [collection.name, collection]))

@@ -33,6 +33,7 @@ export const apiScopes = {
   'calls:read': 'list running calls and their members',
   'calls:write': 'end calls, and test their servers',
   'calls:dial': 'dial conferences of telephones; not part of `all`',
+  'statistics:read': 'see the daily numbers of users, messages and bytes',
   'sms:send': 'send text messages to phones; not part of `all`',
   'groups:read': 'see groups and their members',
   'groups:write': 'create, change and dissolve groups',

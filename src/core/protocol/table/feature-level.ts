@@ -62,7 +62,9 @@ export const featureLevels = {
   /** Accounts of guests, which an older node would serve like those of members. */
   guests: 7,
   /** Conferences of telephones, whose legs an older node would drop from the record. */
-  dialOuts: 7
+  dialOuts: 7,
+  /** Routers count messages, new users and the bytes of files. */
+  statistics: 7
 } as const
 
 /** The highest feature level that this program knows. */

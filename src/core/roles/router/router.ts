@@ -5,6 +5,7 @@ import { actorOf, type EndpointId, isFrom, routerEndpoint } from '#protocol/endp
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { type Packet, packet, priorities } from '#protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '#protocol/role.ts'
+import type { SetFigures } from '#protocol/statistics/set-figures.ts'
 import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '#raft/codec.ts'
 import type { ReplicaApi } from '#raft/replica/replica-api.ts'
 import type { RaftMessage } from '#raft/types.ts'
@@ -170,6 +171,7 @@ export class Router implements Role {
         this.#leader.online.connectionsChanged(slot, uid)
         this.#leader.delivery.connectionsChanged(slot, uid)
       },
+      wasConnected: (uid, wallMs) => this.#leader.activeUsers.add(uid, wallMs),
       largeGroupChanged: () => this.#leader.online.request(),
       indexed: (slot, uid) => {
         if (this.#ledTerm !== 0) this.#leader.orderBuilder.examine({ slot, uid })
@@ -338,6 +340,17 @@ export class Router implements Role {
   /** The gateways through which users count as online; empty unless this replica leads. */
   gatewayLeases(): { transfer: string; connections: number | undefined }[] {
     return this.#leader.leases.list()
+  }
+
+  /** The input of the daily statistics. Its methods return the present values. */
+  figures(): SetFigures {
+    const { machine, rows } = this.#parts
+    return {
+      counts: partition => machine.dailyCounts.of(rows, partition),
+      activeUsers: partition => this.#leader.activeUsers.of(partition),
+      fileBytes: partition => machine.records.fileBytes.of(rows, partition),
+      gateways: () => this.#leader.leases.reports()
+    }
   }
 
   /** What delays deletions; nothing unless this replica leads. */

@@ -1,6 +1,7 @@
 import { RingsetError } from '#base/errors.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import type { RouteClient } from '../route/route-client.ts'
+import type { ConnectionTable } from './connections/connection-table.ts'
 
 /**
  * One run of a gateway. Its `bootId` is part of all its routes, and a lease at the set's router
@@ -55,13 +56,18 @@ export class Instance {
     this.#onExpired()
   }
 
-  tick(connections: number): void {
+  tick(connections: Pick<ConnectionTable, 'size' | 'byPartition'>): void {
     const now = this.#env.nowMs()
     if (this.#renewing || now < this.#nextAtMs) return
     this.#renewing = true
     this.#nextAtMs = now + this.#renewMs
     const bootId = this.#bootId
-    const lease = { transferId: this.#transferId, transferBootId: bootId, connections }
+    const lease = {
+      transferId: this.#transferId,
+      transferBootId: bootId,
+      connections: connections.size,
+      partitions: connections.byPartition(this.#env.table().table)
+    }
     this.#route.request({ setId: this.#setId }, 'RENEW', lease, {
       deadlineMs: this.#renewMs * 2,
       priority: 1,

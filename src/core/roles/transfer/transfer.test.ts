@@ -382,7 +382,12 @@ describe('leaving', () => {
     const { transferBootId } = harness.transfer
     harness.transfer.tick()
     const [renew] = harness.take('RENEW')
-    expect(renew!.packet.payload).toEqual({ transferId: 't1', transferBootId, connections: 1 })
+    expect(renew!.packet.payload).toEqual({
+      transferId: 't1',
+      transferBootId,
+      connections: 1,
+      partitions: [{ partition: '', connections: 1 }]
+    })
     harness.refuse(renew!, 'TRANSFER_EXPIRED')
     expect(harness.transfer.transferBootId).not.toBe(transferBootId)
     expect(harness.links.take(connId, 'RECONNECT')).toHaveLength(1)

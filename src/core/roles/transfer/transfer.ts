@@ -212,7 +212,7 @@ export class Transfer implements TransferRole {
     this.#signIns.tick(nowMs)
     this.#ticks.tick(nowMs)
     this.#announcer.tick()
-    this.#instance.tick(this.#connections.size)
+    this.#instance.tick(this.#connections)
     this.departure.tick()
     this.#wheel.advance(nowMs, this.#due)
   }

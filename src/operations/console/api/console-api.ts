@@ -5,13 +5,14 @@
 
 import type { Alert, AuditEntry } from '@ringset/core/protocol/records/operator-records.ts'
 import type { ApiKey } from '@ringset/core/protocol/table/api-keys.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import type { TraceEvent } from '@ringset/server/services/control/control-source.ts'
 import type {
   HandlerView,
   RelayView,
   SinkView
 } from '@ringset/server/services/control/service-views.ts'
-import type { Finding } from '../../doctor/finding.ts'
+import type { DiskOutlook, Finding } from '../../doctor/finding.ts'
 import type { Action, ApiAction, Fault, Issue } from './orders.ts'
 
 /** Every call has this header, so a browser sends none from another site without asking first. */
@@ -249,6 +250,7 @@ export interface Overview {
   readonly arbiters: Group
   readonly sets: readonly Group[]
   readonly nodes: readonly ClusterNode[]
+  readonly disks: readonly DiskOutlook[]
   readonly usersOnline: number
   readonly watermarks: Readonly<Record<Resource, number>>
   /** 0: none. */
@@ -262,6 +264,9 @@ export interface Overview {
   /** Null unless `ringset up` has started the cluster. */
   readonly lab: (LabState & { readonly canCut: boolean }) | null
 }
+
+export type { DiskOutlook }
+export type Statistics = ApiResponse<'getStatistics'>
 
 /** Columns of equal length. Null: no value. */
 export interface History {
@@ -374,6 +379,8 @@ export interface Reads {
   readonly hello: Greeting
   readonly overview: Overview
   readonly history: History
+  /** The name is a query string: `days`, `set`, `tenant` and `format`. */
+  readonly statistics: Statistics
   readonly 'past-alerts': readonly Alert[]
   readonly doctor: readonly Finding[]
   readonly people: readonly Person[]

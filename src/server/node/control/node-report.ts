@@ -69,7 +69,7 @@ export class NodeReport {
       entries: entriesOf(config, node),
       publicUrl: config.entry.publicUrl ?? '',
       process: this.#process(),
-      metrics: this.#parts.metrics.snapshot(),
+      metrics: { ...this.#parts.metrics.snapshot(), ...this.#parts.forecast.metrics() },
       peerAddress: hostPort(node.host, node.peerPort),
       wallMs: clock.wallMs(),
       tableHash: view.contentHash,

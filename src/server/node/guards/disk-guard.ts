@@ -33,6 +33,7 @@ export class DiskGuard {
   readonly #space: (directory: string) => Promise<DiskSpace>
   #low = false
   #spareBytes = Number.POSITIVE_INFINITY
+  #usedBytes: number | undefined
   #checking = false
   #restUntilMs = Number.NEGATIVE_INFINITY
 
@@ -44,6 +45,12 @@ export class DiskGuard {
   /** Free space beyond the reserve. Infinite until it is known. */
   get spareBytes(): number {
     return this.#spareBytes
+  }
+
+  /** The result of the last check; undefined before the first one. */
+  get space(): { usedBytes: number; spareBytes: number } | undefined {
+    const usedBytes = this.#usedBytes
+    return usedBytes === undefined ? undefined : { usedBytes, spareBytes: this.#spareBytes }
   }
 
   /** Whether the disk is nearly full. */
@@ -71,6 +78,7 @@ export class DiskGuard {
     metrics.gauge('disk_free_bytes', freeBytes)
     metrics.gauge('disk_size_bytes', sizeBytes)
     this.#spareBytes = Math.max(0, freeBytes - reserveBytes)
+    this.#usedBytes = sizeBytes - freeBytes
     const low = freeBytes < reserveBytes + (this.#low ? reserveBytes * marginShare : 0)
     metrics.gauge('disk_nearly_full', Number(low))
     if (low !== this.#low) {

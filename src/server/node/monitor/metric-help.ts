@@ -23,6 +23,10 @@ export const metricHelp: Readonly<Record<string, string>> = {
   host_watermark_ratio: 'Share of a resource (cpu, memory, disk) above which an alert fires.',
   disk_size_bytes: 'Size of the file system of the data folder.',
   disk_free_bytes: 'Free space of the file system of the data folder.',
+  disk_growth_bytes_per_day:
+    'Usual daily growth of the disk. `disk` names the first of the nodes that share it.',
+  disk_full_in_ms:
+    'Forecast of the time until only the reserve is free, if that is within two years.',
   disk_nearly_full: '1 while the free space is below the reserve, and routers refuse messages.',
 
   raft_is_leader: '1 if this replica leads its group.',

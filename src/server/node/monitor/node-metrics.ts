@@ -35,6 +35,7 @@ export function nodeMetrics(
   addProcess(out)
   addHost(out, parts)
   addShortages(out, parts)
+  addForecast(out, parts)
   if (roles !== undefined) addPromises(out, parts)
   if (roles !== undefined) addRoles(out, roles, table)
   for (const { config: gateway, role } of roles?.transfers ?? []) {
@@ -81,6 +82,14 @@ function addShortages(out: Exposition, { shortages }: NodeParts): void {
     else if (resource === 'processor') out.gauge('starved_process_lag_ms', figure)
     else out.gauge(isHung ? 'hung_disk_write_ms' : 'slow_disk_write_ms', figure)
   }
+}
+
+/** These series exist only while their values are known. */
+function addForecast(out: Exposition, { forecast }: NodeParts): void {
+  const { diskName: disk = '', growthBytesPerDay, fullInMs } = forecast.current ?? {}
+  if (growthBytesPerDay === undefined) return
+  out.gauge('disk_growth_bytes_per_day', growthBytesPerDay, { disk })
+  if (fullInMs !== undefined) out.gauge('disk_full_in_ms', fullInMs, { disk })
 }
 
 function addPromises(out: Exposition, { promises }: NodeParts): void {

@@ -20,14 +20,22 @@ export function duration(ms: number): string {
 }
 
 export function bytes(value: number): string {
-  const power = Math.min(3, Math.floor(Math.log2(Math.max(1, value)) / 10))
-  const unit = ['B', 'KiB', 'MiB', 'GiB'][power]
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, value)) / 10))
+  const unit = ['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]
   return `${Number((value / 1_024 ** power).toPrecision(3))}\u00a0${unit}`
 }
 
 /** In the time zone of the browser. */
 export function clock(atMs: number): string {
   return new Date(atMs).toLocaleTimeString('en-GB')
+}
+
+/** A day in UTC, as `31 Mar 2027`, `31 Mar` or `Mar 2027`. */
+export function utcDay(atMs: number, omitted?: 'year' | 'day'): string {
+  const [, day, month, year] = new Date(atMs).toUTCString().split(' ')
+  return [omitted !== 'day' && Number(day), month, omitted !== 'year' && year]
+    .filter(Boolean)
+    .join(' ')
 }
 
 /** With the date, unless it is today. */

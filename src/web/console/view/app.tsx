@@ -14,12 +14,14 @@ import { OverviewPage } from './overview/overview.tsx'
 import { Badge, FailureNote, IconButton } from './parts.tsx'
 import { SettingsPage } from './settings.tsx'
 import { SignIn } from './sign-in.tsx'
+import { StatisticsPage } from './statistics.tsx'
 import { roles } from './team.tsx'
 import { GroupsPage, UsersPage } from './users.tsx'
 
 const pages = [
   { id: 'cluster', title: 'Cluster', Page: OverviewPage },
   { id: 'metrics', title: 'Metrics', Page: MetricsPage },
+  { id: 'statistics', title: 'Statistics', Page: StatisticsPage },
   { id: 'alerts', title: 'Alerts', Page: AlertsPage },
   { id: 'users', title: 'People', Page: UsersPage },
   { id: 'groups', title: 'Groups', Page: GroupsPage },

@@ -1,6 +1,6 @@
 import { useEffect, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
-import { clock } from '../model/format.ts'
+import { clock, utcDay } from '../model/format.ts'
 
 export interface Series {
   readonly label: string
@@ -14,6 +14,12 @@ export interface ChartProps {
   readonly atMs: readonly number[]
   readonly series: readonly Series[]
   readonly format: (value: number) => string
+  /** For the legend, if it has room for more digits than the axis. */
+  readonly formatExactly?: (value: number) => string
+  /** Each point is a day in UTC. */
+  readonly isDaily?: boolean
+  /** The values are numbers of bytes. */
+  readonly isSize?: boolean
   /** The period that is shown. */
   readonly fromMs: number
   readonly toMs: number
@@ -30,6 +36,10 @@ export interface ChartProps {
   }[]
 }
 
+const dayMs = 86_400_000
+const dayStepsMs = [1, 2, 7, 14, 30, 60, 90, 180, 365].map(days => days * dayMs)
+/** Steps of the axis that are round numbers of KiB, MiB and so on. */
+const binarySteps = Array.from({ length: 50 }, (_, power) => 2 ** power)
 const font = '12px "Hanken Grotesk Variable", system-ui, sans-serif'
 
 export function Chart(props: ChartProps) {
@@ -56,7 +66,9 @@ export function Chart(props: ChartProps) {
   }, [props.series.map(({ label }) => label).join()])
   useEffect(draw)
   const newest = props.series.map(({ label, values }) => {
-    return `${label}: ${props.format(values.findLast(value => value !== null) ?? 0)}`
+    const value = values.findLast(value => value !== null)
+    const { format, formatExactly = format } = props
+    return `${label}: ${value === undefined ? 'none' : formatExactly(value)}`
   })
   const label = `Chart of ${props.label}. Newest values: ${newest.join(', ')}`
   return <div class="chart" ref={holder} role="img" aria-label={label} />
@@ -71,7 +83,8 @@ function resolved(element: HTMLElement, colour: string): () => string {
 }
 
 function optionsOf(element: HTMLElement, latest: { readonly current: ChartProps }): uPlot.Options {
-  const { series, format, heightPx, bars = false } = latest.current
+  const { series, format, formatExactly = format, heightPx, bars = false } = latest.current
+  const { isDaily = false, isSize = false } = latest.current
   const line = { stroke: resolved(element, 'var(--tint)'), width: 1 }
   const axis = { stroke: resolved(element, 'var(--soft)'), font, ticks: { show: false } }
   const newestOf = (plot: uPlot, i: number) =>
@@ -86,6 +99,7 @@ function optionsOf(element: HTMLElement, latest: { readonly current: ChartProps 
     width: element.clientWidth,
     height: heightPx,
     ms: 1,
+    ...(isDaily && { tzDate: atMs => uPlot.tzDate(new Date(atMs), 'Etc/UTC') }),
     padding: [bars ? 22 : 12, 22, 0, 0],
     legend: { show: !bars, markers: { width: 0, fill: (_, i) => series[i - 1]?.colour ?? '' } },
     cursor: {
@@ -100,30 +114,50 @@ function optionsOf(element: HTMLElement, latest: { readonly current: ChartProps 
       y: { range: (_, __, max) => [0, Math.max(latest.current.leastMax, (max ?? 0) * 1.05)] }
     },
     axes: [
+      { ...axis, size: 26, grid: { show: false }, ...(isDaily ? dayAxis : timeAxis(bars)) },
       {
         ...axis,
-        size: 26,
-        space: bars ? 90 : 56,
-        grid: { show: false },
-        values: (_, times, __, ___, stepMs) =>
-          times.map(atMs => clock(atMs).slice(0, stepMs < 60_000 ? 8 : 5))
-      },
-      { ...axis, size: 58, space: 32, grid: line, values: (_, values) => values.map(format) }
+        size: 58,
+        space: 32,
+        grid: line,
+        ...(isSize && { incrs: binarySteps, size: 68 }),
+        values: (_, values) => values.map(format)
+      }
     ],
     series: [
-      { label: 'at', value: shown(clock) },
+      { label: isDaily ? 'on' : 'at', value: shown(isDaily ? utcDay : clock) },
       ...series.map(({ label, colour }) => ({
         label,
-        value: shown(format),
+        value: shown(formatExactly),
         stroke: resolved(element, colour),
         fill: resolved(element, bars ? colour : `color-mix(in srgb, ${colour} 9%, transparent)`),
         width: bars ? 0 : 1.5,
-        points: { show: false },
+        points: { show: false, ...(isDaily && { filter: loneIndexes, size: 5 }) },
         ...(bars && { paths: uPlot.paths.bars!({ size: [0.8, 6, 1] }) })
       }))
     ],
     hooks: { draw: [plot => drawMarks(plot, latest.current, element)] }
   }
+}
+
+const timeAxis = (bars: boolean): uPlot.Axis => ({
+  space: bars ? 90 : 56,
+  values: (_, times, __, ___, stepMs) =>
+    times.map(atMs => clock(atMs).slice(0, stepMs < 60_000 ? 8 : 5))
+})
+
+const dayAxis: uPlot.Axis = {
+  space: 60,
+  incrs: dayStepsMs,
+  values: (_, times, __, ___, stepMs) =>
+    times.map(atMs => utcDay(atMs, stepMs < 30 * dayMs ? 'year' : 'day'))
+}
+
+/** A value between two gaps has no line, so it gets a point. */
+function loneIndexes(plot: uPlot, series: number): number[] {
+  const values = [...plot.data[series]!]
+  const has = (i: number): boolean => typeof values[i] === 'number'
+  return [...values.keys()].filter(i => has(i) && !has(i - 1) && !has(i + 1))
 }
 
 function drawMarks(plot: uPlot, { marks = [], fromMs }: ChartProps, element: HTMLElement): void {

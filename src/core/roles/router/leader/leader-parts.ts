@@ -48,6 +48,7 @@ import { StorageQuota } from './retention/storage-quota.ts'
 import { RoomHome } from './rooms/room-home.ts'
 import { SessionRoutes } from './session-routes.ts'
 import type { SharedPorts } from './shared-ports.ts'
+import { ActiveUsers } from './statistics/active-users.ts'
 import { BranchStart } from './sync/branch-start.ts'
 import { ChangeIndex } from './sync/change-index.ts'
 import { StartTimes } from './sync/start-times.ts'
@@ -133,6 +134,7 @@ export function createLeaderParts(ports: LeaderPorts) {
   const puller = new GapPuller(parts, routes, proposals)
   const eraser = new Eraser(parts, proposals)
   const indexes = createIndexes(shared)
+  const activeUsers = new ActiveUsers(parts)
   const online = new OnlineUsers(parts)
   const fencing = createFencing(shared, ports)
   return {
@@ -144,9 +146,10 @@ export function createLeaderParts(ports: LeaderPorts) {
     ...fencing,
     groups,
     online,
+    activeUsers,
     rosters: new RosterUpkeep(shared, groups),
     ...indexes,
-    reads: new Reads({ ...shared, ...indexes, receipts, storage }),
+    reads: new Reads({ ...shared, ...indexes, receipts, storage, activeUsers }),
     // Messages are sent before the notices that refer to them.
     delivery: new Delivery(parts, routes, limits, online),
     notices,

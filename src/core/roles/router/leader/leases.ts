@@ -2,6 +2,7 @@ import { stretchedMs } from '#base/retry/recurring-lag.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { transferEndpoint } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
+import type { GatewayReport } from '#protocol/statistics/set-figures.ts'
 import { stallMs } from '#protocol/tick-plan.ts'
 import { writeCommand } from '../state/commands.ts'
 import { instanceId, instancesMax } from '../state/users/transfers.ts'
@@ -14,6 +15,7 @@ interface Lease {
   untilMs: number
   /** Undefined until the gateway has renewed the lease in this term. */
   connections: number | undefined
+  report?: GatewayReport
   expiring: boolean
 }
 
@@ -50,6 +52,11 @@ export class Leases {
     })
   }
 
+  /** The last renewal of each live instance that has renewed its lease in this term. */
+  reports(): Map<string, GatewayReport> {
+    return new Map([...this.#leases].flatMap(([id, { report }]) => (report ? [[id, report]] : [])))
+  }
+
   onLeadership(leading: boolean): void {
     this.#leases.clear()
     this.#lastTickMs = this.#ports.parts.env.nowMs()
@@ -82,7 +89,7 @@ export class Leases {
   }
 
   onRenew(from: EndpointId, request: Packet<'RENEW'>): void {
-    const { transferId, transferBootId, connections } = request.payload
+    const { transferId, transferBootId, connections, partitions = [] } = request.payload
     if (from !== transferEndpoint(transferId)) {
       this.#ports.replies.error(from, request, 'FORBIDDEN')
       return
@@ -98,6 +105,8 @@ export class Leases {
       return
     }
     this.granted(transferId, transferBootId, connections)
+    const lease = this.#leases.get(instanceId(transferId, transferBootId))
+    if (lease) lease.report = { renewals: (lease.report?.renewals ?? 0) + 1, partitions }
     this.evictions.renewed(from)
     this.#ports.replies.ok(from, request, 'RENEW_OK', { leaseMs: this.#leaseMs })
   }

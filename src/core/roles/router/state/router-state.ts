@@ -33,6 +33,7 @@ import { countMessage } from './sessions/session-state.ts'
 import { type SessionRow, Sessions } from './sessions/sessions.ts'
 import { timelineRows } from './sessions/timelines.ts'
 import { Divisions } from './splits/divisions.ts'
+import { DailyCounts } from './statistics/daily-counts.ts'
 import { Access } from './users/access.ts'
 import { Presence } from './users/presence.ts'
 import { StoredOrders } from './users/stored-orders.ts'
@@ -58,6 +59,8 @@ export interface MachineListener extends RecordListener {
   unregistered(route: Route): void
   /** A user has a new connection, or has lost one. */
   connectionsChanged?(slot: number, uid: string): void
+  /** A connection of this user has begun or ended at this time of the wall clock. */
+  wasConnected?(uid: string, wallMs: number): void
   /** A conversation was added to the index of a user. */
   indexed?(slot: number, uid: string): void
   /** These users have joined or left a group, or were introduced. Undefined: any user. */
@@ -90,6 +93,7 @@ export class RouterState {
   readonly branches: Branches
   readonly formerLogs: FormerLogs
   readonly history: SetHistory
+  readonly dailyCounts: DailyCounts
   readonly transfers: Transfers
   readonly presence: Presence
   readonly access: Access
@@ -131,6 +135,7 @@ export class RouterState {
     this.branches = new Branches(catalog)
     this.formerLogs = new FormerLogs(catalog)
     this.history = new SetHistory(catalog)
+    this.dailyCounts = new DailyCounts(catalog, this.history)
     this.transfers = new Transfers(catalog)
     this.presence = new Presence(catalog, this.transfers, (slot, uid) =>
       listener.connectionsChanged?.(slot, uid)

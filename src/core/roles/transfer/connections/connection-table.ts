@@ -1,3 +1,5 @@
+import { type PartitionConnections, partitionOf } from '#protocol/statistics/set-figures.ts'
+import type { SlotSpace } from '#protocol/table/slot-of.ts'
 import type { Connection } from './connection.ts'
 
 /** The connections of a gateway by id and by device. */
@@ -6,6 +8,9 @@ export class ConnectionTable {
   readonly #byDevice = new Map<string, Connection>()
   /** Number of open connections by uid. */
   readonly #ofUser = new Map<string, number>()
+  /** Number of open connections by their partition in `#space`. */
+  readonly #ofPartition = new Map<string, number>()
+  #space: SlotSpace | undefined
 
   /** Number of users with an open connection. */
   get users(): number {
@@ -15,6 +20,18 @@ export class ConnectionTable {
   /** The number of the open connections of a user. */
   countOf(uid: string): number {
     return this.#ofUser.get(uid) ?? 0
+  }
+
+  /** The open connections; undefined if there are none. Only a split makes it count them again. */
+  byPartition(space: SlotSpace | undefined): PartitionConnections[] | undefined {
+    if (space && (!this.#space || space.splits?.length !== this.#space.splits?.length)) {
+      this.#space = space
+      this.#ofPartition.clear()
+      for (const [uid, count] of this.#ofUser)
+        add(this.#ofPartition, partitionOf(uid, space), count)
+    }
+    if (this.#ofPartition.size === 0) return undefined
+    return [...this.#ofPartition].map(([partition, connections]) => ({ partition, connections }))
   }
 
   get size(): number {
@@ -60,10 +77,15 @@ export class ConnectionTable {
   }
 
   #countUser(uid: string, change: number): void {
-    const connections = (this.#ofUser.get(uid) ?? 0) + change
-    if (connections > 0) this.#ofUser.set(uid, connections)
-    else this.#ofUser.delete(uid)
+    add(this.#ofUser, uid, change)
+    if (this.#space) add(this.#ofPartition, partitionOf(uid, this.#space), change)
   }
+}
+
+function add(counts: Map<string, number>, key: string, change: number): void {
+  const count = (counts.get(key) ?? 0) + change
+  if (count > 0) counts.set(key, count)
+  else counts.delete(key)
 }
 
 const keyOf = (connection: Connection): string =>

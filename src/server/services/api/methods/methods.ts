@@ -11,6 +11,7 @@ import { profileMethods } from './profile-methods.ts'
 import { roomMethods } from './room-methods.ts'
 import { scheduleMethods } from './schedule-methods.ts'
 import { smsMethods } from './sms-methods.ts'
+import { statisticsMethods } from './statistics-methods.ts'
 import { syncMethods } from './sync-methods.ts'
 import { userMethods } from './user-methods.ts'
 
@@ -27,6 +28,7 @@ export const methods: Methods = {
   ...groupMethods,
   ...callMethods,
   ...smsMethods,
+  ...statisticsMethods,
   ...profileMethods,
   ...roomMethods
 }

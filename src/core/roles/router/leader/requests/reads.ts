@@ -2,7 +2,7 @@ import { FairQueue } from '#base/collections/fair-queue.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
-import { isFrom } from '#protocol/endpoint.ts'
+import { actorOf, isFrom } from '#protocol/endpoint.ts'
 import { answerTo, type KindName, type PayloadOf } from '#protocol/packets/kinds.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import { checkUid, isGroup } from '#protocol/session.ts'
@@ -35,6 +35,7 @@ import { storageOf } from '../retention/storage-quota.ts'
 import { checkOpenSearch, checkSearch, search, searchOpenGroups } from '../search/search.ts'
 import type { Wait } from '../search/searched-session.ts'
 import type { SessionRoutes } from '../session-routes.ts'
+import type { ActiveUsers } from '../statistics/active-users.ts'
 import type { SyncPorts } from '../sync/device-sync.ts'
 import { DeviceSync } from '../sync/device-sync.ts'
 import { MessagePages } from '../sync/message-pages.ts'
@@ -63,6 +64,7 @@ type ReadPacket = Packet<(typeof readKinds)[number]>
 
 interface ReadHandlers extends SyncPorts {
   readonly storage: StorageQuota
+  readonly activeUsers: ActiveUsers
   readonly orders: OrderCache
   readonly orderBuilder: OrderBuilder
 }
@@ -106,6 +108,7 @@ export class Reads {
   readonly #proposals: Proposals
   readonly #receipts: Receipts
   readonly #storage: StorageQuota
+  readonly #activeUsers: ActiveUsers
   readonly #history: HistoryAnswers
   readonly #sync: DeviceSync
   readonly #conversations: ConversationList
@@ -134,6 +137,7 @@ export class Reads {
     this.#proposals = proposals
     this.#receipts = receipts
     this.#storage = handlers.storage
+    this.#activeUsers = handlers.activeUsers
     const pages = new MessagePages(parts, limits)
     this.#history = new HistoryAnswers(handlers, pages)
     this.#sync = new DeviceSync(handlers, pages)
@@ -351,7 +355,11 @@ export class Reads {
 
   #steps(from: EndpointId, request: LongRead): NonNullable<DueRead['rest']> {
     if (request.kind === 'HISTORY_READ') return this.#history.answer(from, request.payload)
-    if (request.kind === 'SYNC') return this.#sync.answer(request.payload)
+    if (request.kind === 'SYNC') {
+      const isHeartbeat = actorOf(from) === 'user'
+      if (isHeartbeat) this.#activeUsers.add(request.payload.uid, this.#parts.env.wallMs())
+      return this.#sync.answer(request.payload)
+    }
     if (request.kind === 'CONVERSATIONS') return this.#conversations.page(request.payload)
     if (request.kind === 'RECORDS_READ') return readRecords(this.#parts, from, request.payload)
     if (request.kind === 'RECORDS_FIND') return findLocalRecords(this.#parts, request.payload)

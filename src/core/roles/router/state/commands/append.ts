@@ -290,7 +290,10 @@ function executeAppend(
   applyMessage(state, entry, row, localMembers, msgid, stored)
   attach?.(msgid)
   if (permit !== undefined) state.permits.use(entry, row, permit, msgid)
-  if (kind === messageKinds.content) state.history.count(rows, targetSets.length > 0)
+  if (kind === messageKinds.content) {
+    state.history.count(rows, targetSets.length > 0)
+    state.dailyCounts.addMessage(entry, session)
+  }
   state.dedup.add(seen, clientMsgId, msgid, order?.window ?? defaultWindow)
   if (order) advanceStream(streams, order, wallMs)
   state.dedup.save(seen)

@@ -131,7 +131,7 @@ export function publishMessage(
   if (isGroup(row.session)) changeGroup(state, entry, row, message)
   else {
     state.sessions.markWarm(row)
-    state.members.index(entry.rows, row, localMembers, entry.space)
+    state.members.index(entry, row, localMembers)
     if (message.header?.thread) reportInvolved(state, entry, row, involvedBy(row.session, message))
   }
   state.count(row, message)
@@ -230,7 +230,10 @@ export function introduceMember(
   const listing = copies.listing(rows, slot, uid, row.session)
   if (listing.listed) return false
   copies.listings.touch(Object.assign(listing, { listed: true }))
-  if (users.add(rows, slot, uid, row.session)) counters.add(rows, 'users', 1)
+  if (users.add(rows, slot, uid, row.session)) {
+    counters.add(rows, 'users', 1)
+    state.dailyCounts.addUser(entry, uid)
+  }
   noteNewGroup(state, entry, { slot, owner: uid })
   const isNew = copies.addSlot(rows, row, slot)
   const member = groups.member(rows, row, uid)
@@ -252,11 +255,11 @@ export function introduceMember(
  */
 export function introduceSession(
   state: RouterState,
-  { rows, space }: AppliedEntry,
+  entry: AppliedEntry,
   row: SessionRow,
   localMembers: number
 ): void {
-  if (!state.members.index(rows, row, localMembers, space)) return
-  const message = readMessage(rows, row, row.latest)
+  if (!state.members.index(entry, row, localMembers)) return
+  const message = readMessage(entry.rows, row, row.latest)
   if (message !== undefined) state.appended(row, row.latest, message)
 }

@@ -248,7 +248,7 @@ function extendCopy(
     if (!gaps.open(rows, slot, session, msgid, localMembers)) return 'wait'
     // The session must be in the index of its members if their slot moves, or if the session's
     // home arrives here, before the gap is filled.
-    members.index(rows, row, localMembers, space)
+    members.index(entry, row, localMembers)
     return 'done'
   }
   applyMessage(state, entry, row, localMembers, msgid, timelineRow(message))

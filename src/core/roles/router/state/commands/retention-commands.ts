@@ -261,7 +261,7 @@ export const retentionCommands = {
       const row = state.sessions.get(rows, slot, session)
       const isNeeded = isGroup(session) ? state.copies.isNeeded(rows, row) : localMembers !== 0
       if (!isNeeded || state.members.leaving(rows, row, localMembers, space)) return done
-      if (takeBase(state, entry, row, base)) state.members.index(rows, row, localMembers, space)
+      if (takeBase(state, entry, row, base)) state.members.index(entry, row, localMembers)
       return done
     }
   })

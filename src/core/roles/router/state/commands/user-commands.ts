@@ -31,7 +31,9 @@ export const userCommands = {
       const route = { ...fields.route, signInId: issuedAtMs }
       const result = presence.register(rows, slot, uid, route, devicesMax)
       reportPresence(state, entry, fields, 'replaced')
-      if ('replaced' in result) listener.registered(route, result.replaced)
+      if (!('replaced' in result)) return result
+      listener.registered(route, result.replaced)
+      listener.wasConnected?.(uid, entry.wallMs)
       return result
     }
   }),
@@ -65,6 +67,7 @@ export const userCommands = {
       reportPresence(state, entry, { slot, uid }, 'lost')
       const removed = state.presence.unregister(entry.rows, slot, uid, route)
       reportPresence(state, entry, { slot, uid }, 'closed')
+      if (removed) state.listener.wasConnected?.(uid, entry.wallMs)
       return { removed }
     }
   }),

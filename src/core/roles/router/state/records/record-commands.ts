@@ -1,8 +1,12 @@
 import { list, struct, uint } from '#base/fields.ts'
 import { recordLimits, recordWrite } from '#protocol/packets/record-kinds.ts'
+import { encodeValue, keyIn } from '#protocol/records/declaration.ts'
+import { fileRecords } from '#protocol/records/file-records.ts'
+import { partitionOf } from '#protocol/statistics/set-figures.ts'
 import { featureLevels } from '#protocol/table/feature-level.ts'
 import { type AppliedEntry, commandError, owned, ownerCommand } from '../commands/command.ts'
 import type { RouterState } from '../router-state.ts'
+import { countedFilesKey } from '../statistics/file-bytes.ts'
 import { followGuestRecord } from '../users/guests.ts'
 import type { Write } from './records.ts'
 
@@ -30,6 +34,24 @@ export const recordCommands = {
 
 function applyWrite(state: RouterState, write: Write, entry: AppliedEntry): { isApplied: boolean } {
   const isApplied = state.records.write(entry, write)
-  if (isApplied) followGuestRecord(state, entry, write)
+  if (isApplied) {
+    followGuestRecord(state, entry, write)
+    followFileUsage(state, entry, write)
+  }
   return { isApplied }
+}
+
+const fileUsageKey = keyIn(fileRecords.usage)
+
+/**
+ * Copies the file usage of a user to the record that `FileBytes` adds up. The usage itself cannot
+ * be added up, because it does not say whether it was written before the counting began.
+ */
+function followFileUsage(state: RouterState, entry: AppliedEntry, write: Write): void {
+  if (!write.changes.some(({ key }) => key === fileUsageKey)) return
+  if (!state.dailyCounts.isCounting(entry.rows)) return
+  const usage = state.records.get(entry.rows, write, fileUsageKey)
+  const partition = partitionOf(write.owner, entry.space)
+  const value = usage && encodeValue({ partition, sizeBytes: Number(usage.value.toString()) })
+  state.records.put(entry, write, countedFilesKey, value && { value, dueAtMs: 0, isTask: false })
 }

@@ -13,6 +13,7 @@ import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import type { RowOwner } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { StoredKeys } from '../rows/stored-keys.ts'
+import { countedFilesKey, FileBytes } from '../statistics/file-bytes.ts'
 import { Deactivated } from '../users/deactivated.ts'
 import { collectionPrefixOf, RecordCounts } from './record-counts.ts'
 
@@ -79,6 +80,7 @@ interface WritesRow extends Row {
 /** The records of the services (docs/internals/records.md). Their rows are not cached. */
 export class Records {
   readonly deactivated: Deactivated
+  readonly fileBytes: FileBytes
   readonly #counts: RecordCounts
   readonly #writes: SlotTable<WritesRow>
   readonly #listener: RecordListener
@@ -89,6 +91,7 @@ export class Records {
     this.#keys = keys
     this.#listener = listener
     this.deactivated = new Deactivated(catalog)
+    this.fileBytes = new FileBytes(catalog)
     this.#counts = new RecordCounts(catalog)
     catalog.addSlotRows({
       ...recordRows,
@@ -195,6 +198,7 @@ export class Records {
       if (row === undefined) rows.delete(indexKey)
       else rows.put(indexKey, storedRow(localRows, Buffer.alloc(0)))
     }
+    if (key === countedFilesKey) this.fileBytes.replace(rows, jsonOf(rows.get(rowKey)), jsonOf(row))
     const oldMs = dueOf(rows.get(rowKey))
     const newMs = dueOf(row)
     if (oldMs === newMs) return
@@ -206,6 +210,9 @@ export class Records {
     this.#listener.recordDue?.(newMs)
   }
 }
+
+const jsonOf = (row: Buffer | undefined): Buffer | undefined =>
+  row && decodeRow(recordRows, row).content.value
 
 const dueOf = (row: Buffer | undefined): number =>
   row === undefined ? 0 : decodeRow(recordRows, row).content.dueAtMs

@@ -3,6 +3,7 @@ import { type SlotSpace, slotOfKey } from '#protocol/table/slot-of.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { CountersTable } from '../counters.ts'
 import type { Ownership } from '../ownership.ts'
+import type { CountedEntry, DailyCounts } from '../statistics/daily-counts.ts'
 import type { UserIndex } from '../users/user-index.ts'
 import type { SessionRow, Sessions } from './sessions.ts'
 
@@ -10,6 +11,7 @@ interface Tables {
   readonly ownership: Ownership
   readonly sessions: Sessions
   readonly users: UserIndex
+  readonly dailyCounts: DailyCounts
   readonly counters: CountersTable
   readonly orders: { note(row: SessionRow): void }
 }
@@ -26,9 +28,10 @@ export class Members {
    * Adds the session to the index of those `localMembers` that do not have it yet.
    * @returns false if all have it.
    */
-  index(rows: Rows, row: SessionRow, localMembers: number, space: SlotSpace): boolean {
+  index(entry: CountedEntry, row: SessionRow, localMembers: number): boolean {
     if ((localMembers & ~row.localMembers) === 0 || isGroup(row.session)) return false
-    const { sessions, users, counters, orders } = this.#tables
+    const { sessions, users, counters, dailyCounts, orders } = this.#tables
+    const { rows, space } = entry
     sessions.touch(row)
     orders.note(row)
     const parts = parseSession(row.session)
@@ -39,7 +42,9 @@ export class Members {
       row.localMembers |= bit
       // A conversation with oneself has the same member twice.
       if (i > 0 && members[0] === uid && (row.localMembers & 1) !== 0) continue
-      if (users.add(rows, slotOfKey(uid, space), uid, row.session)) counters.add(rows, 'users', 1)
+      if (!users.add(rows, slotOfKey(uid, space), uid, row.session)) continue
+      counters.add(rows, 'users', 1)
+      dailyCounts.addUser(entry, uid)
     }
     return true
   }

@@ -1,0 +1,85 @@
+import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
+
+/** A part of the stored format. With one character for each register, a sketch fits a record. */
+const registerCount = 3_600
+/** A register has a value from 0 to this one, and its text has a letter for each value above 0. */
+const rankMax = 26
+const beforeLetters = 'A'.charCodeAt(0) - 1
+/** Makes the rank of a uid independent of its register. */
+const rankSalt = 0x9e3779b9
+
+/** The relative standard error of `UserSketch.estimate`. It is lower for a few thousand users. */
+export const sketchError = 1.04 / Math.sqrt(registerCount)
+
+/**
+ * Estimates the number of distinct users, without their uids: a HyperLogLog (Flajolet, Fusy,
+ * Gandouet and Meunier 2007). Adding a user again, or merging a sketch again, has no effect.
+ */
+export class UserSketch {
+  readonly #registers = new Uint8Array(registerCount)
+
+  /** The inverse of `toText`. Ignores characters that are not part of the format. */
+  static fromText(text: string): UserSketch {
+    const sketch = new UserSketch()
+    let at = 0
+    let zeros = 0
+    for (let i = 0; i < text.length; i++) {
+      const code = text.charCodeAt(i)
+      if (code >= 0x30 && code <= 0x39) zeros = 10 * zeros + code - 0x30
+      else if (code > beforeLetters && code <= beforeLetters + rankMax) {
+        at += zeros
+        zeros = 0
+        sketch.#registers[at++] = code - beforeLetters
+      }
+    }
+    return sketch
+  }
+
+  add(uid: string): void {
+    const state = extendHash(emptyHash, uid)
+    const at = hashValue(state) % registerCount
+    const rank = Math.min(Math.clz32(hashValue(state ^ rankSalt)) + 1, rankMax)
+    if (rank > this.#registers[at]!) this.#registers[at] = rank
+  }
+
+  /** Adds the users of another sketch to this one, and returns this one. */
+  merge(other: UserSketch): this {
+    const [own, others] = [this.#registers, other.#registers]
+    for (let i = 0; i < registerCount; i++) if (others[i]! > own[i]!) own[i] = others[i]!
+    return this
+  }
+
+  /**
+   * The number of users, by the improved estimator of Ertl 2017 ("New cardinality estimation
+   * algorithms for HyperLogLog sketches"). Its correction for full registers is omitted, because
+   * it matters only above a billion users.
+   */
+  estimate(): number {
+    const counts = new Uint32Array(rankMax + 1)
+    for (const rank of this.#registers) counts[rank]!++
+    if (counts[0] === registerCount) return 0
+    let sum = registerCount * sigma(counts[0]! / registerCount)
+    for (let rank = 1; rank <= rankMax; rank++) sum += counts[rank]! / 2 ** rank
+    return Math.round(registerCount ** 2 / (2 * Math.LN2 * sum))
+  }
+
+  /** A letter for each register above 0, after the decimal number of the empty ones before it. */
+  toText(): string {
+    let text = ''
+    let zeros = 0
+    for (const rank of this.#registers) {
+      if (rank > 0) text += `${zeros || ''}${String.fromCharCode(beforeLetters + rank)}`
+      zeros = rank > 0 ? 0 : zeros + 1
+    }
+    return text
+  }
+}
+
+/** The series x + Σ x^(2^k) · 2^(k−1), for k from 1. @param share from 0 to less than 1. */
+function sigma(share: number): number {
+  let sum = share
+  for (let power = share ** 2, weight = 1; power > 0; power **= 2, weight *= 2) {
+    sum += power * weight
+  }
+  return sum
+}

@@ -1,0 +1,40 @@
+import { countedDays, dayOf, partitionOf } from '#protocol/statistics/set-figures.ts'
+import { UserSketch } from '#protocol/statistics/user-sketch.ts'
+import type { RouterParts } from '../admission.ts'
+
+/**
+ * The users who were connected on each of the last days, in memory. Every replica notes the
+ * beginning and the end of connections, so that a new leader has what the former one had not
+ * saved yet. The leader also notes heartbeats, for connections that last all day.
+ */
+export class ActiveUsers {
+  readonly #env: RouterParts['env']
+  readonly #byPartition = new Map<string, Map<number, UserSketch>>()
+
+  constructor({ env }: RouterParts) {
+    this.#env = env
+  }
+
+  /** A user who was active stays so, whichever replica leads. */
+  onLeadership(): void {}
+
+  /** The sketches by day. */
+  of(partition: string): ReadonlyMap<number, UserSketch> {
+    return this.#byPartition.get(partition) ?? new Map()
+  }
+
+  add(uid: string, wallMs: number): void {
+    const { table } = this.#env.table()
+    const partition = table === undefined ? '' : partitionOf(uid, table)
+    const day = dayOf(wallMs)
+    const sketch = this.#byPartition.get(partition)?.get(day) ?? this.#begin(partition, day)
+    sketch.add(uid)
+  }
+
+  #begin(partition: string, day: number): UserSketch {
+    const sketch = new UserSketch()
+    const days = [...this.of(partition), [day, sketch] as const].slice(-countedDays)
+    this.#byPartition.set(partition, new Map(days))
+    return sketch
+  }
+}

@@ -1,0 +1,42 @@
+import { struct, uint } from '#base/fields.ts'
+import { keyIn, recordFields } from '#protocol/records/declaration.ts'
+import { statisticsRecords } from '#protocol/records/statistics-records.ts'
+import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { GroupTable, type RowReader } from '../rows/row-table.ts'
+
+export const countedFilesKey = keyIn(statisticsRecords.countedFiles)
+
+/**
+ * For each partition, the sum of the records `countedFiles` in this set. It follows each write of
+ * such a record, also that of a slot move. They exist only from `featureLevels.statistics` on.
+ */
+export class FileBytes {
+  readonly #table: GroupTable<Row & { sizeBytes: number }>
+
+  constructor(catalog: RowCatalog) {
+    this.#table = new GroupTable<Row & { sizeBytes: number }>(catalog, {
+      name: 'file-bytes',
+      version: 1,
+      blank: key => ({ key, dirty: false, sizeBytes: 0 }),
+      ...storedAs(struct({ sizeBytes: uint() }))
+    })
+  }
+
+  of(rows: RowReader, partition: string): number {
+    return this.#table.peek(rows, partition).sizeBytes
+  }
+
+  /** The value of a record changes. Undefined stands for a record that does not exist. */
+  replace(rows: RowReader, before: Buffer | undefined, after: Buffer | undefined): void {
+    if (before !== undefined) this.#add(rows, before, -1)
+    if (after !== undefined) this.#add(rows, after, 1)
+  }
+
+  #add(rows: RowReader, value: Buffer, sign: 1 | -1): void {
+    const { partition, sizeBytes = 0 } = recordFields(statisticsRecords.countedFiles, value) ?? {}
+    if (typeof partition !== 'string' || !Number.isSafeInteger(sizeBytes)) return
+    const row = this.#table.ofGroup(rows, partition)
+    row.sizeBytes = Math.min(Math.max(row.sizeBytes + sign * sizeBytes, 0), 2 ** 53 - 1)
+    this.#table.touch(row)
+  }
+}

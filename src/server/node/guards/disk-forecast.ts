@@ -1,0 +1,158 @@
+import { readdir, readFile, rename, stat, writeFile } from 'node:fs/promises'
+import { hostname } from 'node:os'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { emptyHash, extendHash, hashValue } from '@ringset/core/base/text-hash.ts'
+import { timeUnits } from '@ringset/core/base/units/units.ts'
+import { dayOf } from '@ringset/core/protocol/statistics/set-figures.ts'
+import type { DataFolder } from '#config/data-folder.ts'
+import { type DiskHistory, diskHistory } from '#config/disk-history.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import { textOf } from '#config/text-of.ts'
+import { type DiskSample, daysUntilFull, growthDays, growthPerDay } from './disk-growth.ts'
+
+const sampleEveryMs = timeUnits.h
+/** After a longer outage, the former growth says little. */
+const sampleAgeMaxDays = 2 * growthDays
+/** A later date is not reported. */
+const horizonDays = 730
+
+export interface DiskForecastOptions {
+  readonly folder: DataFolder
+  readonly nodeId: string
+  /** Changes in place. */
+  readonly config: { readonly retention: Retention }
+  readonly log: Log
+  wallMs(): number
+  /** Undefined until it is measured. `spareBytes` is the free space above the reserve. */
+  space(): { readonly usedBytes: number; readonly spareBytes: number } | undefined
+}
+
+type Retention = Pick<ClusterConfig['retention'], 'maxAgeMs' | 'tenants'>
+
+export interface Forecast {
+  /** Equal for the nodes that share a file system. It may change when the machine restarts. */
+  readonly diskId: number
+  /** The first of the nodes in this data folder that share it. */
+  readonly diskName: string
+  /** Undefined while there are too few samples. */
+  readonly growthBytesPerDay: number | undefined
+  /** The time until only the reserve is free. Undefined if that is unknown, or over two years. */
+  readonly fullInMs: number | undefined
+}
+
+/**
+ * Keeps a daily sample of the disk in the folder of the node, and says when the disk is full. It
+ * needs no other process, so it also works on a node without routers, and while a set is down.
+ */
+export class DiskForecast {
+  readonly #options: DiskForecastOptions
+  #samples: readonly DiskSample[] | undefined
+  #last: { diskId: number; diskName: string; retainedBytes: number } | undefined
+  #sampledAtMs = Number.NEGATIVE_INFINITY
+  #isSampling = false
+
+  constructor(options: DiskForecastOptions) {
+    this.#options = options
+  }
+
+  /** By the present free space and the present retention. Undefined before the first sample. */
+  get current(): Forecast | undefined {
+    const space = this.#options.space()
+    if (this.#last === undefined || space === undefined) return undefined
+    const { diskId, diskName, retainedBytes } = this.#last
+    const samples = this.#samples ?? []
+    const retentionDays = retentionMsOf(this.#options.config.retention) / timeUnits.d
+    const days = daysUntilFull(samples, { ...space, retainedBytes, retentionDays })
+    return {
+      diskId,
+      diskName,
+      growthBytesPerDay: growthPerDay(samples, 'usedBytes'),
+      fullInMs: days <= horizonDays ? Math.round(days * timeUnits.d) : undefined
+    }
+  }
+
+  /** `current` for the status of the node, without the figures that are unknown. */
+  metrics(): Record<string, number> {
+    const { diskId, growthBytesPerDay, fullInMs } = this.current ?? {}
+    return {
+      ...(diskId !== undefined && { disk_id: diskId }),
+      ...(growthBytesPerDay !== undefined && { disk_growth_bytes_per_day: growthBytesPerDay }),
+      ...(fullInMs !== undefined && { disk_full_in_ms: fullInMs })
+    }
+  }
+
+  /**
+   * Takes a sample if one is due. It never rejects.
+   * @param ownBytes the size of the data of this node to which retention applies.
+   */
+  async check(ownBytes: () => number): Promise<void> {
+    const atMs = this.#options.wallMs()
+    const space = this.#options.space()
+    if (this.#isSampling || !space || Math.abs(atMs - this.#sampledAtMs) < sampleEveryMs) return
+    this.#sampledAtMs = atMs
+    this.#isSampling = true
+    try {
+      await this.#sample(atMs, space.usedBytes, ownBytes())
+    } catch (error) {
+      this.#options.log.warn('disk_history_not_saved', { error })
+    } finally {
+      this.#isSampling = false
+    }
+  }
+
+  async #sample(atMs: number, usedBytes: number, ownBytes: number): Promise<void> {
+    const { folder, nodeId } = this.#options
+    const diskId = await diskIdOf(folder.nodeFolder(nodeId))
+    const others = await this.#othersOn(diskId, atMs)
+    const retainedBytes = others.reduce((sum, other) => sum + other.ownBytes, ownBytes)
+    const day = dayOf(atMs)
+    const known = this.#samples ?? (await this.#read(nodeId))?.samples ?? []
+    const earlier = known.filter(one => one.day < day && one.day >= day - sampleAgeMaxDays)
+    // Compactions and backups need space only for a while, so the lowest use of a day counts.
+    const lower = known.find(one => one.day === day && one.usedBytes <= usedBytes)
+    const samples = [...earlier.slice(-growthDays), lower ?? { day, usedBytes, retainedBytes }]
+    const diskName = [nodeId, ...others.map(({ id }) => id)].sort()[0]!
+    this.#samples = samples
+    this.#last = { diskId, diskName, retainedBytes }
+    const path = folder.diskHistoryFile(nodeId)
+    const file: DiskHistory = { atMs, ownBytes, samples }
+    await writeFile(`${path}.new`, JSON.stringify(file), { mode: 0o600, flush: true })
+    await rename(`${path}.new`, path)
+  }
+
+  /** The other nodes of the data folder that have used this disk within the last day. */
+  async #othersOn(diskId: number, atMs: number): Promise<(DiskHistory & { id: string })[]> {
+    const { folder, nodeId } = this.#options
+    const others = []
+    for (const id of await readdir(folder.nodesFolder)) {
+      const file = id === nodeId ? undefined : await this.#read(id)
+      const isRecent = file !== undefined && Math.abs(atMs - file.atMs) <= timeUnits.d
+      if (isRecent && (await diskIdOf(folder.nodeFolder(id))) === diskId) {
+        others.push({ ...file, id })
+      }
+    }
+    return others
+  }
+
+  /** A missing or damaged file is an empty history. */
+  async #read(nodeId: string): Promise<DiskHistory | undefined> {
+    try {
+      const text = await readFile(this.#options.folder.diskHistoryFile(nodeId), 'utf8')
+      return diskHistory.parse(JSON.parse(text))
+    } catch {
+      return undefined
+    }
+  }
+}
+
+/** The longest of the policies by age. Infinite if the cluster or a tenant has none. */
+function retentionMsOf({ maxAgeMs, tenants }: Retention): number {
+  const ages = [maxAgeMs, ...tenants.map(tenant => tenant.maxAgeMs)]
+  return Math.max(...ages.map(ageMs => ageMs || Number.POSITIVE_INFINITY))
+}
+
+/** Containers on one machine have different hostnames, but the boot id of their common kernel. */
+async function diskIdOf(directory: string): Promise<number> {
+  const machine = textOf('/proc/sys/kernel/random/boot_id') ?? hostname()
+  return hashValue(extendHash(emptyHash, `${machine} ${(await stat(directory)).dev}`))
+}

@@ -1,0 +1,62 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { dayOf } from '@ringset/core/protocol/statistics/set-figures.ts'
+import { sketchError } from '@ringset/core/protocol/statistics/user-sketch.ts'
+import { featureLevels } from '@ringset/core/protocol/table/feature-level.ts'
+import { tenantNamed, tenantUnknown } from '@ringset/core/protocol/table/tenants.ts'
+import { dayOfDate, monthDays, statisticsDays } from '../../features/statistics/day-records.ts'
+import {
+  csvOf,
+  readStatistics,
+  type StatisticsQuery
+} from '../../features/statistics/statistics.ts'
+import { type Call, inRange, type Methods, requireLevel } from '../method.ts'
+
+/** The tenant whose figures the caller gets. Throws OUTSIDE_TENANT and TENANT_UNKNOWN. */
+function tenantFor({ caller, table }: Call, id: string | undefined): StatisticsQuery['tenant'] {
+  if (caller.key?.tenant) {
+    const { tenant } = caller
+    if (tenant !== undefined && (id ?? tenant.id) === tenant.id) return tenant
+    throw new RingsetError('OUTSIDE_TENANT', 'a key with a tenant gets only its own statistics')
+  }
+  if (id === undefined) return undefined
+  // A removed tenant keeps its statistics, so the name need not be in the table.
+  return /^[\w.-]{1,64}$/.test(id) ? { id } : tenantNamed(table().table!, id.slice(0, 64))
+}
+
+export const statisticsMethods = {
+  getStatistics: {
+    names: () => [],
+    async run({ days = monthDays, until, set: setId, tenant: tenantId, format }, call) {
+      requireLevel(call, featureLevels.statistics)
+      const tenant = tenantFor(call, tenantId)
+      const seesSets = !call.caller.key?.tenant
+      if (setId !== undefined && !seesSets)
+        throw new RingsetError('SCOPE_MISSING', '`set` needs a key without a tenant')
+      const today = dayOf(call.clock.wallMs())
+      const lastDay = until === undefined ? today : Math.min(dayOfDate(until), today)
+      if (Number.isNaN(lastDay))
+        throw new RingsetError('BAD_REQUEST', 'until must be a date such as 2027-03-31')
+      const askedDay = lastDay - inRange('days', days, 1, statisticsDays) + 1
+      const firstDay = Math.max(askedDay, today - statisticsDays + 1)
+      call.caller.charge(Math.floor(days / monthDays))
+      const found = await readStatistics(call.records, { firstDay, lastDay, today, setId, tenant })
+      if (found.days.length === 0 && !found.isPartial) refuseUnknown(call, setId, tenantId)
+      return {
+        days: format === 'csv' ? [] : found.days,
+        csv: format === 'csv' ? csvOf(found.days) : undefined,
+        activeUsersError: Number(sketchError.toFixed(3)),
+        sets: seesSets ? found.sets : [],
+        isPartial: found.isPartial
+      }
+    }
+  }
+} satisfies Partial<Methods>
+
+/** A mistyped name must not look like a set or a tenant without statistics. */
+function refuseUnknown(call: Call, setId: string | undefined, tenantId: string | undefined): void {
+  const table = call.table().table!
+  if (tenantId !== undefined && !table.tenants.some(({ id }) => id === tenantId))
+    throw tenantUnknown(table, tenantId)
+  if (setId !== undefined && !table.sets.some(({ id }) => id === setId))
+    throw new RingsetError('SET_UNKNOWN', `there is no set ${setId.slice(0, 64)}`)
+}

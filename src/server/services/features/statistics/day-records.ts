@@ -1,0 +1,46 @@
+import { timeUnits } from '@ringset/core/base/units/units.ts'
+
+/** The statistics cover two years, also if one of them is a leap year. */
+export const statisticsDays = 731
+export const weekDays = 7
+export const monthDays = 30
+/** The monthly active users of the oldest day need the days before it. */
+export const keptDays = statisticsDays + monthDays
+
+/** Stands for all users of the cluster. No tenant can have this name. */
+export const allUsers = '*'
+
+/** The parts of the key of a record of `statisticsRecords.day` or `statisticsRecords.users`. */
+export interface DayKey {
+  /** The id of a tenant, or `allUsers`. */
+  readonly tenant: string
+  readonly day: number
+  readonly setId: string
+  /** The prefix of the tenant. A later tenant with the same id may have other users. */
+  readonly prefix: string
+}
+
+/** `2027-03-31`. @param day a result of `dayOf`. */
+export const dateOf = (day: number): string => new Date(day * timeUnits.d).toJSON().slice(0, 10)
+
+/** The beginning of the keys of one day. Later days have higher keys. */
+export const dayPrefix = (tenant: string, day: number): string => `${tenant}/${dateOf(day)}/`
+
+/**
+ * The key of a record. It ends with the owner, because a set writes under a new owner after the
+ * slot of the former one has left, and pages of RECORDS_FIND need unique keys.
+ */
+export function dayKey({ tenant, day, setId, prefix }: DayKey, owner: string): string {
+  return `${dayPrefix(tenant, day)}${setId}/${encodeURIComponent(prefix)}/${owner}`
+}
+
+/** The day of a date such as `2027-03-31`; NaN for any other text. */
+export function dayOfDate(date: string): number {
+  const day = Date.parse(date) / timeUnits.d
+  return /^\d{4}-\d\d-\d\d$/.test(date) && day >= 0 && dateOf(day) === date ? day : Number.NaN
+}
+
+export function parseDayKey(key: string): DayKey {
+  const [tenant = '', date = '', setId = '', prefix = ''] = key.split('/')
+  return { tenant, day: dayOfDate(date), setId, prefix: decodeURIComponent(prefix) }
+}
