@@ -62,6 +62,7 @@ export class HttpConnections {
   #tunnels: TunnelAgent | undefined
 
   /**
+   * Begins without connections.
    * @param keepsProxy whether plain requests share their connections to the proxy. Some proxies
    * close one after each answer and do not announce it, so the caller must be able to retry.
    */

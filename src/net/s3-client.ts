@@ -15,7 +15,7 @@ export interface S3Options {
   readonly silenceMs: number
   /** An attempt fails if it takes longer than this. Default: no limit. */
   readonly attemptMs?: number
-  /** A longer answer fails. */
+  /** The size limit of an answer. A request with a longer answer fails. */
   readonly answerBytes: number
   readonly backoff: Pick<RetryOptions, 'retries' | 'minTimeout' | 'factor' | 'randomize'>
   shouldRetry(failure: S3Failure): boolean
@@ -28,7 +28,7 @@ export interface S3Request {
   readonly body?: Uint8Array | Readable
 }
 
-/** Healthy stores also fail in these ways at times, and expect a repetition. */
+/** Healthy stores also fail in these ways at times, and expect a retry. */
 const temporaryStatuses = [408, 429, 500, 502, 503, 504]
 const temporaryCodes = [
   'InternalError',
@@ -39,7 +39,7 @@ const temporaryCodes = [
   'EPIPE',
   'EAI_AGAIN'
 ]
-/** Each day has its own signing key. */
+/** The limit of the cached signing keys. Each day has its own key. */
 const signingKeysMax = 8
 
 /** A request has failed. The users of `S3Client` convert this into their own coded errors. */
@@ -60,7 +60,7 @@ export class S3Failure extends Error {
   }
 }
 
-/** Signs (AWS Signature Version 4), sends and repeats requests to an S3-compatible store. */
+/** Signs (AWS Signature Version 4), sends and retries requests to an S3-compatible store. */
 export class S3Client {
   readonly #options: S3Options
   readonly #connections = new HttpConnections()

@@ -30,7 +30,7 @@ export class RingsetError extends Error {
 /** These depend on the state of the caller's own client, not on the request. */
 const endedClient: readonly ErrorCode[] = ['CLIENT_CLOSED', 'NOT_CONNECTED']
 
-/** Whether a request certainly had no effect, and a repetition would be refused too. */
+/** Whether a request certainly had no effect, and a retry would be refused too. */
 export function isFinalRefusal(error: unknown): error is RingsetError {
   if (!(error instanceof RingsetError) || endedClient.includes(error.code)) return false
   return error.outcome === 'not-done' && !errorCodes[error.code].retry

@@ -53,8 +53,8 @@ export async function waitUntil<T>(
 }
 
 /**
- * A time limit that begins again with every sign of progress. A slow machine therefore gets the
- * time that it needs, and a cluster that is stuck gets `limitMs`.
+ * A timeout that begins again with every sign of progress. A slow machine therefore gets the time
+ * that it needs, and a cluster that is stuck gets `limitMs`.
  */
 export class Patience {
   readonly #limitMs: number

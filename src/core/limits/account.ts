@@ -27,7 +27,7 @@ export interface Pacing {
   readonly burstPauseMs?: number
   /** How many waiters of a caller start in one turn. */
   readonly startsPerTurn?: number
-  /** Above this much memory of a caller, only the holder of the most bytes may continue. */
+  /** When a caller's requests hold more memory than this, only the largest holder may continue. */
   readonly heldBytes?: number
 }
 

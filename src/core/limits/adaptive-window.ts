@@ -25,7 +25,7 @@ export class Baseline {
     this.#periodMs = periodMs
   }
 
-  /** Infinity before the first sample. */
+  /** The baseline latency; Infinity before the first sample. */
   get latencyMs(): number {
     return Math.min(this.#earlierMs, this.#recentMs)
   }
@@ -59,12 +59,12 @@ export class AdaptiveWindow {
     this.#size = rule.first
   }
 
-  /** It may have a fraction. */
+  /** The size of the window. It may have a fraction. */
   get size(): number {
     return this.#size
   }
 
-  /** Forgets what it has learned about the capacity. */
+  /** Forgets what the window has learned about the capacity. */
   restart(): void {
     this.#size = this.#rule.first
     this.#isSlowStart = true

@@ -17,9 +17,9 @@ export const gatewayRanks = {
 
 /** What is known about a gateway in addition to the table. */
 export interface GatewayFacts {
-  /** It gets clients only when the regular gateways have failed. */
+  /** The gateway gets clients only when the regular gateways have failed. */
   readonly isStandby: boolean
-  /** It has almost no free connections. */
+  /** The gateway has almost no free connections. */
   readonly isFull?: boolean
 }
 

@@ -86,7 +86,8 @@ export const limitTable = {
   downloads: perMinute('the downloads of a reader', 'files.downloadsPerMinute'),
   downloadBytes: perMinute('the bytes that a reader downloads', 'files.downloadBytesPerMinute'),
   groupJoins: perHour('how often a user joins one group', 'limits.joinsPerHour'),
-  // These two count different conversations, so `Quotas` applies them, and not a `Limiter`.
+  // The next two limits count different conversations, so `Quotas` applies them, and not a
+  // `Limiter`.
   newGroups: perHour('the groups that a user creates', 'limits.newGroupsPerHour'),
   newConversations: perHour(
     'the conversations that a user begins',

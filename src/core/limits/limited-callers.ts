@@ -11,12 +11,14 @@ const namedMax = 5
 /** How often one limit has acted recently, and on whom. */
 export interface LimitUse {
   readonly limit: string
-  /** See `LimitRule`. `setting` is empty for a constant. */
+  /**
+   * What the limit counts, and its setting, as in `LimitRule`. A constant has an empty `setting`.
+   */
   readonly counts: string
   readonly setting: string
   readonly delayed: number
   readonly refused: number
-  /** Those on whom it has acted most often come first. */
+  /** The callers on whom the limit has acted, the most frequent one first. */
   readonly callers: string[]
 }
 
@@ -29,7 +31,7 @@ type Period = Map<string, Actions & { readonly callers: Map<string, number> }>
  * (Space-Saving: Metwally, Agrawal and El Abbadi, 2005).
  */
 export class LimitedCallers {
-  /** By limit, since the start of the process. */
+  /** The number of delays and refusals of each limit since the start of the process. */
   readonly totals = new Map<string, Actions>()
   readonly #nowMs: () => number
   #present: Period = new Map()
@@ -40,7 +42,7 @@ export class LimitedCallers {
     this.#nowMs = nowMs
   }
 
-  /** @param caller empty if it must not be named. */
+  /** Counts one action of a limit on a caller. @param caller empty if it must not be named. */
   add(limit: string, caller: string, action: LimitAction): void {
     this.#advance()
     getOrInsert(this.totals, limit, () => ({ delayed: 0, refused: 0 }))[action]++

@@ -11,7 +11,7 @@ const retryMs = 5
 
 /** What a limiter measures and reports with. */
 export interface LimiterEnv {
-  /** Monotonic. */
+  /** The time of a monotonic clock. */
   nowMs(): number
   readonly metrics: Metrics
 }
@@ -52,7 +52,10 @@ export class Limiter {
   #isTurnScheduled = false
   #isRetryScheduled = false
 
-  /** @param amount what a caller may use in the period of the rule; 0 = no limit. */
+  /**
+   * Creates the limiter of a rule.
+   * @param amount what a caller may use in the period of the rule; 0 = no limit.
+   */
   constructor(
     name: LimitName,
     env: LimiterEnv,
@@ -96,7 +99,8 @@ export class Limiter {
       known.refresh()
       return known
     }
-    // Two for each new one, so that the number of accounts follows that of the active callers.
+    // Each new account lets the limiter forget up to two others, so that the number of accounts
+    // follows that of the active callers.
     this.#forgetOne()
     this.#forgetOne()
     const account = new Account(caller, this.#owner, amount)
@@ -105,7 +109,7 @@ export class Limiter {
     return account
   }
 
-  /** The number of the callers that it remembers. */
+  /** The number of the callers that the limiter remembers. */
   get size(): number {
     return this.#accounts.size
   }

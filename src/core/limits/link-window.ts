@@ -58,7 +58,7 @@ export class LinkWindow {
   #episode: Episode | undefined
   #congestion: (Congestion & { readonly atMs: number }) | undefined
 
-  /** A transfer may exceed it with a single item that cannot be divided. */
+  /** The size of the window. A transfer may exceed it with one item that cannot be divided. */
   get bytes(): number {
     return Math.floor(this.#window.size)
   }
@@ -77,8 +77,8 @@ export class LinkWindow {
 
   /**
    * The answer to the probe has arrived.
-   * @param lagMs the part of a round trip that the two processes may have spent waiting for a
-   * processor. Smaller pieces would not shorten it.
+   * @param lagMs the part of a round trip that the two processes may have spent waiting for a CPU.
+   * Smaller pieces would not shorten it.
    */
   answered(sentBytes: number, nowMs: number, lagMs: number): void {
     const probe = this.#probe
@@ -112,7 +112,7 @@ export class LinkWindow {
     return nowMs < this.#queue.untilMs ? this.#queue.delayMs : 0
   }
 
-  /** Undefined unless the link has delayed its packets recently. */
+  /** The congestion of the link; undefined unless it has delayed its packets recently. */
   congestion(nowMs: number): Congestion | undefined {
     const last = this.#congestion
     return last !== undefined && nowMs - last.atMs < congestedMs ? last : undefined

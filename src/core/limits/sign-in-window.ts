@@ -16,18 +16,18 @@ const baselinePeriodMs = 60_000
 /** A late message pauses admission for at most this time, unless another one follows. */
 const pauseMs = 250
 
-/** @param margins how many times the margin is allowed. */
+/** Whether an answer is late. @param margins how many times the margin is allowed. */
 const isLate = (tookMs: number, { latencyMs }: Baseline, margins = 1): boolean =>
   tookMs > lateFactor * latencyMs + margins * lateMarginMs
 
 /**
  * How many sign-ins a gateway may have in progress (ADR 310).
  *
- * Sign-ins and messages share the queues on the way to the leader, and the processors. So the
- * window follows the delay, as in TCP Vegas (Brakmo, Peterson 1995): it grows while sign-ins take
- * their usual time, and shrinks when they take longer. The set then works at its capacity, whatever
- * that is, and a message finds short queues. A distant set or a slow disk has a long usual time,
- * and gets a large window.
+ * Sign-ins and messages share the queues on the way to the leader, and the CPUs. So the window
+ * follows the delay, as in TCP Vegas (Brakmo, Peterson 1995): it grows while sign-ins take their
+ * usual time, and shrinks when they take longer. The set then works at its capacity, whatever that
+ * is, and a message finds short queues. A distant set or a slow disk has a long usual time, and
+ * gets a large window.
  */
 export class SignInWindow {
   readonly #window = new AdaptiveWindow(signInRule)
@@ -42,7 +42,10 @@ export class SignInWindow {
     return nowMs < this.#pausedUntilMs ? 1 : Math.floor(this.#window.size)
   }
 
-  /** No sign-in waits or is in progress. The capacity may be another one in the next storm. */
+  /**
+   * Resets the window when no sign-in waits or is in progress, because the capacity may be
+   * different in the next storm.
+   */
   restart(): void {
     this.#window.restart()
     this.#round = { answers: 0, sumMs: 0 }
@@ -57,7 +60,10 @@ export class SignInWindow {
     this.#pausedUntilMs = isLate(tookMs, this.#messages, 3) ? nowMs + pauseMs : 0
   }
 
-  /** @param hasQueue further sign-ins wait, so a larger window would be used. */
+  /**
+   * Records the latency of a sign-in.
+   * @param hasQueue further sign-ins wait, so a larger window would be used.
+   */
   signInAnswered(tookMs: number, nowMs: number, hasQueue: boolean): void {
     this.#signIns.add(tookMs, nowMs)
     const round = this.#round

@@ -21,8 +21,8 @@ export interface ClientLinks {
   /** A message has caused this much work in the sets. The driver may read the account slower. */
   charge(account: string, workBytes: number): void
   /**
-   * Sends ERROR if a code is given, flushes the queue within a time limit, and closes the
-   * connection. `onClientClosed` follows.
+   * Sends ERROR if a code is given, flushes the queue within a timeout, and closes the connection.
+   * `onClientClosed` follows.
    */
   close(connId: number, code?: ErrorCode, text?: string, retryAfterMs?: number): void
 }

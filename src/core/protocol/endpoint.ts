@@ -20,7 +20,9 @@ export const directoryEndpoint = (nodeId: string): EndpointId => `directory/${no
 /** Sends push notifications. Each node with an entry point has one. */
 export const pushEndpoint = (nodeId: string): EndpointId => `push/${nodeId}`
 
-/** Whether it stands for an HTTP endpoint with handlers. Only a gateway has such names. */
+/**
+ * Whether an endpoint id stands for an HTTP endpoint with handlers. Only a gateway has such names.
+ */
 export const isHttpEndpoint = (id: EndpointId): boolean => id.startsWith('endpoint/')
 
 /** A role in a plan of processes. */
@@ -49,9 +51,9 @@ export function endpointOf(plan: PlannedRole): EndpointId {
 /**
  * For whom a request acts (ADR 209). A link authenticates the endpoint of each packet, and an
  * endpoint acts in one way only.
- * - `user`: the user that the request names, with that user's rights, bans and quotas.
- * - `backend`: an application or an operator, with all rights.
- * - `node`: a role that maintains the cluster. It has no right to bypass the limits of users.
+ * - `user`: the user that the request names, with that user's permissions, bans and quotas.
+ * - `backend`: an application or an operator, with all permissions.
+ * - `node`: a role that maintains the cluster. It has no permission to bypass the limits of users.
  */
 export type Actor = 'user' | 'backend' | 'node'
 
@@ -81,7 +83,7 @@ export function isRouterOf(endpoint: EndpointId, setId: string): boolean {
   return endpoint.startsWith(`router/${setId}/`)
 }
 
-/** Undefined for an endpoint that has no rights at a router. */
+/** Undefined for an endpoint that has no permissions at a router. */
 export function actorOf(endpoint: EndpointId): Actor | undefined {
   const slash = endpoint.indexOf('/')
   return slash < 0 ? undefined : actorByKind.get(endpoint.slice(0, slash))

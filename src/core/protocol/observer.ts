@@ -11,7 +11,7 @@ import { isDrainedService } from './table/zones.ts'
  * run.
  */
 const refusalCountsMs = 5_000
-/** Share of the caller's time limit that is used; the rest is for the answer. */
+/** Share of the caller's timeout that is used; the rest is for the answer. */
 const timeoutShare = 0.8
 const defaultDeadlineMs = 500
 /** Maximum number of simultaneous questions; more are refused with OVERLOADED. */

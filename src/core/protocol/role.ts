@@ -29,8 +29,8 @@ export interface RoleEnv extends Clock {
   /** Flushes the role again after `delayMs`, which may be less than a tick, even without input. */
   flushIn(delayMs: number): void
   /**
-   * How scarce processor time is on this machine: the share, 0 to 1, of its runnable time in which
-   * this process waited for a processor.
+   * How scarce CPU time is on this machine: the share, 0 to 1, of its runnable time in which this
+   * process waited for a CPU.
    */
   processorWait(): number
   /**

@@ -13,7 +13,10 @@ export interface EvacuationPorts {
 
 /** A drained leader has this time to hand over. Then a follower ends its term. */
 const handOverWithinMs = 3_000
-/** Followers do so one after the other, so that they do not split the vote. */
+/**
+ * Followers end the term of a drained leader one after the other, so that they do not split the
+ * vote.
+ */
 const staggerMs = 1_000
 /** The leader refuses proposals during a hand-over, so it pauses after one that has failed. */
 const handOverPauseMs = 2_000
@@ -40,7 +43,7 @@ export class Evacuation {
     this.#ports = ports
   }
 
-  /** For the election timeout of this replica while it does not lead. */
+  /** The factor that lengthens the election timeout of this replica while it does not lead. */
   get timeoutFactor(): number {
     return this.#ports.isDrained(this.#ports.id) ? drainedTimeoutFactor : 1
   }
@@ -56,7 +59,9 @@ export class Evacuation {
     return voters.toSorted((a, b) => Number(isDrained(a)) - Number(isDrained(b))).indexOf(id)
   }
 
-  /** `status` in which no drained replica accepts leadership, whatever it has reported. */
+  /**
+   * Returns a `status` in which no drained replica accepts leadership, whatever it has reported.
+   */
   corrected(status: RaftStatus): RaftStatus {
     const { isDrained } = this.#ports
     if (!status.progress.some(({ id }) => isDrained(id))) return status
@@ -66,7 +71,10 @@ export class Evacuation {
     return { ...status, progress }
   }
 
-  /** @param isReluctant this replica should not lead, for any reason. */
+  /**
+   * Moves the leadership away from a drained leader when that is due.
+   * @param isReluctant this replica should not lead, for any reason.
+   */
   tick(nowMs: number, leader: ReplicaId, isReluctant: boolean): void {
     const { id, isDrained, raft } = this.#ports
     if (leader === 0 || !isDrained(leader)) {

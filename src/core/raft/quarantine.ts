@@ -16,7 +16,7 @@ export function askForCommit(state: RaftState): void {
   if (quarantine === undefined || quarantine.target > 0 || state.leader === 0) return
   if (quarantine.token !== 0 && quarantine.ticks < state.config.electionTicks) return
   // The token is random, so that an answer to a request from before a restart is not accepted.
-  // Repetitions keep it, because on a slow link each answer arrives after the next request.
+  // Retries keep it, because on a slow link each answer arrives after the next request.
   quarantine.token ||= state.random.id48()
   quarantine.ticks = 0
   state.send({

@@ -44,7 +44,7 @@ export interface RaftInitial {
 interface Quarantine {
   /** Token of the pending read; 0 = none. */
   token: number
-  /** The ticks since that read was sent. */
+  /** The ticks since the pending read was sent. */
   ticks: number
   /** The replica has caught up when it has this index; 0 while the leader has not answered. */
   target: number

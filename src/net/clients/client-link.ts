@@ -35,7 +35,9 @@ export class ClientLink implements StreamOwner, PacedLink {
   sinceMs: number
   /** Undefined when the connection is closed, or was refused. */
   origin: ClientOrigin | undefined
-  /** Defined if the client uses long polling. Fault injection may wrap `stream.transport`. */
+  /**
+   * The transport of a client that uses long polling. Fault injection may wrap `stream.transport`.
+   */
   polling: PollingTransport | undefined
   /** When all invalid packets are forgiven. */
   #forgivenAtMs = 0

@@ -348,7 +348,9 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     return this.#admitFrom(address, scheme, () => transport, relay)
   }
 
-  /** For a connection that does not begin with a new socket. False if it exceeds a limit. */
+  /**
+   * Admits a connection that does not begin with a new socket. Returns false if it exceeds a limit.
+   */
   #admitFrom(address: string, scheme: ClientScheme, open: OpenTransport, relay?: string): boolean {
     if (!this.#isAccepting) return false
     const origin = this.#origins.enter(address)

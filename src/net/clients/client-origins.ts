@@ -21,7 +21,7 @@ export interface ClientOrigin {
   /** The limits do not apply. */
   readonly exempt: boolean
   connections: number
-  /** The signed-in clients by long polling among them. */
+  /** The number of the connections that are signed in and use long polling. */
   pollers: number
 }
 

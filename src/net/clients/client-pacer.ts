@@ -45,7 +45,7 @@ export class ClientPacer {
   readonly #sent: SentBytes
   #isStopped = false
 
-  /** @param limits may change in place. */
+  /** Creates the pacer of a gateway. @param limits may change in place. */
   constructor(clock: Clock, turnEnd: TurnEnd, limits: SentRates, metrics: Metrics) {
     const schedule = (run: () => void, afterMs: number): void => {
       if (this.#isStopped) return

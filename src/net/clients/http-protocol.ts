@@ -26,7 +26,7 @@ export interface HttpTimeouts {
 
 export interface HttpProtocolOptions {
   readonly timeouts?: Partial<HttpTimeouts>
-  /** Learns which addresses are limited. */
+  /** The metrics to which limited addresses are reported. */
   readonly metrics?: Metrics
   /** The whole response to a malformed or late request. Default: one without a body. */
   readonly malformedAnswer?: string | undefined
@@ -72,7 +72,10 @@ class BoundedRequest extends IncomingMessage {
 export class HttpProtocol {
   readonly #options: HttpProtocolOptions
   readonly #timeouts: HttpTimeouts
-  /** It never listens, so the request timeouts of Node do not apply. */
+  /**
+   * This server only parses requests. It never listens, so the request timeouts of Node do not
+   * apply.
+   */
   readonly #parser: Server
   readonly #pacer: SocketPacer
   readonly #connections = new WeakMap<object, HttpConnection>()
@@ -109,7 +112,10 @@ export class HttpProtocol {
     })
   }
 
-  /** @param socket over TCP or TLS; nothing has been read from it. */
+  /**
+   * Serves HTTP on a connection.
+   * @param socket a TCP or TLS socket from which nothing has been read.
+   */
   serve(socket: Socket, origin: ClientOrigin, activity?: HttpActivity): HttpConnection {
     // A load balancer passes on the bytes of an attacker, although it has no budget of its own.
     const input = origin.exempt ? sliced(socket) : this.#pacer.pace(socket, origin)
@@ -141,12 +147,12 @@ interface Exchange {
 
 /** The requests and the deadline of one connection of an `HttpProtocol`. */
 export class HttpConnection {
-  /** The `socket` of its requests. */
+  /** The `socket` of the requests of this connection. */
   readonly socket: Socket
   readonly #timeouts: HttpTimeouts
   readonly #failureAnswer: string
   readonly #activity: HttpActivity | undefined
-  /** The first one is in progress. */
+  /** The unanswered requests with their responses. The first one is in progress. */
   readonly #exchanges: Exchange[] = []
   #deadline: NodeJS.Timeout | undefined
 

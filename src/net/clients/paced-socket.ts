@@ -75,7 +75,7 @@ class Turns {
  */
 export class SocketPacer {
   readonly #limiter: Limiter
-  /** By address, while it has data or a debt. */
+  /** The turns of each address that has data or a debt. */
   readonly #turns = new Map<string, Turns>()
 
   constructor(metrics = noMetrics) {
@@ -116,7 +116,9 @@ export function stopPacing(socket: Duplex): void {
 /** A socket whose received data is passed on in slices, when its address has a turn. */
 class PacedSocket extends Duplex {
   isPaced = true
-  /** A socket forgets it at a reset, while a handler may still need it. */
+  /**
+   * The address of the client. A socket forgets it at a reset, while a handler may still need it.
+   */
   readonly remoteAddress: string | undefined
   readonly #socket: Socket
   readonly #enqueue: (socket: PacedSocket) => void
@@ -139,7 +141,7 @@ class PacedSocket extends Duplex {
     for (const [event, listener] of this.#listeners) socket.on(event, listener)
   }
 
-  /** See `unpaced`. */
+  /** Ends the pacing, and returns the socket with its unread data. */
   detach(): Socket {
     for (const [event, listener] of this.#listeners) this.#socket.off(event, listener)
     this.#isDetached = true

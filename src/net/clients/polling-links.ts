@@ -35,13 +35,16 @@ export interface PollingPeers {
   readonly ownTag: number
   /** The id of the gateway with this tag; undefined if the routing table has none. */
   find(tag: number): string | undefined
-  /** Opens a link, which that gateway must pass to `accept`. Resolves with undefined on failure. */
+  /**
+   * Opens a link, which the other gateway must pass to `accept`. Resolves with undefined on
+   * failure.
+   */
   dial(gatewayId: string): Promise<Duplex | undefined>
 }
 
 /** The reply to a request that another gateway has accepted. */
 export interface ForwardedReply extends PollingReply {
-  /** Tells that gateway not to close the socket of the request for other clients. */
+  /** Tells the forwarding gateway not to close the socket of the request for other clients. */
   hold(): void
 }
 
@@ -61,9 +64,9 @@ interface Pending {
 
 interface OutgoingLink {
   readonly pending: Map<number, Pending>
-  /** Undefined while the link is being opened. */
+  /** The stream of the link; undefined while the link is being opened. */
   stream: Duplex | undefined
-  /** The requests that wait for that, by their ids. */
+  /** The requests that wait for the link to open, by their ids. */
   readonly unsent: Map<number, Buffer>
 }
 
@@ -76,7 +79,10 @@ export class PollingLinks {
   #lastId = 0
   #isClosed = false
 
-  /** @param serve gets the requests of other gateways; each has at least its head. */
+  /**
+   * Begins without links.
+   * @param serve gets the requests of other gateways; each has at least its head.
+   */
   constructor(
     peers: Pick<PollingPeers, 'dial'>,
     serve: (request: Buffer, reply: ForwardedReply) => void
@@ -85,7 +91,9 @@ export class PollingLinks {
     this.#serve = serve
   }
 
-  /** Answers with the response of that gateway, or with `unreachable`. */
+  /**
+   * Forwards a request, and answers with the response of the other gateway, or with `unreachable`.
+   */
   forward(gatewayId: string, request: Buffer, reply: PollingReply, onHeld: () => void): void {
     const link = this.#outgoing.get(gatewayId) ?? this.#open(gatewayId)
     if ((link.stream?.writableLength ?? 0) > linkBacklogBytes) {

@@ -32,13 +32,13 @@ export interface PollingServerOptions {
   readonly limits: ClientLimits
   readonly clock: Clock
   readonly metrics: Metrics
-  /** Without it, a request for another gateway is refused. */
+  /** The other gateways. Without them, a request for another gateway is refused. */
   readonly peers?: PollingPeers | undefined
   /** Treats a new connection like a socket. Does not call `open` if it exceeds a limit. */
   admit(arrival: Arrival, open: (charge: (sizeBytes: number) => void) => PollingTransport): void
   /** Takes a socket back. A proxy uses its idle connections for requests of any kind. */
   upgrade(arrival: Arrival, request: IncomingMessage, socket: Socket, head: Buffer): void
-  /** ORIGIN_REFUSED, if the request comes from a page that may not connect. */
+  /** Returns ORIGIN_REFUSED if the request comes from a page that may not connect. */
   refusalOf(request: IncomingMessage): RingsetError | undefined
 }
 
@@ -102,7 +102,7 @@ export class PollingServer {
     return this.#transports.size
   }
 
-  /** @param socket its first request is unread. */
+  /** Serves a socket whose first request is still unread. */
   accept(socket: Socket, arrival: Arrival): void {
     const parsed = this.#isStopping ? undefined : this.#http.adopt(socket, arrival.address)
     if (parsed === undefined) socket.destroy()
@@ -135,7 +135,7 @@ export class PollingServer {
     if (request.method === 'GET') {
       const header = request.headers[pollingHeader]
       const bytes = Buffer.from(typeof header === 'string' ? header : '', 'hex')
-      // A proxy may repeat a GET, and each `open` would make a connection.
+      // A proxy may retry a GET, and each `open` would make a connection.
       if (bytes.length < pollingHeadBytes || bytes[0] === pollingOperations.open) {
         reply.send(pollingStatuses.invalid)
       } else this.#route(response, reply, bytes, undefined)
@@ -153,6 +153,7 @@ export class PollingServer {
   }
 
   /**
+   * Passes a request to the connection or the gateway that it names.
    * @param bytes the head of the request; without `body`, also its data.
    * @param body has the data.
    */
@@ -273,7 +274,10 @@ function streamOf(data: Buffer): Readable {
   return stream
 }
 
-/** Calls `onHead` once, unless the socket closes first; with undefined if the body is too short. */
+/**
+ * Reads the head of a request. Calls `onHead` once, unless the socket closes first; with undefined
+ * if the body is too short.
+ */
 function readHead(request: IncomingMessage, onHead: (head: Buffer | undefined) => void): void {
   const finish = (bytes?: Buffer): void => {
     request.off('readable', read).off('end', finish)
@@ -286,7 +290,10 @@ function readHead(request: IncomingMessage, onHead: (head: Buffer | undefined) =
   request.on('readable', read).on('end', finish)
 }
 
-/** Calls `onWhole` once, unless the socket closes first; with undefined if the body is too long. */
+/**
+ * Reads the rest of a request. Calls `onWhole` once, unless the socket closes first; with undefined
+ * if the body is too long.
+ */
 function readRest(head: Buffer, body: Readable, onWhole: (whole?: Buffer) => void): void {
   const pieces = [head]
   let sizeBytes = head.length

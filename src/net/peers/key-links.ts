@@ -14,7 +14,7 @@ const keyLinksMax = { ofKey: 512, share: 1 / 2 } as const
 
 /** The links of the instances that have an API key instead of a certificate (ADR 334). */
 export class KeyLinks {
-  /** With it, a link carries the outline of the routing table instead of the table. */
+  /** With this context, a link carries the outline of the routing table instead of the table. */
   readonly context: SendContext
   readonly #network: SendContext
   readonly #clock: Clock
@@ -42,7 +42,10 @@ export class KeyLinks {
     }
   }
 
-  /** Throws API_KEY_INVALID, API_KEY_EXPIRED, SCOPE_MISSING, NO_TABLE and OVERLOADED. */
+  /**
+   * Opens the link of an instance that has shown an API key. Throws API_KEY_INVALID,
+   * API_KEY_EXPIRED, SCOPE_MISSING, NO_TABLE and OVERLOADED.
+   */
   open(key: string, create: (peer: Principal) => PeerLink): PeerLink {
     const hash = hashOfApiKey(key)
     const refusal = this.#refusalOf(hash)

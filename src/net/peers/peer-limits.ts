@@ -22,7 +22,7 @@ export interface PeerLimits {
   readonly pingMs: number
   /** A link without incoming data for this time is dead. */
   readonly linkTimeoutMs: number
-  /** The same for a link on which an instance offers handlers, whose code can block it. */
+  /** The timeout of a link on which an instance offers handlers, whose code can block it. */
   readonly instanceTimeoutMs: number
   /** Timeout of an old link after its process has opened a new one. */
   readonly suspectMs: number

@@ -40,7 +40,7 @@ export interface LinkHost {
   readonly limits: PeerLimits
   readonly faults: LinkFaults | undefined
   nowMs(): number
-  /** See `RecurringLag`. */
+  /** The recurring lag of this process: see `RecurringLag`. */
   lagMs(): number
   view(): TableView
   announced(): AnnouncedEndpoint[]

@@ -53,7 +53,7 @@ export interface PeerNetworkOptions extends Instruments {
   readonly turnEnd?: TurnEnd
   /** Injects faults into links. */
   readonly faults?: LinkFaults | undefined
-  /** See `RecurringLag`. Default: 0. */
+  /** The recurring lag of this process: see `RecurringLag`. Default: 0. */
   lagMs?(): number
   /** Leaders to report to a connecting process. At most 1,000 are sent. */
   hints?(): readonly LeaderHint[]
@@ -197,7 +197,7 @@ export class PeerNetwork implements LinkHost {
     return endpoint !== undefined && (endpoint.localIndex >= 0 || endpoint.process !== undefined)
   }
 
-  /** See `PeerLimits.instanceTimeoutMs`. It applies to open links too. */
+  /** Changes `PeerLimits.instanceTimeoutMs`. It applies to open links too. */
   set instanceTimeoutMs(instanceTimeoutMs: number) {
     Object.assign(this.limits, { instanceTimeoutMs })
   }
@@ -290,17 +290,17 @@ export class PeerNetwork implements LinkHost {
     return process?.roundTrips.estimateMs || undefined
   }
 
-  /** See `RoleEnv.windowBytes`. */
+  /** The bytes that a transfer may have in flight to an endpoint: see `RoleEnv.windowBytes`. */
   windowBytes(id: EndpointId): number {
     return this.#endpoints.get(id)?.process?.windowBytes() ?? Number.POSITIVE_INFINITY
   }
 
-  /** See `LinkWindow.queueMs`; of the slower direction of the link to an endpoint. */
+  /** The queueing delay of the link to an endpoint, in its slower direction. See `LinkWindow`. */
   queueMs(id: EndpointId): number {
     return this.#endpoints.get(id)?.process?.queueMs ?? 0
   }
 
-  /** See `RoleEnv.lagMs`. */
+  /** The longer recurring lag of this process and that of an endpoint. */
   lagWithMs(id: EndpointId): number {
     return Math.max(this.lagMs(), this.peerLagMs(id))
   }

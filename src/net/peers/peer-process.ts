@@ -25,7 +25,7 @@ export interface SendContext {
   readonly bootId: number
   announced(): AnnouncedEndpoint[]
   nowMs(): number
-  /** See `RecurringLag`. */
+  /** The recurring lag of this process: see `RecurringLag`. */
   lagMs(): number
 }
 
@@ -73,9 +73,9 @@ export class PeerProcess {
   sending: ProcessLink
   /** The recurring lag that the other process has stated last. */
   lagMs = 0
-  /** The same for the queue of its link to this process. */
+  /** The queueing delay that the other process has last stated for its link to this one. */
   #statedQueueMs = 0
-  /** Of the sending link. Undefined until a transfer has asked for it. */
+  /** The window of the sending link; undefined until a transfer has asked for it. */
   #window: { readonly link: ProcessLink; readonly window: LinkWindow } | undefined
   readonly #nowMs = (): number => this.#context.nowMs()
   readonly #context: SendContext
@@ -92,7 +92,7 @@ export class PeerProcess {
 
   /**
    * Announces endpoints that were added during or after the handshake. If the queue is full,
-   * nothing changes and the call may be repeated.
+   * nothing changes and the call may be retried.
    */
   announce(): void {
     const { nodeId, bootId } = this.#context
@@ -120,7 +120,7 @@ export class PeerProcess {
     return isLate && bytesRead > before.bytesRead
   }
 
-  /** See `LinkWindow`. The link is measured from the first call on. */
+  /** The size of the `LinkWindow`. The link is measured from the first call on. */
   windowBytes(): number {
     if (this.#window?.link !== this.sending) {
       this.#window = { link: this.sending, window: new LinkWindow() }
@@ -129,18 +129,21 @@ export class PeerProcess {
     return this.#window.window.bytes
   }
 
-  /** See `LinkWindow`. Undefined also if the lag of the two processes explains the delay. */
+  /**
+   * The congestion of the link; undefined if there is none, or if the lag of the two processes
+   * explains the delay.
+   */
   congestion(): Congestion | undefined {
     const found = this.#window?.window.congestion(this.#nowMs())
     return found && found.delayMs > this.lagMs + this.#context.lagMs() ? found : undefined
   }
 
-  /** See `LinkWindow.queueMs`; of the direction from this process. */
+  /** The queueing delay in the direction from this process: see `LinkWindow.queueMs`. */
   get ownQueueMs(): number {
     return this.#window?.window.queueMs(this.#nowMs()) ?? 0
   }
 
-  /** The same for the slower direction. */
+  /** The queueing delay in the slower of the two directions. */
   get queueMs(): number {
     return Math.max(this.ownQueueMs, this.#statedQueueMs)
   }

@@ -23,7 +23,7 @@ const instanceKinds: ReadonlySet<KindName> = new Set<KindName>([
 /** The packets that a logic client may send. All others are rejected with FORBIDDEN. */
 const clientKinds: ReadonlySet<KindName> = new Set([...requestsWith('clients'), ...instanceKinds])
 
-/** @param role of the `Principal` of a logic client. */
+/** Whether a logic client may send a packet. @param role the role of its `Principal`. */
 function maySend(role: string, { kind, payload }: Packet): boolean {
   // The gateway checks the key. An operator needs none, because an operator can create any.
   if (kind === 'OFFER') return payload.key !== '' || role === 'admin' || role === 'node'

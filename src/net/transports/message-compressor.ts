@@ -5,8 +5,8 @@ const compressedMinBytes = 8 * 1024
 const waitMs = 50
 
 /**
- * Compresses messages in another thread, one at a time. This limits the memory and the processor
- * time for all connections of a gateway together.
+ * Compresses messages in another thread, one at a time. This limits the memory and the CPU time for
+ * all connections of a gateway together.
  */
 export class MessageCompressor {
   readonly #waitMs: number

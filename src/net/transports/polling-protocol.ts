@@ -60,7 +60,7 @@ export function encodePollingRequest(
   return body
 }
 
-/** @param bytes at least `pollingHeadBytes`. */
+/** Decodes the head of a request. @param bytes must have at least `pollingHeadBytes`. */
 export function decodePollingHead(bytes: Uint8Array): PollingHead {
   const offset = readOffset(bytes, 1 + secretBytes)
   return { operation: bytes[0]!, secret: bytes.subarray(1, 1 + secretBytes), offset }
@@ -83,7 +83,7 @@ export function writeOffset(bytes: Uint8Array, at: number, offset: number): void
   }
 }
 
-/** The caller must have checked that `bytes` has the 64 bits. */
+/** Reads an offset. The caller must have checked that `bytes` has the 64 bits. */
 export function readOffset(bytes: Uint8Array, at: number): number {
   let offset = 0
   for (let i = 0; i < offsetBytes; i++) offset = offset * 256 + bytes[at + i]!

@@ -3,9 +3,9 @@ import { pollingContentType, pollingHeader } from './polling-protocol.ts'
 
 /** The way back to the client of one request of long polling, possibly through another gateway. */
 export interface PollingReply {
-  /** Called if the client or a proxy gives the request up before its response. */
+  /** This callback runs if the client or a proxy gives the request up before its response. */
   onAborted: (() => void) | undefined
-  /** Has no effect after the first response. */
+  /** Sends the response. Further calls have no effect. */
   send(status: number, body?: Buffer): void
 }
 

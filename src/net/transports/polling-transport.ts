@@ -16,7 +16,10 @@ import type { Transport, TransportOwner } from './transport.ts'
 
 /** Time for the next `receive` after a response, which may still be on a slow link. */
 const nextPollMs = 20_000
-/** The same after the client or a proxy has given up a `receive`, as when a page is closed. */
+/**
+ * Time for the next `receive` after the client or a proxy has given up a `receive`, as when a page
+ * is closed.
+ */
 const abortedPollMs = 3_000
 /** Cost of a request in the budget of the user, in addition to its frames. */
 const requestCostBytes = 1_024
@@ -32,7 +35,7 @@ const promptBytes = 16 * 1024
 export interface PollingPorts {
   /** Charges data that does not become a frame to the budget of the user. */
   charge(sizeBytes: number): void
-  /** Called once, before the owner learns of the end. */
+  /** Reports the end of the connection once, before the owner learns of it. */
   onClosed(): void
 }
 
@@ -40,7 +43,7 @@ export interface PollingPorts {
 interface Upload {
   readonly body: Readable
   readonly reply: PollingReply
-  /** Of its next byte in the sequence of all bytes of the client. */
+  /** The position of the upload's next byte in the sequence of all bytes of the client. */
   offset: number
 }
 
@@ -54,7 +57,7 @@ interface Poll {
 
 /**
  * The accepting side of a connection by long polling. Each direction is one sequence of bytes, and
- * each request states its offset in it, so that a repeated request has no further effect.
+ * each request states its offset in it, so that a retry has no further effect.
  */
 export class PollingTransport implements Transport {
   owner!: TransportOwner
@@ -221,7 +224,7 @@ export class PollingTransport implements Transport {
   }
 
   #await(poll: Poll, offset: number, waitMs: number): void {
-    // A proxy may deliver a request that the client has given up and repeated.
+    // A proxy may deliver a request that the client has given up and retried.
     if (offset < this.#confirmedBytes || offset > this.#answeredBytes) {
       poll.reply.send(pollingStatuses.invalid)
       return

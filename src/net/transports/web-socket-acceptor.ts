@@ -17,7 +17,9 @@ const fragmentsMin = 16
 /** Matches the start of POST, of OPTIONS, and of a GET that is not an upgrade. */
 const pollingStart = new RegExp(`^(?:[PO]|GET \\S*[?&]${pollingParameter}=)`)
 const requestLineBytes = 1_024
-/** The owner of a transport has its own timeout, and this one exceeds its largest setting. */
+/**
+ * The timeout of an upgrade. It exceeds the largest timeout that the owner of a transport can have.
+ */
 const upgradeMs = 120_000
 
 export interface WebSocketOptions {
@@ -63,8 +65,9 @@ export class WebSocketAcceptor {
   }
 
   /**
+   * Reads the first request of a connection, and returns its transport.
    * @param socket a new connection, over TCP or TLS.
-   * @param origin of the client, whose budget pays for the parser.
+   * @param origin the origin of the client, whose budget pays for the parser.
    * @param onPolling takes the socket if its first request is for long polling. The transport has
    * then reported that it is closed.
    */
@@ -86,12 +89,12 @@ export class WebSocketAcceptor {
     return transport
   }
 
-  /** For a socket whose requests the caller reads. `upgrade` must follow. */
+  /** Creates the transport of a socket whose requests the caller reads. `upgrade` must follow. */
   transportOf(socket: Socket): WebSocketTransport {
     return new WebSocketTransport(socket, this.#options.unauthenticatedBytes)
   }
 
-  /** ORIGIN_REFUSED, if the request comes from a page that may not connect. */
+  /** Returns ORIGIN_REFUSED if the request comes from a page that may not connect. */
   refusalOf({ headers: { origin, host } }: IncomingMessage): RingsetError | undefined {
     const { pages, metrics } = this.#options
     if (origin === undefined || pages === undefined) return undefined

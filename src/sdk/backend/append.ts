@@ -59,8 +59,8 @@ export interface AppendOptions extends MemberPlace {
    */
   readonly deferred?: boolean
   /**
-   * Idempotency key: repeated calls with the same key, from any process, append one message.
-   * The router remembers the last 255 keys of a user in a session.
+   * Idempotency key: calls with the same key, from any process, append one message. The router
+   * remembers the last 255 keys of a user in a session.
    */
   readonly key?: string
   /**
@@ -168,7 +168,7 @@ export class AppendIdentity {
       throw rules.invalid('append.key', 'given without `deviceId` and `clientMsgId`', key)
     }
     if (deviceId !== undefined && clientMsgId !== undefined) {
-      // The application may repeat calls that have ended.
+      // The application may retry calls that have ended.
       return { ...place, deviceId, clientMsgId, minWindow: defaultWindow }
     }
     const missing = deviceId === undefined ? 'deviceId' : 'clientMsgId'

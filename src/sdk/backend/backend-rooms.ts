@@ -15,8 +15,8 @@ export interface PublishOptions {
   readonly body: string | Uint8Array
   readonly type?: RoomSendOptions['type']
   /**
-   * Idempotency key: repeated calls with the same key, room and uid send one message. The slot of
-   * the room remembers about its last 4,096 messages.
+   * Idempotency key: calls with the same key, room and uid send one message. The slot of the room
+   * remembers about its last 4,096 messages.
    */
   readonly key?: string | undefined
 }

@@ -43,7 +43,7 @@ export class FirstTable {
     for (const end of this.#waiting) end(error)
   }
 
-  /** Defined while all addresses refuse the client for a reason that a retry does not change. */
+  /** The error if all addresses refuse the client for a reason that a retry does not change. */
   finalError(): RingsetError | undefined {
     let first: RingsetError | undefined
     for (const attempt of this.#attempts.values()) {

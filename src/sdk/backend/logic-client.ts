@@ -555,9 +555,8 @@ export class BackendCalls {
  * A client for backends. It contains the routing table and sends requests directly to the routers,
  * without a proxy or a look-up call. After a change of the table or of a leader, a request may need
  * one more hop. Every method rejects with a RingsetError whose `outcome` tells whether the call may
- * have taken effect. It is safe to repeat an `append` with the same ids.
- * Besides the codes that it names, each can have INVALID_ARGUMENT, TIMEOUT, CANCELLED and
- * OVERLOADED.
+ * have taken effect. It is safe to retry an `append` with the same ids. Besides the codes that it
+ * names, each can have INVALID_ARGUMENT, TIMEOUT, CANCELLED and OVERLOADED.
  * @example
  * ```ts
  * const credentialFile = '.ringset/credential'

@@ -34,7 +34,10 @@ export interface BackendLink {
   /** Resolves when there is a routing table. */
   ready(): Promise<void>
   isClosed(): boolean
-  /** In a node: charges a request to the caller whom a service serves, and may delay it. */
+  /**
+   * Charges a request to the caller whom a service serves, and may delay it. Only the link in a
+   * node has this method.
+   */
   charge?<T>(isMessage: boolean, send: (meter?: WorkMeter) => Promise<T>): Promise<T>
 }
 
@@ -49,7 +52,7 @@ export interface LogicClientOptions {
   /** The content of that file, instead of `credentialFile`. */
   readonly credential?: Uint8Array | string
   /**
-   * Instead of a credential: an API key with a scope for handlers. Such a client can only `serve`,
+   * An API key with a scope for handlers, instead of a credential. Such a client can only `serve`,
    * and its other calls reject with FORBIDDEN. It needs `caFile` or `ca`.
    */
   readonly key?: string
@@ -219,7 +222,7 @@ export class NodeLinks implements BackendLink {
     }
   }
 
-  /** Undefined for a client without handlers. */
+  /** Drains the handlers of this client. Returns undefined if it has none. */
   drain(): Promise<void> | undefined {
     return this.#host?.drain()
   }

@@ -221,7 +221,7 @@ export interface ConversationPage {
 
 /** What a device shows without a network: see the option `messageStoreBytes`. */
 export interface StoredState {
-  /** In the order of `conversations`. */
+  /** The stored conversations, in the order in which `Client.conversations` lists them. */
   readonly conversations: readonly Conversation[]
   /** The followed threads. `message` is the root, if the device has it. */
   readonly threads: readonly (FollowedThread & { readonly message: Message | undefined })[]
@@ -232,7 +232,9 @@ export interface StoredState {
 /** A connect token, or a function that fetches a new one. */
 export type TokenSource = string | (() => string | Promise<string>)
 
-/** `fallback`: only while WebSocket does not work. */
+/**
+ * When a client uses long polling. With `fallback`, it does so only while WebSocket does not work.
+ */
 export type PollingMode = 'fallback' | 'always' | 'never'
 
 /**
@@ -335,7 +337,10 @@ export interface RequestOptions extends CallOptions {
   readonly query?: Readonly<Record<string, string | number | boolean | undefined>> | undefined
   /** Sent as JSON, except a `Blob`, which is sent as it is with its type. */
   readonly body?: unknown
-  /** Whether it may be repeated after a lost answer. Default: except for POST and PATCH. */
+  /**
+   * Whether the request may be retried after a lost answer. Default: true, except for POST and
+   * PATCH.
+   */
   readonly idempotent?: boolean | undefined
   /** In a browser, the request continues after its page is closed. Default: false. */
   readonly keepalive?: boolean | undefined
@@ -346,7 +351,7 @@ export interface RequestOptions extends CallOptions {
 /** Options of a request to a handler. `timeoutMs`: default 10 s, at most 60 s. */
 export interface HandlerRequestOptions extends CallOptions {
   /**
-   * An idempotency key of up to 255 bytes. With it, the request is repeated if its instance fails,
+   * An idempotency key of up to 255 bytes. With it, the request is retried if its instance fails,
    * and a further call with this key gets the same result. Without it, no handler sees it twice.
    */
   readonly key?: string | undefined
@@ -520,12 +525,15 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
    */
   conversations(range?: ConversationRange, options?: CallOptions): Promise<ConversationPage>
 
-  /** Needs no network. It waits until `connect` has opened the store. */
+  /**
+   * Returns what the device has stored, and needs no network. It waits until `connect` has opened
+   * the store.
+   */
   stored(): Promise<StoredState>
 
   /**
    * The user has read the session up to this message. Lower values than before have no effect. The
-   * client repeats it until the cluster has stored it, also after a restart. A msgid that does not
+   * client retries it until the cluster has stored it, also after a restart. A msgid that does not
    * exist stands for the newest message that this device knows, and never marks later ones.
    */
   markRead(to: ConversationId, msgid: number): void
@@ -539,7 +547,7 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   /**
    * Sends a short-lived notice, such as `typing`, to the devices of the other members that are
    * online. `name` has 1 to 32 bytes; the meaning is up to the applications. Nothing is stored or
-   * repeated: the signal is lost while the client is not connected, when the cluster is busy, and
+   * retried: the signal is lost while the client is not connected, when the cluster is busy, and
    * above two signals a second on average. Throws INVALID_ARGUMENT, BAD_SESSION.
    */
   sendSignal(to: ConversationId, name: string): void

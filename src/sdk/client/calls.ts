@@ -26,7 +26,7 @@ interface OpenCall {
   retryAtMs: number
   /** An earlier attempt of this change of a group may have had an effect. */
   isInDoubt?: boolean
-  /** It was added while the client was connected. */
+  /** The call was added while the client was connected. */
   readonly wasSent: boolean
   readonly onDone: (result: never) => void
 }
@@ -71,7 +71,7 @@ export class Calls {
     const call = this.#calls.get(sequence)
     if (call === undefined) return
     if (call.request.kind === 'GROUP_CHANGE' && errorCodes[error.code].retry) {
-      // The application cannot repeat the change under the same id.
+      // The application cannot retry the change under the same id.
       call.isInDoubt ||= error.outcome === 'unknown'
       if (call.isInDoubt) {
         call.retryAtMs = nowMs + Math.max(retryAfterMs, doubtRetryMs)
@@ -85,7 +85,7 @@ export class Calls {
     else this.done(sequence, error)
   }
 
-  /** A request to a handler is not repeated here, because only `requestHandler` knows how. */
+  /** A request to a handler is not retried here, because only `requestHandler` knows how. */
   connected(): void {
     for (const [sequence, call] of this.#calls) {
       if (call.request.kind !== 'REQUEST') this.#repeatCall(call)

@@ -65,7 +65,7 @@ export class ClientCore {
   #sequence = 0
   #ticksRarely = false
   #isVisible = false
-  /** While `waiting`: the start of the next attempt, for each need. */
+  /** The start of the next attempt for each need, in the state `waiting`. */
   #attemptAtMs: Record<Need, number> | undefined
   /** The present attempt waits in the queue of its gateway. `idle`: HURRY would shorten that. */
   #queuedAs: 'idle' | 'urgent' | undefined
@@ -129,7 +129,7 @@ export class ClientCore {
   }
 
   /**
-   * Sends a request, and repeats it on further connections until it is answered. Returns a function
+   * Sends a request, and retries it on further connections until it is answered. Returns a function
    * that ends it with the given error.
    */
   request<K extends CallKind>(

@@ -67,7 +67,7 @@ const eventsOfMessages = [
   'gap',
   'conversation'
 ]
-/** Of one thread in one summary, the newest ones. */
+/** A summary causes notifications for at most this many replies of one thread, the newest ones. */
 const notifiedReplies = 20
 const eventName = oneOf(Object.keys(names))
 const listenerRule = callable<(value: never) => unknown>()

@@ -17,7 +17,7 @@ export interface ClientLink {
   readonly address?: string
   /** Address of the relay, if the connection uses one. */
   readonly relay?: string
-  /** Whether it uses HTTP long polling. */
+  /** Whether the connection uses HTTP long polling. */
   readonly isPolling?: boolean
   /** False when the packet was dropped. */
   send(packet: Packet): boolean
@@ -85,6 +85,9 @@ export interface CoreOptions {
   readonly connSeq: number
   /** Whether a new token may be fetched after a rejected one. */
   readonly freshTokens: boolean
-  /** False if the owner gives up after a few seconds, however long the queue is. Default: true. */
+  /**
+   * Whether the client can wait in the queue of sign-ins. It is false if the owner gives up after a
+   * few seconds, however long the queue is. Default: true.
+   */
   readonly canWait?: boolean
 }

@@ -62,7 +62,9 @@ export interface Message {
   readonly isNotice: boolean
   /** A notice of `Schedule` in the user's own notes. It is unread, although `from` the user. */
   readonly isReminder?: boolean | undefined
-  /** It was scheduled, or has waited in an outbox. It marks nothing as read for its sender. */
+  /**
+   * The message was scheduled, or has waited in an outbox. It marks nothing as read for its sender.
+   */
   readonly isDeferred?: boolean | undefined
   /** Set for the history of another system. A program should not answer such a message. */
   readonly importedAtMs?: number | undefined
@@ -206,8 +208,8 @@ export interface CallOptions {
 
 export interface SendOptions extends CallOptions {
   /**
-   * Idempotency key, at most 1,024 bytes: repeated calls with the same key, from any run or device
-   * of the user, send one message. The cluster remembers the last 255 keys of a user in a session.
+   * Idempotency key, at most 1,024 bytes: calls with the same key, from any run or device of the
+   * user, send one message. The cluster remembers the last 255 keys of a user in a session.
    */
   readonly key?: string | undefined
   /** Default: `text` for a string, `bytes` for a Uint8Array. Not for structured content. */

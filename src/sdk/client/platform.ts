@@ -17,9 +17,9 @@ export interface Platform {
   readonly pageUrl: string | undefined
   /** Schemes of the gateway addresses that it can connect to. */
   readonly schemes: readonly string[]
-  /** Of the gateway addresses from an entry point, those to use. Default: `preferringTcp`. */
+  /** Selects among the gateway addresses from an entry point. Default: `preferringTcp`. */
   readonly selectAddresses?: (addresses: readonly string[]) => readonly string[]
-  /** Default: the standard `fetch`. */
+  /** The function that sends HTTP requests. Default: the standard `fetch`. */
   readonly fetch?: Fetch
   /** The form of an address, for error messages. */
   readonly addressForm: string

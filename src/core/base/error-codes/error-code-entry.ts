@@ -24,7 +24,7 @@ export function entry(
   return { number, outcome, retry, summary, remedy }
 }
 
-/** The request had no effect, and repeating it unchanged does not help. */
+/** The request had no effect, and retrying it unchanged does not help. */
 export function refusal(number: number, summary: string, remedy: string): ErrorCodeEntry {
   return entry(number, 'not-done', false, summary, remedy)
 }

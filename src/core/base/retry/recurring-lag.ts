@@ -23,7 +23,7 @@ export class RecurringLag {
     this.#update(nowMs)
   }
 
-  /** 0 for a process that runs without delay. */
+  /** The recurring lag; 0 for a process that runs without delay. */
   lagMs(nowMs: number): number {
     const first = this.#seconds[0]
     if (first !== undefined && isExpired(first.second, nowMs)) this.#update(nowMs)

@@ -16,16 +16,16 @@ export interface MessageHop {
   readonly kind: string
   /** The idempotency id, which an answer shares with its request. */
   readonly id: string
-  /** Of the sender's routing table. */
+  /** The epoch of the sender's routing table. */
   readonly epoch: number
   readonly term: number
-  /** Answers have none. */
+  /** The session of the message. An answer has none. */
   readonly session?: string
   /** The number with which the body of a test message begins, such as `17` or `m17`. */
   readonly label?: string | undefined
   readonly msgid?: number
   readonly duplicate?: boolean
-  /** In a channel between two sets. */
+  /** The position of the message in a channel between two sets. */
   readonly position?: number
   readonly error?: string
 }

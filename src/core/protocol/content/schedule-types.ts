@@ -2,7 +2,7 @@ import type { Content } from './content-types.ts'
 
 /** The time of a reminder or a scheduled message. It is at most 366 days ahead. */
 export type ScheduleTime =
-  /** In milliseconds since 1970. */
+  /** An absolute time, in milliseconds since 1970. */
   | { readonly atMs: number }
   /**
    * A time on the clocks of a zone, such as `2027-03-28T09:00` in `Europe/Berlin`. A time that
@@ -22,20 +22,20 @@ export interface Scheduled {
   readonly kind: 'message' | 'reminder'
   /** A message that has `failed` stays until it is changed or cancelled. */
   readonly state: 'waiting' | 'failed'
-  /** In milliseconds since 1970. */
+  /** The time at which the item is due, in milliseconds since 1970. */
   readonly atMs: number
   /** The conversation of a message. For a reminder, the user's own notes. */
   readonly session: string
   readonly content: Content
   /** The message to which a reminder refers. */
   readonly about?: MessageRef | undefined
-  /** Why it has failed: the code of an error, such as `NOT_MEMBER`. */
+  /** Why the item has failed: the code of an error, such as `NOT_MEMBER`. */
   readonly error?: string | undefined
 }
 
 /** The `customType` of the notices that the schedule adds to a user's own notes. */
 export const scheduleNotices = {
-  /** Its `fields` have the `id`, and the `session` and `msgid` of `about`. */
+  /** A reminder is due. Its `fields` have the `id`, and the `session` and `msgid` of `about`. */
   reminder: 'ringset.reminder',
   /** A message has failed. Its `fields` have the `id`, the `session` and the `error`. */
   unsent: 'ringset.unsent'

@@ -17,14 +17,17 @@ import { stableChanges, stableChangesMax } from '../table/handlers/stable-change
 
 export const handlerLimits = {
   nameBytes: 64,
-  /** Handlers of one instance. */
+  /** The limit of the handlers of one instance. */
   names: 256,
   idBytes: 255,
   versionBytes: 32,
   /** The JSON of a request, and that of its result. */
   dataBytes: 64 * 1024,
   resultBytes: 256 * 1024,
-  /** Their levels of lists and objects. The body of a call by HTTP has one more. */
+  /**
+   * The limit of the nesting in the JSON of a request or a result. The body of a call by HTTP has
+   * one more.
+   */
   depth: 31,
   /** The values in the data of a request. An empty list or object counts twice. */
   values: 6_000,
@@ -38,7 +41,7 @@ export const handlerLimits = {
   priceBytes: 4 * 1024
 } as const
 
-/** Words with dots between them, such as `orders.cancel`. */
+/** Whether a name consists of words with dots between them, such as `orders.cancel`. */
 export const isHandlerName = (given: string): boolean =>
   given.length <= handlerLimits.nameBytes && /^[\w-]+(\.[\w-]+)*$/.test(given)
 
@@ -47,6 +50,7 @@ export const isHandlerReason = (given: string): boolean =>
   given.length <= handlerLimits.reasonBytes && /^[\w.-]+$/.test(given)
 
 /**
+ * How an instance must treat an attempt of a request.
  * - `once`: the client has chosen no key, and no earlier attempt can have reached a handler.
  * - `recover`: an earlier attempt may have. The instance only looks up its result.
  * - `keyed`: `id` is the key of the application. The instance runs the handler unless it knows it.
@@ -61,10 +65,11 @@ const modes = ['once', 'recover', 'keyed'] as const
 const acceptances = ['any', 'knownUser', 'knownRequest'] as const
 
 /**
+ * The outcome of a request at an instance.
  * - `done`, `refused`, `failed`: the handler has returned, refused, or thrown another error.
  * - `busy`: nothing was done, for one of the `causes`.
- * - `stranger`: it declines, and has not served the user recently.
- * - `forgotten`: it does not know the request, and may not begin it.
+ * - `stranger`: the instance declines, and has not served the user recently.
+ * - `forgotten`: the instance does not know the request, and may not begin it.
  * - `reused`: the key belongs to a request with other data.
  * - `malformed`: the data is not JSON, exceeds its limits, or would change when it is parsed.
  */
@@ -90,17 +95,20 @@ const causes = ['user', 'full', 'later', 'lost'] as const
 
 /** What an instance says about itself in each offer. Instances of version 2.1 omit it. */
 const report = record({
-  /** False: its users need not stay at one instance. */
+  /** Whether each user should stay at one instance. */
   hasAffinity: bool(),
   concurrency: uint(),
   /** Handlers that have not returned, also those whose deadline has passed. */
   running: uint(),
-  /** Runs since its start, and those among them that failed or missed their deadline. */
+  /**
+   * The runs since the start of the instance, and those among them that failed or missed their
+   * deadline.
+   */
   requests: uint(),
   failures: uint(),
-  /** Runs of requests with `isGuest`. It returns to 0 when their results are forgotten. */
+  /** The number of runs with `isGuest`. It returns to 0 when their results are forgotten. */
   guests: uint(),
-  /** The highest `peers` among the last answers of its gateways. */
+  /** The highest `peers` among the last answers of the instance's gateways. */
   peers: uint()
 })
 
@@ -117,12 +125,12 @@ const result = { reason: text(handlerLimits.reasonBytes), data: blob(handlerLimi
 
 /** Requests of clients to the operator's handlers: see docs/build/handlers.md and ADR 288. */
 export const handlerKinds = {
-  /** From a client to its gateway. */
+  /** A client sends this request to its gateway. */
   REQUEST: kind(38, struct(request)),
   REQUEST_OK: kind(39, struct(result)),
   /**
-   * From a gateway to an instance. A server of the API sends it to a gateway, which answers as it
-   * answers REQUEST.
+   * A gateway passes a request to an instance. A server of the API sends it to a gateway, which
+   * answers as it answers REQUEST.
    */
   HANDLE: kind(
     40,
@@ -148,8 +156,8 @@ export const handlerKinds = {
     })
   ),
   /**
-   * From an instance to each gateway of its sets, repeatedly. `key`: an API key; only the holder
-   * of an operator's certificate may leave it empty. `startedAtMs`: wall clock.
+   * An instance offers its handlers to each gateway of its sets, repeatedly. `key`: an API key;
+   * only the holder of an operator's certificate may leave it empty. `startedAtMs`: wall clock.
    */
   OFFER: kind(
     42,
@@ -169,9 +177,9 @@ export const handlerKinds = {
    * instances that serve the first name of the offer at this gateway.
    */
   OFFER_OK: kind(43, struct({ peers: added(uint(), 0) })),
-  /** From a gateway to the arbiters, repeatedly: the changes of stable versions that it needs. */
+  /** A gateway repeatedly tells the arbiters which changes of stable versions it needs. */
   STABLE_REPORT: kind(156, struct({ changes: stableChanges })),
-  /** From the leading arbiter to each gateway: whether the version `from` of each has ended. */
+  /** The leading arbiter asks each gateway whether the version `from` of each change has ended. */
   STABLE_CHECK: kind(158, struct({ changes: stableChanges })),
   STABLE_CHECK_OK: kind(159, struct({ hasEnded: list(bool(), stableChangesMax) }))
 } as const

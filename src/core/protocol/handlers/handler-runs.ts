@@ -77,7 +77,9 @@ export class HandlerRuns {
     return this.#running.size
   }
 
-  /** When this number rises, the gateways need an offer at once. */
+  /**
+   * The number of recent runs with `isGuest`. When it rises, the gateways need an offer at once.
+   */
   get guests(): number {
     return this.#guests
   }
@@ -97,7 +99,7 @@ export class HandlerRuns {
     return { concurrency, running: this.running, ...counts }
   }
 
-  /** Calls `reply` at most once. */
+  /** Takes a request from a gateway. Calls `reply` at most once. */
   take(request: Handle, reply: Reply): void {
     const result = this.#take(request, reply)
     if (result !== undefined) reply(result)
@@ -166,7 +168,9 @@ export class HandlerRuns {
   }
 }
 
-/** Undefined if the data would not arrive unchanged, or exceeds its limits. */
+/**
+ * Parses the data of a request; undefined if it would not arrive unchanged, or exceeds its limits.
+ */
 function parsed(data: Buffer): unknown {
   try {
     return exactValue(data, dataShape)

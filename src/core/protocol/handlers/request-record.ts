@@ -1,9 +1,9 @@
 /** A finished call of a handler or of the server API, without its content. */
 export interface RequestRecord {
   readonly type: 'request.handler' | 'request.api'
-  /** Of the handler, or of the method. */
+  /** The name of the handler, or of the method. */
   readonly name: string
-  /** `ok`, or an error code. */
+  /** The outcome of the call: `ok`, or an error code. */
   readonly outcome: string
   readonly durationMs: number
   /** The user, if a user or a bot has called. */

@@ -10,7 +10,7 @@ const entryBytes = 400
 
 /** A finished request. */
 export interface Kept {
-  /** A hash of its data. */
+  /** A hash of the data of the request. */
   readonly digest: string
   readonly result: PayloadOf<'HANDLE_OK'>
 }
@@ -46,7 +46,7 @@ const sizeOfUser = ({ keyed, others }: User): number =>
  * results, so a user can neither read nor displace those of another.
  */
 export class ServedUsers {
-  /** The least recent one first. */
+  /** The users by their uids, the least recent one first. */
   readonly #users = new Map<string, User>()
   #sizeBytes = 0
 

@@ -59,7 +59,10 @@ export type EventFact = ValueOf<typeof eventFact>
 /** `atMs` never decreases within a slot. `era`: of the slot when the event was added. */
 const plainItem = struct({ atMs: uint(), era: uint(), fact: eventFact }, 'journalItem')
 
-/** `branch`: of the log entry that added the event; none before feature level 7 (ADR 322). */
+/**
+ * An event in the journal. `branch` is that of the log entry that added the event; none before
+ * feature level 7 (ADR 322).
+ */
 export type JournalItem = ValueOf<typeof plainItem> & { branch?: number | undefined }
 
 /** Items have no length, so this number is added to `era` to show that a branch follows. */
@@ -157,8 +160,8 @@ const fromNodes = { clients: false, gateways: false, users: false, waits: true }
 /** Requests to the leader of a set for its events; see docs/build/events.md. */
 export const eventKinds = {
   /**
-   * Takes or renews the right to export to a sink. `error`: of the last attempt. `warning`: of the
-   * last check of the receiver.
+   * Takes or renews the permission to export to a sink. `error`: of the last attempt. `warning`: of
+   * the last check of the receiver.
    */
   ...request(
     'EVENTS_LEASE',

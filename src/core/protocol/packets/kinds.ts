@@ -139,8 +139,8 @@ export const kinds = {
     })
   ),
   /**
-   * Many clients sign in, and this one has its place. The next packet follows within this time.
-   * `mayHurry`: the gateway understands HURRY.
+   * Many clients sign in, and the receiver has a place in their queue. The next packet follows
+   * within this time. `mayHurry`: the gateway understands HURRY.
    */
   QUEUED: kind(36, struct({ withinMs: uint(), mayHurry: added(optional(bool()), undefined) })),
   /** A queued sign-in has become urgent. It is not answered. */
@@ -242,7 +242,7 @@ export const kinds = {
 
   /**
    * A notice for the devices of the other member that are online. Not answered, not stored and not
-   * repeated.
+   * retried.
    */
   SIGNAL: kind(50, struct({ uid, session, name: text(hardLimits.signalNameBytes), piece })),
 
@@ -319,7 +319,7 @@ export const kinds = {
       ranges: list(sessionRange, 1_000),
       /** The slot's set is lost, and the receiver is asked for its copies of the sessions. */
       ofCopies: added(optional(bool()), undefined),
-      /** For the parts `seal`, `sizes` and `plain`. */
+      /** The slots of the batch, for the parts `seal`, `sizes` and `plain`. */
       slots: batchSlots
     })
   ),
@@ -345,7 +345,9 @@ export const kinds = {
       ),
       /** Precede the messages of sessions whose requested messages have expired. */
       bases: added(optional(list(record({ session, base }), hardLimits.listItems)), undefined),
-      /** For `sizes` and `plain`: the covered slots. `isHeld`: the slot cannot move yet. */
+      /**
+       * The slots that an answer to `sizes` or `plain` covers. `isHeld`: the slot cannot move yet.
+       */
       slots: added(
         optional(
           list(

@@ -350,7 +350,7 @@ export const slotParts = [
 export const batchSlots = added(optional(list(u16(), 0xffff)), undefined)
 
 /**
- * Set by a logic: for how long a message has waited for the hook. A gateway does not count that
- * time as congestion.
+ * The time for which a message has waited for the hook, as a logic states it. A gateway does not
+ * count that time as congestion.
  */
 export const hookMs = added(optional(uint()), undefined)

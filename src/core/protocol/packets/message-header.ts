@@ -104,7 +104,8 @@ export interface MessageHeader {
   readonly previewOf?: Pick<MessageStatus, 'asOf' | 'editedAtMs'> | undefined
   /**
    * Of a message that a webhook posts to a group: the member who is responsible for it. That member
-   * needs the right to write, and the message counts for that member's storage. From level 4 on.
+   * needs the permission to write, and the message counts for that member's storage. From level 4
+   * on.
    */
   readonly onBehalfOf?: string | undefined
   /** A notice that completes an earlier one, such as the end of a call. From level 4 on. */

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { collection, exporters } from './declaration.ts'
 
-/** Ordered by their rights. */
+/** Ordered by their permissions. */
 export const userRoles = ['none', 'viewer', 'administrator'] as const
 
 export type UserRole = (typeof userRoles)[number]
@@ -77,9 +77,12 @@ const ticket = ticketFacts.extend({
   challenge: z.string(),
   /** For a new authenticator app. */
   totpSecret: z.string(),
-  /** The hash of the `attempt` that has signed in with it. Only that can use it again. */
+  /**
+   * The hash of the `attempt` that has signed in with this ticket. Only that attempt can use it
+   * again.
+   */
   finishedBy: z.string().optional(),
-  /** The id of the sign-in that it has begun. A retry gets this sign-in, and no other. */
+  /** The id of the sign-in that this attempt has begun. A retry gets this sign-in, and no other. */
   finishedAs: z.number().optional()
 })
 

@@ -99,7 +99,7 @@ export const botRecords = {
   /** By session: the last msgid that the webhook has received. */
   cursor: collection({
     name: 'bot-cursor',
-    // One for each conversation. A refusal would stop the deliveries.
+    // There is one cursor for each conversation. A refusal by a quota would stop the deliveries.
     quota: noQuota,
     schema: z.number(),
     erasure: 'owner',

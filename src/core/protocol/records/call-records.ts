@@ -21,10 +21,12 @@ const end = z.object({ reason: z.enum(endReasons), atMs: z.number() })
 
 const telephone = z.object({
   number: z.string(),
-  /** At the media server. Missing until the number is dialed. */
+  /**
+   * The handles of the telephone at the media server. They are missing until the number is dialed.
+   */
   handles: z.object({ phone: z.number(), mixer: z.number() }).optional(),
   answeredAtMs: z.number().optional(),
-  /** Its sound has reached the mixer. */
+  /** The sound of the telephone has reached the mixer. */
   isMixed: z.boolean().optional(),
   end: end.optional()
 })
@@ -97,7 +99,10 @@ export const callRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
-  /** For a day, by the hash of its `Idempotency-Key`: a dial-out of the user. It has no numbers. */
+  /**
+   * A dial-out of the user, without its numbers. It is kept for a day, under the hash of its
+   * `Idempotency-Key`.
+   */
   receipt: collection({
     name: 'dial-receipt',
     schema: z.object({ id: z.string(), limitAtMs: z.number(), contentId: z.string() }),

@@ -119,7 +119,7 @@ export const mqttRecords = {
   /** The positions of a session in its conversations, in chunks. */
   cursors: collection({
     name: 'mqtt-cursors',
-    // They follow the conversations of a limited number of sessions.
+    // These records follow the conversations of a limited number of sessions.
     quota: noQuota,
     schema: chunkSchema,
     erasure: 'owner',

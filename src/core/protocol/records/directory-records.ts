@@ -13,7 +13,7 @@ export interface StoredProfile {
   isInvited?: boolean | undefined
   isDeactivated?: boolean | undefined
   isBot?: boolean | undefined
-  /** Only a label. The record `teamRecords.guest` decides. */
+  /** This field is only a label. The record `teamRecords.guest` decides who is a guest. */
   isGuest?: boolean | undefined
   picture?: { id: string; type: string; parts: number } | undefined
   /**

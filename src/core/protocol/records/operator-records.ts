@@ -70,7 +70,10 @@ export const operatorRecords = {
     erasure: 'kept',
     export: 'secret'
   }),
-  /** By the hash of an API key. The owner is the administrator who has created it. */
+  /**
+   * The API keys that an administrator has created, by their hashes. The administrator is the owner
+   * of the record.
+   */
   ownKey: collection({
     name: 'own-key',
     schema: z.literal(0),

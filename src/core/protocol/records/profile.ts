@@ -20,7 +20,10 @@ export interface Profile {
 export interface OwnProfile extends Profile {
   /** Whether `search` finds this user. */
   readonly isListed: boolean
-  /** False if the operator has switched `search` off, and for a guest. */
+  /**
+   * Whether the user may search the directory. It is false if the operator has switched `search`
+   * off, and for a guest.
+   */
   readonly canSearch: boolean
   /** Whether a message to a uid without a profile fails with USER_UNKNOWN. */
   readonly refusesUnknownUsers: boolean

@@ -7,9 +7,9 @@ import { collection, exporters, noQuota } from './declaration.ts'
 
 /** Limits of reminders and scheduled messages: see docs/reference/limits.md. */
 export const scheduleLimits = {
-  /** Items of one user, with those that have ended within `endedMs`. */
+  /** The limit of the items of one user, including those that have ended within `endedMs`. */
   items: 1_000,
-  /** Parts of contents of one user. Each item that has not ended has at least one. */
+  /** The limit of the content parts of one user. Each item that has not ended has at least one. */
   parts: 300,
   partBytes: 3_000,
   bodyBytes: 65_536,
@@ -24,7 +24,7 @@ export const scheduleLimits = {
 
 const item = z.looseObject({
   kind: z.enum(['message', 'reminder']),
-  /** `failed` keeps the content. `sent` and `cancelled` have ended, and have none. */
+  /** A `failed` item keeps its content. A `sent` or `cancelled` one has ended, and has none. */
   state: z.enum(['waiting', 'failed', 'sent', 'cancelled']),
   atMs: z.number(),
   /** The conversation of a message. A reminder goes to the notes of its user. */
@@ -40,11 +40,11 @@ const item = z.looseObject({
   writtenAtMs: z.number(),
   /** The last of the earlier messages with the same conversation and time, and their number. */
   after: z.object({ id: z.string(), count: z.int() }).optional(),
-  /** Of the present attempt: to send the item, or after a failure to send the notice of that. */
+  /** The permit of the present attempt to send the item or, after a failure, its notice. */
   permit: z.int().optional(),
   /** The code of the failure. */
   error: z.string().optional(),
-  /** Of the message that was sent. */
+  /** The msgid of the message that was sent. */
   msgid: z.int().optional()
 })
 export type ScheduledRecord = z.output<typeof item>
@@ -70,7 +70,7 @@ const part = collection({
 
 /** Reminders and scheduled messages (ADR 380). */
 export const scheduleRecords = {
-  /** By id. It is due when the next step has to be made. */
+  /** The scheduled items, by id. A record is due when the next step has to be made. */
   item: collection({
     name: 'scheduled',
     quota: scheduleLimits.items,
@@ -100,11 +100,12 @@ export const scheduleRecords = {
         })
     }
   }),
-  /** By `partsPrefix` and a number of two digits: a piece of an encoded body, in Base64. */
+  /** The pieces of encoded bodies, in Base64. A key is `partsPrefix` and a number of two digits. */
   part,
   /**
-   * By its number, with the routing key of the conversation as its owner. The routers write `msgid`
-   * when they store the message. When it is due, it is deleted unless its item still has it.
+   * The permit for one message. Its key is its number, and its owner is the routing key of the
+   * conversation. The routers write `msgid` when they store the message. When a permit is due, it
+   * is deleted unless its item still has it.
    */
   permit: collection({
     name: 'permit',

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { collection } from './declaration.ts'
 
 const setDay = z.object({
-  /** `Sets.layout` when `sets` and the sizes were noted. */
+  /** The value of `Sets.layout` when `sets` and the sizes were noted. */
   layout: z.number(),
   /** The sets that had slots of the cluster or the tenant. Each of them writes a record. */
   sets: z.array(z.string()),
@@ -20,23 +20,23 @@ const countedFiles = z.object({ partition: z.string(), sizeBytes: z.int() })
 
 /** The collections of the daily statistics: see ADR 391. */
 export const statisticsRecords = {
-  /** By `dayKey`: the figures of one set on one day, for all users or for those of one tenant. */
+  /** The figures of one set on one day, for all users or for one tenant. The key is `dayKey`. */
   day: collection({ name: 'local-day', schema: setDay, erasure: 'kept', export: 'operational' }),
-  /** By `dayKey`: the text of a `UserSketch` of the active users. */
+  /** The active users of a day, as the text of a `UserSketch`. The key is `dayKey`. */
   users: collection({
     name: 'local-day-users',
     schema: z.string(),
     erasure: 'kept',
     export: 'operational'
   }),
-  /** One record: what the files of a user add to the sum of the user's set. Routers write it. */
+  /** The amount that the files of a user add to the sum of the user's set. Routers write it. */
   countedFiles: collection({
     name: 'counted-files',
     schema: countedFiles,
     erasure: 'owner',
     export: 'derived'
   }),
-  /** One record: the number of splits by which the files of all users are counted. */
+  /** A single record with the number of splits by which the files of all users are counted. */
   fileCensus: collection({
     name: 'file-census',
     schema: z.int(),

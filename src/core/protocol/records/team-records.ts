@@ -7,7 +7,10 @@ const teamLink = z.looseObject({
   hash: z.string(),
   /** Of the tenant of the new users. */
   prefix: z.string(),
-  /** Of the routing table at its creation. A later change of its tenant ends the link. */
+  /**
+   * The epoch of the routing table when the link was created. A later change of its tenant ends the
+   * link.
+   */
   epoch: z.number().optional(),
   limit: z.number(),
   used: z.number(),
@@ -52,8 +55,9 @@ export const teamRecords = {
     export: 'derived'
   }),
   /**
-   * Owner and key are the uid. `staysBanned`: the user also has a ban for another reason.
-   * `isExpiry`: only the expiry of a guest has caused it, so an extension ends it.
+   * The deactivation of a user. Its owner and key are the uid. `staysBanned`: the user also has a
+   * ban for another reason. `isExpiry`: only the expiry of a guest has caused it, so an extension
+   * ends it.
    */
   deactivation: collection({
     name: 'local-deactivation',
@@ -85,8 +89,8 @@ export const teamRecords = {
     export: 'derived'
   }),
   /**
-   * Owner and key are the uid. A user is a guest while this record exists. The set that applies its
-   * write updates the user's `Access` row. `untilMs`: wall clock; 0 for no expiry.
+   * A user is a guest while this record exists. Its owner and key are the uid. The set that applies
+   * its write updates the user's `Access` row. `untilMs`: wall clock; 0 for no expiry.
    */
   guest: collection({
     name: 'local-guest',
@@ -107,7 +111,10 @@ export const teamRecords = {
     erasure: 'owner',
     export: 'derived'
   }),
-  /** The owner is a group, and the key the uid of a guest who is or was its member. */
+  /**
+   * A guest in a group. The owner is the group, and the key is the uid of a guest who is or was its
+   * member.
+   */
   groupGuest: collection({
     name: 'group-guest',
     schema: z.literal(0),

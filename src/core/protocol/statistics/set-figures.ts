@@ -37,19 +37,21 @@ export interface PartitionConnections {
 
 /** The last renewal of the lease of a gateway instance. */
 export interface GatewayReport {
-  /** Rises with each renewal. */
+  /** A counter that rises with each renewal. */
   readonly renewals: number
   readonly partitions: readonly PartitionConnections[]
 }
 
 /** The figures of one set, as one of its replicas has them. */
 export interface SetFigures {
-  /** Exact, and the same on all replicas. */
+  /** The counts of each day. They are exact, and the same on all replicas. */
   counts(partition: string): readonly DayCounts[]
-  /** By day. They have the users that this process has seen, which may not be all. */
+  /**
+   * The active users by day. A sketch has those that this process has seen, which may not be all.
+   */
   activeUsers(partition: string): ReadonlyMap<number, UserSketch>
   /** The files that count towards the quotas of the users. */
   fileBytes(partition: string): number
-  /** By gateway instance. Empty unless the replica leads. */
+  /** The last report of each gateway instance. The map is empty unless the replica leads. */
   gateways(): ReadonlyMap<string, GatewayReport>
 }

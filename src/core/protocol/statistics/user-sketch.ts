@@ -1,6 +1,9 @@
 import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
 
-/** A part of the stored format. With one character for each register, a sketch fits a record. */
+/**
+ * The number of registers is part of the stored format. With one character for each register, a
+ * sketch fits a record.
+ */
 const registerCount = 3_600
 /** A register has a value from 0 to this one, and its text has a letter for each value above 0. */
 const rankMax = 26

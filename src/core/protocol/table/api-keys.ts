@@ -49,7 +49,9 @@ export const dialScope: keyof typeof apiScopes = 'calls:dial'
 
 export const smsScope: keyof typeof apiScopes = 'sms:send'
 
-/** It covers all names of handlers. `handlers:orders` covers only `orders` and `orders.…`. */
+/**
+ * This scope covers all names of handlers. `handlers:orders` covers only `orders` and `orders.…`.
+ */
 export const handlersScope: keyof typeof apiScopes = 'handlers'
 
 /** Whether this release knows a scope. */

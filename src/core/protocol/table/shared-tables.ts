@@ -5,8 +5,7 @@ import type { TableView } from './table-view.ts'
 
 /**
  * Lets the keepers of one process share the views of tables. Decoding a table takes up to a
- * millisecond of processor time, which otherwise each of a thousand clients would need for every
- * change.
+ * millisecond of CPU time, which otherwise each of a thousand clients would need for every change.
  */
 export class SharedTables implements TableWork {
   readonly #max: number

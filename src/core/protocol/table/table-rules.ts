@@ -38,7 +38,7 @@ export const tableLimits = {
   pins: 10_000,
   tenants: 64,
   splits: 64,
-  /** Per declared tenant: a pin moves all of them at once. */
+  /** The limit of the slots of one declared tenant, because a pin moves all of them at once. */
   tenantSlots: 1_024,
   tenantPrefixBytes: 32,
   /** Slots that move at the same time, below `featureLevels.batches`: see `movesMax`. */
@@ -58,7 +58,7 @@ export const tableLimits = {
   versionBytes: 32,
   zoneBytes: 64,
   drainedZones: 16,
-  /** Of all drained zones together. */
+  /** The limit of the nodes in all drained zones together. */
   drainedNodes: 4_096,
   pinBytes: 128,
   encodedBytes: 8 * 1024 * 1024

@@ -16,15 +16,15 @@ export interface RoutingTable {
   readonly level: number
   /** The number of original slots: a power of two that never changes. See also `splits`. */
   readonly slotCount: number
-  /** Ascending, gap-free, covering all slots: see `slotTotal`. */
+  /** The runs of slots, ascending and without gaps. They cover all slots: see `slotTotal`. */
   readonly runs: readonly SlotRun[]
   /** Sorted by match and value. */
   readonly pins: readonly Pin[]
-  /** Sorted by prefix. Those in the original slots never change. */
+  /** The tenants, sorted by prefix. Those in the original slots never change. */
   readonly tenants: readonly Tenant[]
-  /** In the order of their creation; none is ever removed. Missing before the first one. */
+  /** The splits, in the order of their creation; missing before the first. None is ever removed. */
   readonly splits?: readonly TenantSplit[] | undefined
-  /** Sorted by tenant. Missing if there are none. */
+  /** The placements, sorted by tenant; missing if there are none. */
   readonly placements?: readonly Placement[] | undefined
   /** Slots that are moving to another set, ascending. `runs` still names their present owner. */
   readonly moves: readonly SlotMove[]
@@ -44,17 +44,17 @@ export interface RoutingTable {
   readonly apiKeys?: readonly ApiKey[] | undefined
   /** Missing until the cluster is restored or replaced. */
   readonly lineage?: Lineage | undefined
-  /** Sorted by name. Missing if no zone is drained. */
+  /** The drained zones, sorted by name; missing if there are none. */
   readonly drainedZones?: readonly DrainedZone[] | undefined
-  /** Missing until a set is given up at `featureLevels.fencing`. */
+  /** The last recovery of lost sets; missing until a set is given up at `featureLevels.fencing`. */
   readonly recovery?: LastRecovery | undefined
-  /** Sorted by tenant and name. Missing if there are none. */
+  /** The stable versions of handlers, sorted by tenant and name; missing if there are none. */
   readonly stableVersions?: readonly StableVersion[] | undefined
 }
 
 /** The version of a handler that serves the users whom no grey rule selects: see ADR 332. */
 export interface StableVersion {
-  /** Empty for the instances that serve all users. */
+  /** The tenant of the instances; empty for those that serve all users. */
   readonly tenant: string
   readonly name: string
   readonly version: string
@@ -74,7 +74,7 @@ export interface LastRecovery {
 /** A zone whose nodes get work only if no other node can do it: see ADR 296. */
 export interface DrainedZone {
   readonly zone: string
-  /** The ids of its nodes, ascending. The table has the zone of no other node. */
+  /** The ids of the zone's nodes, ascending. The table has the zone of no other node. */
   readonly nodes: readonly string[]
 }
 
@@ -172,9 +172,9 @@ export interface TenantSplit extends Split {
 /** Keeps the slots of a tenant in some sets. */
 export interface Placement {
   readonly tenant: string
-  /** Ascending; at least one. */
+  /** The ids of the sets, ascending. There is at least one. */
   readonly sets: readonly string[]
-  /** These sets accept no other slots. */
+  /** Whether the sets are reserved for the tenant, and accept no other slots. */
   readonly isExclusive: boolean
 }
 

@@ -5,7 +5,7 @@ import { tableLimits } from './table-rules.ts'
 
 type Tenants = Pick<RoutingTable, 'tenants'>
 
-/** For messages about a malformed name or prefix. */
+/** The rules for names and prefixes, as the error messages state them. */
 export const tenantRules = `the name of a tenant or set has 1 to ${tableLimits.idBytes} of A-Z a-z 0-9 . _ -, and a prefix has 1 to ${tableLimits.tenantPrefixBytes} bytes`
 
 /** Stands for the users without a tenant, as in `@ann@none`. A new tenant cannot have this name. */

@@ -3,13 +3,13 @@ import type { TableView } from '../table/table-view.ts'
 
 /** Limits of the slots that move together (ADR 350). */
 export const batchLimits = {
-  /** The rows of all its slots. Users wait while these are copied. */
+  /** The size of the rows of all slots in a batch. Users wait while these are copied. */
   sizeBytes: 64 * 1024,
   /** A slot with more bytes than this is not measured further, and moves alone. */
   largeBytes: 32 * 1024,
-  /** Slots with conversations. Each needs requests of its own. */
+  /** The limit of the slots with conversations. Each needs requests of its own. */
   slotsWithSessions: 16,
-  /** Slots without data of users. They never share a batch with other slots. */
+  /** The limit of the slots without data of users. They never share a batch with other slots. */
   emptySlots: 4_096
 } as const
 

@@ -48,7 +48,7 @@ const withoutEffect = new Set<KindName>([
   'QUOTA'
 ])
 
-/** These say only that the cluster could not serve a step now. */
+/** These error codes say only that the cluster could not serve a step now. */
 const unserved = new Set<ErrorCode>([
   'RATE_LIMITED',
   'OVERLOADED',

@@ -34,7 +34,7 @@ export function admitJson(json: string, limits: ShapeLimits): number {
   return values
 }
 
-/** Throws REQUEST_TOO_LARGE. */
+/** Throws REQUEST_TOO_LARGE if a document has too many values, or is nested too deeply. */
 export function checkShape(values: number, depth: number, limits: ShapeLimits): void {
   if (values <= limits.values && depth <= limits.depth) return
   const limit = depth > limits.depth ? `${limits.depth} levels` : `${limits.values} values`

@@ -9,7 +9,7 @@ export const prices = {
   request: 512,
   /** A number, a text, a list or a structure that is decoded or encoded, without its bytes. */
   value: 32,
-  /** The same in a request that is not a packet. It is also checked and converted. */
+  /** A value in a request that is not a packet. It is also checked and converted. */
   requestValue: 128,
   /** A row that is read from the store, and each of its bytes. */
   storedRow: 96,

@@ -55,9 +55,9 @@ export class HeldRows implements Rows {
   #changed = new Map<string, Buffer | LiveRow | undefined>()
   /** The rows of the write in progress. */
   #writing: ReadonlyMap<string, Buffer | undefined> | undefined
-  /** This is defined while the store prepares the write of `#writing`. */
+  /** The write of `#writing` while the store prepares it; undefined at other times. */
   #prepared: Prepared | undefined
-  /** While a write of all rows is due, this has the changed rows that are not encoded yet. */
+  /** The changed rows that are not encoded yet, while a write of all rows is due. */
   #encoding: { readonly keys: string[]; readonly count: number } | undefined
   /** Readers that wait for the next write of all rows. */
   #readers: Reader[] = []

@@ -163,7 +163,7 @@ describe('leadership', () => {
     group.lose = ({ type, to }) => type === 'append' && to === first
     group.write(['x'])
     const reported = new Set<number>()
-    // The message never arrives, so the request is repeated.
+    // The message never arrives, so the request is retried.
     group.lose = ({ type, to }) => type === 'timeoutNow' && reported.add(to) !== undefined
     for (let tick = 0; tick < 10; tick++) {
       expect(old.replica!.handOverLeadership()).toBeUndefined()

@@ -16,7 +16,7 @@ export function withKey(table: RoutingTable, key: ApiKey): RoutingTable | KeyRef
   return { ...table, apiKeys: [...apiKeys, key].sort((a, b) => (a.name < b.name ? -1 : 1)) }
 }
 
-/** By its hash, so that a late repetition does not revoke a later key with the same name. */
+/** By its hash, so that a late retry does not revoke a later key with the same name. */
 export function withoutKey(table: RoutingTable, hash: string): RoutingTable {
   const { apiKeys = [] } = table
   const others = apiKeys.filter(key => key.hash !== hash)

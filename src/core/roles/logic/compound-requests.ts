@@ -10,8 +10,8 @@ import type { RequestOptions, RouteEnv, RouteResult } from '../route/route-types
 const namedRefusals = 2
 
 /**
- * One request of a user that needs several requests to routers, one after the other. Each step can
- * be repeated, so a retry begins with the first one again.
+ * One request of a user that needs several requests to routers, one after the other. Each step is
+ * idempotent, so a retry begins with the first one again.
  */
 export class CompoundRequest<K extends RequestKind> {
   /** For how long a message has waited for the hook. Its answer states it. */

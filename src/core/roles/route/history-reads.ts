@@ -27,7 +27,7 @@ const silenceMs = 5_000
 export class HistoryReads {
   readonly #env: RouteEnv
   readonly #route: RouteClient
-  /** By home set. Each of these sets has one probe in progress. */
+  /** The time until which each silent home set is skipped. Each has one probe in progress. */
   readonly #skippedUntilMs = new Map<string, number>()
 
   constructor(env: RouteEnv, route: RouteClient) {

@@ -7,7 +7,7 @@ export function carriesMessage(kind: KindName): boolean {
 }
 
 /**
- * Whether a process that forwards a request repeats it after this error. After OUT_OF_ORDER only
+ * Whether a process that forwards a request retries it after this error. After OUT_OF_ORDER only
  * the sender of the message can: it knows whether the predecessor is still open.
  */
 export function isRetriedInTransit(code: ErrorCode): boolean {
@@ -25,7 +25,7 @@ export function refusal(error: RingsetError, maybeDone: boolean): RingsetError {
   return new RingsetError('CANCELLED', text, { reason: error.code }, error)
 }
 
-/** Like `refusal`, in the answer to a sender. After a temporary error it repeats the message. */
+/** Like `refusal`, in the answer to a sender. After a temporary error it retries the message. */
 export function forwardedRefusal(error: RingsetError, maybeDone: boolean): RingsetError {
   const isTemporary = maybeDone && error.outcome === 'not-done' && errorCodes[error.code].retry
   if (!isTemporary) return refusal(error, maybeDone)

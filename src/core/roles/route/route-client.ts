@@ -286,7 +286,7 @@ export class RouteClient {
     pending.flow = flow
     if (!view.set(setId)?.routers.length) this.#backOff(pending, 'SET_UNAVAILABLE', 0)
     else if (this.#isRefused(pending)) {
-      // Not within this call: a caller that repeats the request would block the process.
+      // Not within this call: a caller that retries the request would block the process.
       pending.code = 'SET_UNAVAILABLE'
       this.#wake(pending, this.#env.nowMs())
     } else if (flow.admits(pending, this.#flows.probes(flow))) this.#dispatch(pending, flow)

@@ -35,11 +35,11 @@ export type RouteTarget =
 export type RouteResult<K extends RequestKind> = Packet<AnswerKind<K>> | RingsetError
 
 export interface RequestOptions<K extends RequestKind> {
-  /** Time limit for all attempts together. */
+  /** Timeout for all attempts together. */
   readonly deadlineMs: number
   /** 0 most urgent … 15; default 8. */
   readonly priority?: number
-  /** Gets the work that the answers state, also that of refusals. */
+  /** This meter gets the work that the answers state, also that of refusals. */
   readonly meter?: WorkMeter | undefined
   /**
    * Runs exactly once, at the latest one tick after the deadline; inside `request` only when the

@@ -5,7 +5,7 @@ import { type MessageOrder, windowMax } from '#protocol/message-order.ts'
 const restartWindow = 8
 /**
  * Limit of the window up to a message with an idempotency key. Half of the keys that a router
- * remembers, so that the next run of a sender can repeat all open messages.
+ * remembers, so that the next run of a sender can retry all open messages.
  */
 const keyedWindow = 128
 
@@ -23,7 +23,7 @@ export class OrderedMessage {
 
 /**
  * The open messages of one sender to one session, oldest first. The router enforces their order
- * (ADR 70). The window decides when they are sent, so that few arrive too early: it repeats them in
+ * (ADR 70). The window decides when they are sent, so that few arrive too early: it retries them in
  * order, and limits them after a failure like the slow start of TCP (RFC 5681).
  */
 export class SendWindow<T extends OrderedMessage> {

@@ -63,7 +63,7 @@ export class GatewayList {
   }
 }
 
-/** Each change costs a packet to each client, so small ones are not told. */
+/** Whether a time differs enough to be sent. Each change costs a packet to each client. */
 function differs(nowMs: number, toldMs: number): boolean {
   return Math.abs(nowMs - toldMs) >= 500 && (nowMs >= 1.2 * toldMs || 2 * nowMs <= toldMs)
 }

@@ -84,11 +84,11 @@ export interface TransferOptions {
   readonly arbiters: readonly EndpointId[]
   readonly limits: TransferLimits
   readonly times: TransferTimes
-  /** It may change in place. Default: `defaultHandlerSettings`. */
+  /** The settings for handlers, which may change in place. Default: `defaultHandlerSettings`. */
   readonly handlers?: HandlerSettings
   /** Returns the hash that the routing table has of an API key. */
   readonly hashApiKey: (key: string) => string
-  /** Gets each finished request to a handler. */
+  /** This function gets each finished request to a handler. */
   readonly recordRequest?: RecordRequest
 }
 

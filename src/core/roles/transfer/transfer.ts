@@ -56,7 +56,7 @@ function admitted(received: Packet, verifyToken: VerifyToken): Admission | Error
 
 /** A set whose leader has not renewed the lease for this time is unavailable. */
 const setSilentMs = 10_000
-/** A registration of a client that can wait is repeated for this time. It keeps its turn. */
+/** A registration of a client that can wait is retried for this time. It keeps its turn. */
 const patientRegisterMs = 30_000
 
 /** An MQTT client has a timeout of its own, which QUEUED does not extend. */

@@ -14,7 +14,7 @@ export interface HandlerRequest<Data = any> {
   readonly data: Data
   /** The idempotency key, if the client has given one. It is unique only with `uid` and `name`. */
   readonly key: string | undefined
-  /** Aborted when the deadline of the request has passed. */
+  /** This signal is aborted when the deadline of the request has passed. */
   readonly signal: AbortSignal
 }
 
@@ -36,7 +36,10 @@ export interface ServeOptions {
    * quarter of the free places, and at most 32.
    */
   readonly concurrency?: number | undefined
-  /** False: each request goes to the instance with the least load. Default: true. */
+  /**
+   * Whether each user stays at one instance. If false, each request goes to the instance with the
+   * least load. Default: true.
+   */
   readonly affinity?: boolean | undefined
 }
 

@@ -44,11 +44,11 @@ export interface HostPorts {
 }
 
 interface Gateway {
-  /** Whether it is up in the routing table. */
+  /** Whether the gateway is up in the routing table. */
   isExpected: boolean
-  /** Its last answer on the present link. */
+  /** The last answer of the gateway on the present link. */
   state: keyof typeof offerSequences | RingsetError | undefined
-  /** From its last answer, also on an earlier link. */
+  /** The value of `peers` in the last answer of the gateway, also on an earlier link. */
   peers: number
 }
 
@@ -184,14 +184,17 @@ export class HandlerHost {
     else gateway.state = undefined
   }
 
-  /** @param refusal why no node accepts the client, such as the end of its key. */
+  /**
+   * Notes whether the nodes refuse the client.
+   * @param refusal why no node accepts the client, such as the end of its key.
+   */
   onLinksRefused(refusal: RingsetError | undefined): void {
     if (refusal && !this.#areLinksRefused)
       this.#log.warn('handlers_refused', { code: refusal.code })
     this.#areLinksRefused = refusal !== undefined
   }
 
-  /** False if the packet is not from a gateway. */
+  /** Takes a packet. Returns false if it is not from a gateway. */
   onPacket(from: EndpointId, received: Packet): boolean {
     if (!isFrom(from, 'transfer')) return false
     const gateway = this.#gateways.get(from)

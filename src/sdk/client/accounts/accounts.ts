@@ -64,9 +64,9 @@ export class Account {
   }
 
   /**
-   * For built-in accounts. Also signs the other devices out, and resolves with their number.
-   * Rejects with SIGN_IN_REFUSED if `current` is wrong, and with PASSWORD_WEAK. After TIMEOUT,
-   * repeat the call on the same object.
+   * Changes the password of a built-in account. Also signs the other devices out, and resolves with
+   * their number. Rejects with SIGN_IN_REFUSED if `current` is wrong, and with PASSWORD_WEAK. After
+   * TIMEOUT, retry the call on the same object.
    */
   async changePassword(current: string, password: string, options?: CallOptions): Promise<number> {
     const change = (current: string) => {
@@ -156,7 +156,7 @@ export class Onboarding {
   /**
    * Creates an account with a team link. Pass the new `code` and the password to `accept` at once.
    * Rejects with INVITATION_INVALID, BAD_UID, ACCOUNT_EXISTS and PASSWORD_WEAK.
-   * @param body `attempt`, from `randomSecret`, lets you repeat the call after TIMEOUT.
+   * @param body `attempt`, from `randomSecret`, lets you retry the call after TIMEOUT.
    */
   joinTeam(
     body: Record<'code' | 'user' | 'name' | 'password', string> & { readonly attempt?: string },

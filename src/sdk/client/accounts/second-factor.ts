@@ -28,14 +28,14 @@ export interface FactorState {
 
 /**
  * Proves and changes the second factors of a built-in account, for 15 minutes after its password
- * was given. Calls reject with TICKET_EXPIRED and NO_ENTRY_POINT. After TIMEOUT, repeat the call on
+ * was given. Calls reject with TICKET_EXPIRED and NO_ENTRY_POINT. After TIMEOUT, retry the call on
  * the same object: it finds out whether the first one has taken effect.
  */
 export class SecondFactor {
   readonly #entry: EntryApi
   readonly #ticket: string
   #attempt = randomSecret()
-  /** The last answer. */
+  /** The state of the factors in the last answer. */
   #known: FactorState | undefined
   /** The call that may have used its code or passkey up without an answer. */
   #unanswered: 'prove' | 'add' | undefined
@@ -73,8 +73,8 @@ export class SecondFactor {
   }
 
   /**
-   * Rejects with CODES_PAUSED and SECOND_FACTOR_REFUSED. For a code of another time, that has
-   * `facts.reason: 'clock'`.
+   * Proves a second factor. Rejects with CODES_PAUSED and SECOND_FACTOR_REFUSED. For a code of
+   * another time, that has `facts.reason: 'clock'`.
    */
   prove(proof: FactorProof, options?: CallOptions): Promise<FactorState> {
     return this.#spend('prove', proof, options)

@@ -1,7 +1,10 @@
 import type { PollingPlace } from '../connection/long-polling.ts'
 import { openChannel } from './tab-network.ts'
 
-/** By HTTP/1.1, all tabs share six sockets to a server. The others are for short requests. */
+/**
+ * The limit of the waiting requests of all tabs. With HTTP/1.1 they share six sockets to a server,
+ * and the other sockets are for short requests.
+ */
 const waitingMax = 3
 /** The time in which the other tabs answer a new connection. */
 const settleMs = 500

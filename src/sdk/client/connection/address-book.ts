@@ -18,7 +18,10 @@ export class AddressBook {
   #failures = 0
   readonly #select: typeof preferringTcp
 
-  /** @param select chooses among the addresses that the entry point assigns. */
+  /**
+   * Begins with the configured addresses.
+   * @param select chooses among the addresses that the entry point assigns.
+   */
   constructor(configured: readonly string[], random: Random, select = preferringTcp) {
     this.#select = select
     this.#configuredAddresses = configured

@@ -53,9 +53,9 @@ export class EntryApi {
   #position = 0
 
   /**
-   * @param urls of the entry points of one cluster.
-   * @param schemes of the gateway addresses that this client can use.
-   * @param room that the client listens to, for the choice of its gateway.
+   * @param urls the URLs of the entry points of one cluster.
+   * @param schemes the schemes of the gateway addresses that this client can use.
+   * @param room returns the room that the client listens to, for the choice of its gateway.
    * @param ownFetch replaces the standard `fetch`.
    */
   constructor(
@@ -109,7 +109,10 @@ export class EntryApi {
     return this.#call(method, path, options, token)
   }
 
-  /** @param isDrained whether an answer asks to use another entry point from now on. */
+  /**
+   * Sends a request to the entry points.
+   * @param isDrained whether an answer asks to use another entry point from now on.
+   */
   async #call<T>(
     method: HttpMethod,
     path: string,

@@ -14,7 +14,10 @@ import { admitJson } from '@ringset/core/protocol/work/json-shape.ts'
 import type { HandlerRequestOptions, HttpMethod } from '../api.ts'
 import { aborted } from '../client-ended.ts'
 
-/** Requests of one client that are in flight. Further ones wait here, and not before messages. */
+/**
+ * The limit of the requests of one client that are in flight. Further ones wait here, and not
+ * before messages.
+ */
 const requestsAtOnce = 16
 /** A request counts once for each such part of its data: a message is sent after all of these. */
 const placeBytes = 16 * 1024
@@ -26,7 +29,10 @@ const retryMs = 100
 /** Sends one attempt. Rejects with UNREACHABLE or NOT_CONNECTED if it has not left. */
 export type Attempt = (request: PayloadOf<'REQUEST'>) => Promise<PayloadOf<'REQUEST_OK'>>
 
-/** `Client.request` takes these for requests to the entry point, so no handler has such a name. */
+/**
+ * Whether a name is an HTTP method. `Client.request` takes these for requests to the entry point,
+ * so no handler has such a name.
+ */
 export const isHttpMethod = (name: string): name is HttpMethod =>
   ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'].includes(name)
 
@@ -41,7 +47,7 @@ const optionFields = rules.fields({
   key: rules.optional(rules.text(handlerLimits.idBytes))
 })
 
-/** Throws INVALID_ARGUMENT, BODY_TOO_LARGE and REQUEST_TOO_LARGE. */
+/** Encodes the data of a request. Throws INVALID_ARGUMENT, BODY_TOO_LARGE and REQUEST_TOO_LARGE. */
 function encoded(data: unknown): Buffer {
   let json: string
   try {
@@ -59,7 +65,7 @@ function encoded(data: unknown): Buffer {
   return bytes
 }
 
-/** Throws HANDLER_REFUSED and HANDLER_FAILED. */
+/** Decodes the result of a handler. Throws HANDLER_REFUSED and HANDLER_FAILED. */
 function decoded({ reason, data }: PayloadOf<'REQUEST_OK'>): unknown {
   if (reason !== '') {
     const text = platformBytes.decode(data, 0, data.length)
@@ -84,7 +90,7 @@ export class Retries {
     this.#hasKey = hasKey
   }
 
-  /** Of the next attempt. */
+  /** The mode of the next attempt. */
   get mode(): PayloadOf<'REQUEST'>['mode'] {
     return this.#hasKey ? 'keyed' : this.#losses > 0 ? 'recover' : 'once'
   }
@@ -99,7 +105,8 @@ export class Retries {
       code === 'TIMEOUT' ||
       code === 'CANCELLED' ||
       (code === 'NO_HANDLER' && (this.#losses === 0 || !this.#hasKey)) ||
-      // Otherwise only the way to the gateway was lost, and the instance may have the result.
+      // If the loss is recoverable, only the way to the gateway was lost, and the instance may have
+      // the result.
       (code === 'HANDLER_LOST' && !this.#hasKey && !facts.isRecoverable)
     if (!isOver && isPassing && waitMs < leftMs) return waitMs
     const hidesDoubt =
@@ -136,11 +143,14 @@ export async function requestHandler(
 
 /** Limits the number and the bytes of the attempts of one client that are in flight. */
 export class AttemptWindow {
-  /** The oldest one first. */
+  /** The attempts that wait for a place, the oldest one first. */
   readonly #waiting = new Set<{ readonly places: number; begin(): void }>()
   #free = requestsAtOnce
 
-  /** Rejects with OVERLOADED if the request finds no place in its time, and with CANCELLED. */
+  /**
+   * Runs an attempt when it has a place. Rejects with OVERLOADED if the request finds no place in
+   * its time, and with CANCELLED.
+   */
   async run(
     request: PayloadOf<'REQUEST'>,
     signal: AbortSignal | undefined,

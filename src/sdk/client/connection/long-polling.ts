@@ -44,18 +44,23 @@ export interface PollingPlace {
 
 /** How a platform sends the requests of long polling. */
 export interface PollingHttp {
-  /** Rejects if there is no whole response. */
+  /** Sends a request. Rejects if there is no whole response. */
   send(url: string, request: PollingRequest): Promise<PollingResponse>
-  /** Undefined if the sockets to this server are not limited. */
+  /** Takes a place among the sockets to a server; undefined if their number is not limited. */
   placeAt?(url: string): PollingPlace | undefined
 }
 
 const openTimeoutMs = 5_000
-/** More than `pollingWaitMs`, and the time for the data on a slow link. */
+/**
+ * The timeout of a request. It covers `pollingWaitMs`, and the time for the data on a slow link.
+ */
 const requestTimeoutMs = 45_000
-/** Delays before a failed request is repeated. The connection ends after the last attempt. */
+/** Delays before a failed request is retried. The connection ends after the last attempt. */
 const retryDelaysMs = [0, 100, 400]
-/** Attempts of a request that reaches other gateways, which are too old to forward it. */
+/**
+ * The limit of the attempts of a request that reaches other gateways, which are too old to forward
+ * it.
+ */
 const misdirectedMax = 24
 const misdirectedDelaysMs = [10, 200] as const
 /** A request that fails after this time was ended by a proxy, and does not count as a failure. */
@@ -125,7 +130,10 @@ interface Attempt {
   read(body: Uint8Array): Uint8Array | undefined
 }
 
-/** At any time it has one request for data, and at most one `send`. */
+/**
+ * The client side of a connection by long polling. At any time it has one request for data, and at
+ * most one `send`.
+ */
 class PollingClientTransport implements Transport {
   owner!: TransportOwner
   /** As with a WebSocket, reading cannot be stopped. */
@@ -151,7 +159,7 @@ class PollingClientTransport implements Transport {
   #state: 'open' | 'ending' | 'closed' = 'open'
   readonly #requests = new Set<AbortController>()
 
-  /** @param opened the body of the response to `open`. */
+  /** Continues an opened connection. @param opened the body of the response to `open`. */
   constructor(http: PollingHttp, turn: WriteTurn, url: string, opened: Uint8Array) {
     this.#http = http
     this.#turn = turn
@@ -293,7 +301,7 @@ class PollingClientTransport implements Transport {
   }
 
   /**
-   * Repeats a request until it succeeds. Resolves with undefined if the connection is lost.
+   * Retries a request until it succeeds. Resolves with undefined if the connection is lost.
    * @param waits whether the gateway delays the response until it has data.
    */
   async #call(prepare: () => Attempt, waits: boolean): Promise<Uint8Array | undefined> {
@@ -329,7 +337,10 @@ class PollingClientTransport implements Transport {
     return undefined
   }
 
-  /** @param status of a failed GET; 0 without a response, as when a browser forbids the header. */
+  /**
+   * Whether a failed GET shows that the method is refused.
+   * @param status the HTTP status; 0 without a response, as when a browser forbids the header.
+   */
   #isRefusalOfGet(status: number): boolean {
     return this.#get !== 'works' || (status > 0 && status < 500)
   }

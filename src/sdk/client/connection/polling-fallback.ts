@@ -51,13 +51,16 @@ export class PollingFallback {
   readonly #times: FallbackTimes
   /** The transport that has last delivered a packet. */
   #proven: ClientTransports | undefined
-  /** Attempts since then. */
+  /** The failed attempts since a transport has last delivered a packet. */
   #failures = 0
   /** The connections of each transport that have ended early since its last stable one. */
   readonly #earlyEnds = new Map<ClientTransports, number>()
   #pauseMs: number
   #probesFromMs = 0
-  /** Grows across connections: a WebSocket may pass the probe and still fail in use. */
+  /**
+   * The delay before the next probe. It grows across connections: a WebSocket may pass the probe
+   * and still fail in use.
+   */
   #probeMs: number
 
   constructor(
@@ -75,7 +78,7 @@ export class PollingFallback {
     this.#pauseMs = times.firstPauseMs
   }
 
-  /** See `Network.dial`. Reports both errors if both transports fail. */
+  /** Connects as `Network.dial` describes. Reports both errors if both transports fail. */
   readonly dial = (routes: readonly Route[], events: DialEvents): void => {
     const polled = routes.filter(route => typeof route === 'string' && isWebSocket(route))
     const untried = polled.length > 0 ? this.#order() : [this.#sockets]
@@ -130,7 +133,7 @@ export class PollingFallback {
     return isTrusted ? [sockets] : [sockets, polling]
   }
 
-  /** The same events, from which it learns whether a transport works. */
+  /** Wraps the events of a connection, to learn from them whether its transport works. */
   #observe(transports: ClientTransports, events: DialEvents): DialEvents & { onStall(): void } {
     const isPolling = transports === this.#polling
     let openedAtMs = 0
@@ -191,7 +194,10 @@ export class PollingFallback {
     this.#pauseMs = this.#times.firstPauseMs
   }
 
-  /** @param hasDelivered whether a probe would have passed. */
+  /**
+   * Counts a connection that has ended early.
+   * @param hasDelivered whether a probe would have passed.
+   */
   #onEarlyEnd(transports: ClientTransports, hasDelivered: boolean): void {
     const count = this.#earlyEndsOf(transports) + 1
     this.#earlyEnds.set(transports, count)

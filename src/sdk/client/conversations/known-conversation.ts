@@ -35,7 +35,7 @@ export class KnownConversation {
   group: GroupSummary | undefined
   /** The list and the received messages cover the session up to this msgid. */
   latestMsgid = 0
-  /** In a group, sending moves the read cursor, unless the message is deferred. */
+  /** The last own message in a group that is not deferred. Sending it has moved the read cursor. */
   sentTo = 0
   /** The application has listed the conversation, or expects an event for it. */
   isShown = false

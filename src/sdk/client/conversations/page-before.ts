@@ -25,8 +25,9 @@ export interface PageBound {
   /** Whether the page must end, although it has only this number of messages that count. */
   isFull(count: number): boolean
   /**
-   * After a range without a message that counts: the newest msgid from `lowest` on that may have
-   * one. @param skipped the messages so far that do not count.
+   * Returns the newest msgid from `lowest` on that may have a message that counts. It is called
+   * after a range without one.
+   * @param skipped the messages so far that do not count.
    */
   skip(oldest: Message, skipped: number, lowest: number): Promise<number> | undefined
 }

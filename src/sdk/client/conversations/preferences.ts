@@ -44,7 +44,7 @@ const privacyPatch = fields({
   firstMessage: optional(oneOf(['allow', 'request'] as const)),
   groupAdds: optional(oneOf(['everyone', 'contacts', 'none'] as const))
 })
-/** A change names the version that it is based on, and is repeated if there is a newer one. */
+/** A change names the version that it is based on, and is retried if there is a newer one. */
 const attemptsMax = 8
 
 /**

@@ -62,7 +62,7 @@ export function retryDelayMs(failures: number): number {
 }
 
 /**
- * Read cursors that the cluster has not confirmed. They are stored and repeated, so they must never
+ * Read cursors that the cluster has not confirmed. They are stored and retried, so they must never
  * name a message that did not exist when the application set them. A msgid that the device does not
  * know is therefore looked up in the session first.
  */
@@ -246,7 +246,7 @@ export class ReadMarks {
   }
 }
 
-/** Whether no repetition can succeed: the session is invalid, or the user is not a member. */
+/** Whether no retry can succeed: the session is invalid, or the user is not a member. */
 function isRefused({ code }: RingsetError): boolean {
   return ['FORBIDDEN', 'BAD_SESSION', 'BAD_UID', 'NOT_MEMBER', 'GROUP_NOT_FOUND'].includes(code)
 }

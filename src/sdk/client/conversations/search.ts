@@ -97,7 +97,7 @@ export async function searchMessages(
   return { messages, ...page }
 }
 
-/** The same with the messages as they are stored. @param isFull ends the page early. */
+/** Searches, and returns the messages as they are stored. @param isFull ends the page early. */
 export async function searchResults(
   read: ReadResults,
   uid: string,

@@ -22,7 +22,10 @@ export interface PersonalLink {
 export interface Guest {
   readonly uid: string
   readonly name: string
-  /** `invited`: has not signed in yet. `expired`: the access has ended. */
+  /**
+   * The state of the guest. `invited`: the guest has not signed in yet. `expired`: the access has
+   * ended.
+   */
   readonly state: 'active' | 'invited' | 'expired' | 'deactivated'
   /** The time of the invitation; ms since 1970. */
   readonly sinceMs: number
@@ -141,7 +144,9 @@ export class Team {
     return this.#client.request('POST', 'admin/guests/promote', { body: { uid } })
   }
 
-  /** Those of up to 100 groups of the user that have a guest whose access has not expired. */
+  /**
+   * Finds among up to 100 groups of the user those that have a guest whose access has not expired.
+   */
   groupsWithGuests(
     groups: readonly string[],
     options?: CallOptions

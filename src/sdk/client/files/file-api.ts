@@ -2,7 +2,7 @@ import type { Attachment, MediaDetails } from '@ringset/core/protocol/content/co
 import type { CallOptions } from '../message-api.ts'
 
 export interface UploadProgress {
-  /** Begins at 0 again if the upload is repeated after a failure of the network. */
+  /** Begins at 0 again if the upload is retried after a failure of the network. */
   readonly sentBytes: number
   readonly totalBytes: number
 }

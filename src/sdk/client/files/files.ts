@@ -32,7 +32,7 @@ const uploadFields = fields({
 })
 const addressFields = fields({ ...callFields, download: optional(rules.flag, false) })
 
-/** Pauses before the repetitions of an upload or a download. */
+/** Pauses before the retries of an upload or a download. */
 const retryDelaysMs = [500, 2_000, 8_000]
 const temporary = [
   'NO_ENTRY_POINT',
@@ -164,7 +164,7 @@ export class Files {
 
   /**
    * The content of a file or a thumbnail, as a `Response` whose body is not read yet. After a
-   * temporary failure, the request is repeated up to three times, but not after `timeoutMs`.
+   * temporary failure, the request is retried up to three times, but not after `timeoutMs`.
    * @throws FILE_NOT_FOUND
    */
   async download(

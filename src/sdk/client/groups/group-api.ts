@@ -41,7 +41,10 @@ export type GroupSummary = Pick<
   GroupInfo,
   'name' | 'title' | 'memberCount' | 'dissolved' | 'state' | 'role'
 > & {
-  /** Undefined for a former member, and in a cluster of version 2.1. */
+  /**
+   * The setting `joining` of the group; undefined for a former member, and in a cluster of version
+   * 2.1.
+   */
   readonly joining?: GroupInfo['joining'] | undefined
 }
 
@@ -118,10 +121,9 @@ export interface InvitedOptions extends CallOptions {
 }
 
 /**
- * The operations on one group, which need not exist yet. Each can be repeated safely. More than 200
- * users are changed in several steps, so an error can leave the first ones changed.
- * Besides the codes that they name, calls reject with GROUP_NOT_FOUND, GROUP_DISSOLVED and
- * NOT_MEMBER.
+ * The operations on one group, which need not exist yet. Each can be retried safely. More than 200
+ * users are changed in several steps, so an error can leave the first ones changed. Besides the
+ * codes that they name, calls reject with GROUP_NOT_FOUND, GROUP_DISSOLVED and NOT_MEMBER.
  * @example
  * ```ts
  * const club = client.group('club')

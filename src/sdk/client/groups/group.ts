@@ -28,7 +28,7 @@ import { groupInfoOf, sortedMembers } from './group-state.ts'
 
 export type GroupKind = 'GROUP_CHANGE' | 'GROUP_INFO' | 'GROUP_MEMBERS' | 'READ_BY'
 
-/** Sends a request on behalf of the user or the back end, and repeats it unchanged. */
+/** Sends a request on behalf of the user or the back end, and retries it unchanged. */
 export type GroupCall = <K extends GroupKind>(
   kind: K,
   payload: Omit<PayloadOf<K>, 'uid'>,
@@ -62,7 +62,10 @@ const invitationCode = optional(rules.text(groupLimits.inviteBytes), '')
 const foreverMs = 8.64e15
 const time = integer(1, foreverMs)
 
-/** For a later step of a call: its error must not hide the effect of the earlier steps. */
+/**
+ * Rethrows the error of a later step of a call. That error must not hide the effect of the earlier
+ * steps.
+ */
 const failAfter =
   ({ changed }: GroupResult) =>
   (error: unknown): never => {

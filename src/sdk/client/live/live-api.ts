@@ -105,9 +105,9 @@ export interface ConversationSnapshot {
   /** A range is being read. */
   readonly loading: boolean
   /**
-   * Why the last read has failed. It is repeated every 2 s and after a reconnect. A refusal, such
-   * as that of a user who is not a member, is repeated only after the membership has changed.
-   * With ARCHIVE_UNAVAILABLE, `items` has the newer messages, and only older ones are missing.
+   * Why the last read has failed. It is retried every 2 s and after a reconnect. A refusal, such as
+   * that of a user who is not a member, is retried only after the membership has changed. With
+   * ARCHIVE_UNAVAILABLE, `items` has the newer messages, and only older ones are missing.
    */
   readonly error: RingsetError | undefined
   /** Own messages wait because the home set is down. They are sent when it is back. */
@@ -182,7 +182,7 @@ export interface LiveConversation {
   loadNewest(): Promise<void>
   /** Replaces the range by the items around a message, if it does not have that one. */
   loadAround(msgid: number): Promise<void>
-  /** Repeats a failed read at once. */
+  /** Retries a failed read at once. */
   reload(): Promise<void>
   /** Keeps only the newest 50 items if there are more than 500. Call it while these are visible. */
   trim(): void

@@ -60,7 +60,7 @@ export class LiveGroup {
     try {
       await this.#readMembers(options)
     } catch (error) {
-      // It is repeated until the cluster answers.
+      // It is retried until the cluster answers.
       if (!options.signal?.aborted) void this.refresh()
       throw error
     }

@@ -40,7 +40,7 @@ export interface OpenEnv {
   readonly call: Call
   readonly conversations: Conversations
   readonly unsent: UnsentItems
-  /** Undefined if the client keeps no messages. */
+  /** The store of messages; undefined if the client keeps none. */
   readonly store: MessageStore | undefined
   sendSignal(session: string, name: string): void
   /** See `DeviceStart.restoredFrom`. */
@@ -74,7 +74,7 @@ export class OpenConversation {
   thread: Pick<FollowedThread, 'readTo' | 'unread' | 'mentions'> | undefined
   /** The timeline has the stored copy, until the first read succeeds. */
   isStored = false
-  /** That copy begins after the first unread message. */
+  /** The stored copy begins after the first unread message. */
   lacksUnread = false
   storedGroup: GroupInfo | undefined
   readonly #root: number | undefined
@@ -331,7 +331,10 @@ export class OpenConversation {
     throw error
   }
 
-  /** Unlike `#renew`, it keeps named messages visible, and extends only the range of a visitor. */
+  /**
+   * Reads the shown messages again. Unlike `#renew`, it keeps named messages visible, and extends
+   * only the range of a visitor.
+   */
   async #reread(read: ReadPage): Promise<void> {
     const { timeline } = this
     const count = Math.max(timeline.entries.length, pageItems)
@@ -385,7 +388,7 @@ export class OpenConversation {
     await this.#readRange(read => this.#replaceAround(read, msgid))
   }
 
-  /** Repeats the reads that have failed. */
+  /** Retries the reads that have failed. */
   async retry(): Promise<void> {
     void this.#timerRead.retry()
     const reads = [this.#stateRead, this.range, this.#pinsRead, this.#othersRead, this.group?.read]

@@ -6,7 +6,7 @@ type Read = () => Promise<void>
 
 const retryDelayMs = 2_000
 
-/** Runs one read at a time, and repeats a failed one unless the cluster has refused it. */
+/** Runs one read at a time, and retries a failed one unless the cluster has refused it. */
 export class RepeatedRead {
   /** Of the last read. */
   error: RingsetError | undefined
@@ -32,7 +32,7 @@ export class RepeatedRead {
     return this.running
   }
 
-  /** Repeats a failed read at once. */
+  /** Retries a failed read at once. */
   async retry(): Promise<void> {
     await (this.running ?? (this.#failed && this.run(this.#failed)))
   }

@@ -27,7 +27,7 @@ export class MeteredClient {
         return transport
       }
     }
-    // Polling would avoid the faults.
+    // Long polling would bypass the injected faults.
     const platform = nodePlatform(metered, nodePolling())
     this.client = new MessengerClient({ ...options, polling: 'never' }, platform)
   }

@@ -48,7 +48,7 @@ export class Outbound {
     this.#readsEnvironment = agent === undefined
   }
 
-  /** Of the addresses of gateways, those to use. Proxies mostly refuse the ports of `tcp://`. */
+  /** Selects the gateway addresses to use. Proxies mostly refuse the ports of `tcp://`. */
   readonly selectAddresses = (addresses: readonly string[]): readonly string[] => {
     const web = addresses.filter(isWebSocket)
     return web.some(address => this.#isIndirect(address)) ? web : preferringTcp(addresses)
@@ -88,7 +88,10 @@ export class Outbound {
     return this.#forPolling.request(url, trusting)
   }
 
-  /** For entry points and files. The `fetch` of Node uses neither the environment nor an agent. */
+  /**
+   * Sends requests for entry points and files. The `fetch` of Node uses neither the environment nor
+   * an agent.
+   */
   readonly fetch: Fetch = async (address, init = {}) => {
     let url = address
     for (let redirects = 0; this.#isIndirect(url); redirects++) {
@@ -138,7 +141,7 @@ export class Outbound {
     return this.agent !== undefined || this.#proxyOf(address) !== undefined
   }
 
-  /** Throws if a variable of the environment is invalid. */
+  /** The proxy for an address, if any. Throws if a variable of the environment is invalid. */
   #proxyOf(address: string): URL | undefined {
     const isUrl = /^\w+:\/\//.test(address) && URL.canParse(address.replace(/^\w+/, 'http'))
     return this.#readsEnvironment && isUrl ? proxyFor(httpUrlOf(address)) : undefined

@@ -4,7 +4,7 @@ import type { Position } from '@ringset/core/protocol/packets/layouts.ts'
 /** What a device keeps of its high-water mark. */
 export interface Mark {
   readonly position: Position
-  /** Wall clock of the cluster. The device has no message that was stored later. */
+  /** A time by the wall clock of the cluster. The device has no message that was stored later. */
   readonly atMs: number
 }
 
@@ -13,7 +13,7 @@ export function markText({ position: { slotEpoch, index, branch }, atMs }: Mark)
   return [slotEpoch, index, branch ?? 0, atMs].map(value => value.toString(36)).join('/')
 }
 
-/** Undefined unless the text is a result of `markText`. */
+/** Parses a mark; undefined unless the text is a result of `markText`. */
 export function markOf(text = ''): Mark | undefined {
   if (!/^([\da-z]{1,10}\/){3}[\da-z]{1,10}$/.test(text)) return undefined
   const [slotEpoch = 0, index = 0, branch, atMs = 0] = text.split('/').map(n => parseInt(n, 36))
@@ -34,7 +34,7 @@ export class HighWaterMark {
     this.#atMs = stored?.atMs ?? 0
   }
 
-  /** Undefined before the first connection of a new device. */
+  /** The mark; undefined before the first connection of a new device. */
   get value(): Mark | undefined {
     return this.#position && { position: this.#position, atMs: this.#atMs }
   }

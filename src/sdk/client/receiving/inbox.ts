@@ -103,7 +103,9 @@ class CursorList {
  */
 export class Inbox {
   readonly position: DevicePosition
-  /** An owner that stores the cursors stores it with them, and assigns it before the start. */
+  /**
+   * An owner that stores the cursors stores this mark with them, and assigns it before the start.
+   */
   highWaterMark = new HighWaterMark()
   readonly #deliver: Deliver
   readonly #options: InboxOptions

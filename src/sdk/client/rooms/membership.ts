@@ -67,7 +67,7 @@ export class Membership {
     if (this.state === 'joined') this.#enter('joining', error ?? new RingsetError('UNREACHABLE'), 0)
   }
 
-  /** A join that is open is repeated by the core. */
+  /** A join that is open is retried by the core. */
   connected(): void {
     if (this.state === 'joining' && this.#cancelJoin === undefined) this.#joinAtMs = 0
   }

@@ -18,7 +18,10 @@ export interface ScheduleOptions extends CallOptions {
 /** A reminder has a text, refers to a message, or both. */
 export interface Reminder {
   readonly text?: string | undefined
-  /** The reminder has none of its text, so a recall or a loss of access needs no second step. */
+  /**
+   * The message that the reminder refers to. The reminder has none of its text, so a recall or a
+   * loss of access needs no second step.
+   */
   readonly about?: MessageRef | undefined
 }
 
@@ -82,7 +85,7 @@ export class Schedule {
   }
 
   /**
-   * If it resolves, the item is never sent.
+   * Cancels an item. If the call resolves, the item is never sent.
    * @throws ALREADY_SENT, SCHEDULED_NOT_FOUND
    */
   async cancel(id: string, options?: CallOptions): Promise<void> {

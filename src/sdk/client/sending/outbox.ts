@@ -39,7 +39,7 @@ export const defaultOutboxOptions: OutboxOptions = {
 
 const minBackoffMs = 100
 const maxBackoffMs = 5_000
-/** While a set is down, few messages are repeated often, and many do not use up the budget. */
+/** While a set is down, few messages are retried often, and many do not use up the budget. */
 const outageMsPerMessage = 100
 /** Up to this number of messages, a search in each tick costs less than the wheel. */
 const searchedMax = 16
@@ -67,7 +67,7 @@ export class Outgoing extends OrderedMessage implements WheelEntry {
   /** 0 while it waits for its first transmission. */
   sequence = 0
   failures = 0
-  /** It has waited, so its sender may not have seen the messages before it. */
+  /** The message has waited, so its sender may not have seen the messages before it. */
   isDeferred = false
   /** The last error after which the message is sent again. */
   refusedWith: ErrorCode | undefined

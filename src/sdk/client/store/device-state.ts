@@ -20,7 +20,7 @@ export interface DeviceState extends Progress {
   readonly deviceId: string | undefined
   /** Id of the cluster that the cursors belong to. */
   readonly cluster: string | undefined
-  /** Ids of the clusters to which the device was connected before that one. */
+  /** Ids of the clusters to which the device was connected before `cluster`. */
   readonly formerClusters: readonly string[]
   /** Lower bound of the unused message ids. */
   readonly nextClientMsgId: number

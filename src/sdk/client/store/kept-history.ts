@@ -8,7 +8,10 @@ import { amended, statusOf, withReply } from '../conversations/amendments.ts'
 import { isItem } from '../live/timeline.ts'
 import { fromWireText, wireText } from './wire-text.ts'
 
-/** `messages`: of the complete range. `threads`: those that have a range of their own. */
+/**
+ * The limits of one conversation: the `messages` in its complete range, and the `threads` that have
+ * a range of their own.
+ */
 export const historyLimits = { messages: 500, threads: 50 } as const
 
 /** The msgids from `from` to `to` of a thread, or of the whole conversation if `root` is 0. */
@@ -44,12 +47,14 @@ const covers = ({ root, from, to }: Span, message: Message): boolean =>
 export class KeptHistory {
   /** The messages include the effects of all messages up to this one. */
   to: number
-  /** When it was last read or has got a message; ms since 1970. */
+  /** When the conversation was last read or has got a message; ms since 1970. */
   usedAtMs = 0
   /** Whether a page has extended the complete range. */
   hasPage = false
   #from: number
-  /** Where the threads begin that were read further back, the one that was read last at the end. */
+  /**
+   * The first msgid of each thread that was read further back. The thread read last is at the end.
+   */
   #threads = new Map<number, number>()
   /** Pages that do not border on a range yet, such as those around the first unread message. */
   #detached: Span | undefined
@@ -99,7 +104,7 @@ export class KeptHistory {
     )
   }
 
-  /** The caller has checked that the message follows `to`. */
+  /** Appends a message. The caller has checked that the message follows `to`. */
   append(message: Message, uid: string): void {
     this.to = message.msgid
     this.#put(message)

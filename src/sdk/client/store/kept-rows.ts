@@ -13,7 +13,7 @@ interface Row {
 
 /** The values that a store should have, within a limit of bytes, and how it differs from them. */
 export class KeptRows {
-  /** It falls while the store refuses the rows. */
+  /** The size limit of the rows. It falls while the store refuses the rows. */
   limitBytes: number
   sizeBytes = 0
   readonly #rows = new Map<string, Row>()
@@ -31,7 +31,7 @@ export class KeptRows {
     return this.#unsaved.size > 0
   }
 
-  /** Undefined deletes the row. */
+  /** Sets the value of a row. Undefined deletes the row. */
   set(key: string, value: string | undefined, rank = 0): void {
     const before = this.#rows.get(key)
     if (before?.value === value) return
@@ -80,7 +80,10 @@ export class KeptRows {
     return changes
   }
 
-  /** Another tab writes the store. `found` must follow before this one does. */
+  /**
+   * Discards the changes, because another tab writes the store. `found` must be called before this
+   * tab writes it.
+   */
   skipChanges(): void {
     this.#unsaved.clear()
   }

@@ -33,7 +33,10 @@ import type { StoredValues } from './store.ts'
 import { fromWireText, wireText } from './wire-text.ts'
 
 interface MessageStoreOptions {
-  /** 0: nothing is kept, and what an earlier run has kept is deleted. */
+  /**
+   * The size limit of the store. With 0, nothing is kept, and what an earlier run has kept is
+   * deleted.
+   */
   readonly limitBytes: number
   readonly saved: SavedState | undefined
   readonly place: DeviceEnv
@@ -65,7 +68,10 @@ type Arrivals = Message[]
 const listedPrefix = `${keptPrefix}listed/`
 const historyPrefix = `${keptPrefix}history/`
 const userKey = `${keptPrefix}user`
-/** Added to the rank of an entry of the list, so that all histories are dropped before it. */
+/**
+ * This number is added to the rank of an entry of the list, so that all histories are dropped
+ * before it.
+ */
 const listedRank = 2 ** 50
 /** A larger preview is stored only with the messages of its conversation. */
 const previewBytes = 2_048
@@ -136,7 +142,10 @@ export class MessageStore implements Copies {
     return this.#isEnabled
   }
 
-  /** @param isNewDevice the cursors are unknown, so the rows may lack changes. */
+  /**
+   * Reads the rows of an earlier run.
+   * @param isNewDevice the cursors are unknown, so the rows may lack changes.
+   */
   restore(values: StoredValues, isNewDevice: boolean): void {
     const rows = this.#isEnabled && !isNewDevice ? [...values] : []
     // The entries of the list need the histories.
@@ -163,7 +172,7 @@ export class MessageStore implements Copies {
     if (isConnected && this.#isEnabled && this.#isWriter) this.#prefetch.tick()
   }
 
-  /** The client has ended. */
+  /** Resolves `ready`, because the client has ended. */
   end(): void {
     this.#setReady()
   }
@@ -183,7 +192,7 @@ export class MessageStore implements Copies {
     await Promise.all([save(), this.#compareWithStore().then(save)])
   }
 
-  /** See `Client.stored`. */
+  /** The stored state, as `Client.stored` returns it. */
   async state(): Promise<StoredState> {
     await this.ready
     const { conversations, uid } = this.#options
@@ -198,7 +207,7 @@ export class MessageStore implements Copies {
     return { conversations: listed, threads, blocked: [...conversations.preferences.blocked] }
   }
 
-  /** Undefined if the device has no message of the main timeline (0) or of a thread. */
+  /** The stored range of the main timeline (0) or a thread; undefined if it has no message. */
   view(session: string, root: number): StoredRange | undefined {
     const { conversations, uid } = this.#options
     const listed = this.#isEnabled && uid() !== '' ? conversations.listedOf(session) : undefined
@@ -322,7 +331,7 @@ export class MessageStore implements Copies {
     }
     if (prefix === historyPrefix) {
       const history = KeptHistory.decode(value)
-      // Otherwise a client that does not keep messages has used the store.
+      // A history is behind its cursor if a client that keeps no messages has used the store.
       if (history.to >= cursorOf(session)) this.#histories.set(session, history)
     } else {
       const [text, group] = JSON.parse(value)

@@ -26,7 +26,7 @@ export class Prefetch {
     this.wake()
   }
 
-  /** `wanted` may have another result. */
+  /** Notes that `wanted` may have another result. */
   wake(): void {
     this.#mayHaveWork = true
   }

@@ -27,7 +27,10 @@ type Changes = Map<string, string | undefined>
  */
 export interface Copies {
   readonly hasChanges: boolean
-  /** @param isFailing the last write has failed, so only the other values are tried. */
+  /**
+   * Takes the changes to write.
+   * @param isFailing the last write has failed, so only the other values are tried.
+   */
   takeChanges(isFailing: boolean): ReadonlyMap<string, string | undefined>
   /** The store has written the last changes. */
   accepted(): void
@@ -173,7 +176,10 @@ export class SavedState {
     }
   }
 
-  /** After a failure, `changes` also has the deletion of all copies. */
+  /**
+   * Writes the changes together with the copies. After a failure, `changes` also has the deletion
+   * of all copies.
+   */
   async #writeWith(
     changes: Changes,
     copies: ReadonlyMap<string, string | undefined>

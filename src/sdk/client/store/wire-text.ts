@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter } from '@ringset/core/base/bytes.ts'
 import type { Codec } from '@ringset/core/base/fields.ts'
 import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 
-/** One character for each byte, because a store has only texts. */
+/** Encodes each byte as one character, because a store has only texts. */
 export function binaryText(bytes: Uint8Array): string {
   let text = ''
   for (const byte of bytes) text += String.fromCharCode(byte)
@@ -23,7 +23,7 @@ export function wireText<T>(codec: Codec<T>, value: T): string {
   return binaryText(writer.finish())
 }
 
-/** Throws BAD_PACKET for a damaged text. */
+/** The inverse of `wireText`. Throws BAD_PACKET for a damaged text. */
 export function fromWireText<T>(codec: Codec<T>, text: string): T {
   return codec.read(new ByteReader(bytesOf(text)))
 }

@@ -10,7 +10,7 @@ export interface Candidate {
   readonly version: string
 }
 
-/** For `sort`: the oldest instance first. */
+/** Compares instances for `sort`, so that the oldest one is first. */
 export const byAge = (a: Candidate, b: Candidate): number =>
   a.startedAtMs - b.startedAtMs || a.instanceId - b.instanceId
 
@@ -18,11 +18,11 @@ export const byAge = (a: Candidate, b: Candidate): number =>
 export class InstanceChoice<T extends Candidate> {
   /** The version for the users whom no rule selects. */
   readonly usualVersion: string
-  /** Each list has the oldest instance first. */
+  /** The instances of each version, the oldest one first. */
   readonly #byVersion = new Map<string, { readonly instance: T; readonly salt: number }[]>()
   readonly #rules: GreyRules
 
-  /** @param usualVersion that of at least one of the instances. */
+  /** Groups the instances by version. @param usualVersion the version of at least one of them. */
   constructor(instances: readonly T[], grey: readonly GreyRule[], usualVersion: string) {
     for (const instance of instances.toSorted(byAge)) {
       const salt = extendHash(emptyHash, `${instance.instanceId}/`)

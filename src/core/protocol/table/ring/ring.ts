@@ -12,7 +12,10 @@ export type RingSet = Pick<SetEntry, 'id' | 'weight'>
  */
 const virtualNodes = 100
 
-/** The last results. Each slot needs an MD5 hash, and a command plans several times. */
+/**
+ * The last results of `targetOwners`. Each slot needs an MD5 hash, and a command plans several
+ * times.
+ */
 const recent = new Map<string, readonly string[]>()
 const recentMax = 4
 

@@ -26,7 +26,7 @@ export function sharedSets({ sets, placements = [] }: RoutingTable): SetEntry[] 
   return sets.filter(({ id, state }) => state === 'active' && !exclusive.includes(id))
 }
 
-/** For messages: `tenant acme is placed in s2, s3`. */
+/** Describes a placement for error messages: `tenant acme is placed in s2, s3`. */
 export function placementText({ tenant, sets, isExclusive }: Placement): string {
   const names = sets.join(', ')
   return `tenant ${tenant} ${isExclusive ? `has ${names} for itself` : `is placed in ${names}`}`

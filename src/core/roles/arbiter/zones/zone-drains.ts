@@ -4,6 +4,7 @@ import { drainedZoneField } from '#protocol/table/table-codec.ts'
 import { drainedZonesFault } from '#protocol/table/table-rules.ts'
 
 /**
+ * The change of a zone.
  * - `drain`: the zone is drained, with exactly these nodes.
  * - `join`: these nodes belong to the zone too. It has no effect unless the zone is drained, so a
  *   late report cannot undo an `undrain`.

@@ -102,7 +102,7 @@ export class Admission {
 
   /**
    * Whether a client asks on behalf of a banned user or an expired guest: its connection may not be
-   * closed yet, and a gateway may repeat an earlier request. Back ends may act for the user. Only
+   * closed yet, and a gateway may retry an earlier request. Back ends may act for the user. Only
    * the user's own set has this information; elsewhere the result is false.
    */
   isBanned(from: EndpointId, uid: string): boolean {

@@ -10,7 +10,7 @@ interface Eviction {
   readonly untilMs: number
 }
 
-/** Maximum number of evictions that are repeated; the oldest are dropped first. */
+/** Maximum number of evictions that are retried; the oldest are dropped first. */
 const evictionsMax = 4_096
 
 /**
@@ -21,7 +21,7 @@ const evictionsMax = 4_096
 export class Evictions {
   readonly #env: RoleEnv
   readonly #leaseMs: number
-  /** The evictions that are still repeated, oldest first. */
+  /** The evictions that are still retried, oldest first. */
   readonly #recent = new Map<string, Eviction>()
 
   constructor(env: RoleEnv, leaseMs: number) {
@@ -59,12 +59,12 @@ export class Evictions {
     if (leads) this.#env.send(eviction.to, eviction.evict)
   }
 
-  /** Stops repeating the eviction of a connection that has ended. */
+  /** Stops retrying the eviction of a connection that has ended. */
   unregistered(route: Route): void {
     this.#recent.delete(connectionId(route))
   }
 
-  /** Repeats the evictions for a gateway that has renewed its lease, and so is reachable. */
+  /** Retries the evictions for a gateway that has renewed its lease, and so is reachable. */
   renewed(transfer: EndpointId): void {
     this.#prune()
     for (const { to, evict } of this.#recent.values()) {

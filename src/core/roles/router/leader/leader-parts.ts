@@ -59,8 +59,8 @@ import { StartTimes } from './sync/start-times.ts'
  */
 export interface LeaderPart {
   /**
-   * A part that has `submit`, `resume` or `flush` sets this. The router calls these methods only
-   * while it is true.
+   * A part that has `submit`, `resume` or `flush` sets this flag. The router calls these methods
+   * only while it is true.
    */
   readonly hasWork?: boolean
   /** A term of leadership has begun or ended: drops the state of the previous one. */
@@ -68,7 +68,8 @@ export interface LeaderPart {
   /** The process has adopted a newer routing table. */
   onTable?(): void
   /**
-   * That table has a further split, so the slots of some names have changed. Precedes `onTable`.
+   * The newer routing table has a further split, so the slots of some names have changed. Precedes
+   * `onTable`.
    */
   onSplit?(): void
   /** Handles timeouts and background work, only on the leader. See `Ticking`. */
@@ -168,7 +169,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     notifier,
     events: new EventSource(shared),
     journalUpkeep: new JournalUpkeep(shared, journalLimits),
-    // Ends calls that have timed out before the following parts repeat them.
+    // Ends calls that have timed out before the following parts retry them.
     calls: parts.calls,
     ...createChannels(shared, plans, fencing),
     puller,

@@ -13,7 +13,7 @@ interface Lease {
   readonly transferId: string
   readonly transferBootId: number
   untilMs: number
-  /** Undefined until the gateway has renewed the lease in this term. */
+  /** The connections of the gateway; undefined until it has renewed the lease in this term. */
   connections: number | undefined
   report?: GatewayReport
   expiring: boolean

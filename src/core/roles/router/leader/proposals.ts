@@ -50,8 +50,8 @@ interface ProposalsOptions {
 
 /**
  * Collects the commands of a turn in one log entry (more only when a limit is reached), and of
- * several turns when processor time is scarce. `open` → write the command → `request` or `own`,
- * which closes it.
+ * several turns when CPU time is scarce. `open` → write the command → `request` or `own`, which
+ * closes it.
  */
 export class Proposals {
   hasWork = false
@@ -200,11 +200,11 @@ export class Proposals {
   /**
    * Whether the open entry should wait for further commands.
    *
-   * Each entry costs processor time on all replicas. When that is scarce, fewer and larger entries
-   * are faster. The measure of scarcity is squared, because short waits for a processor are normal
-   * even when there is enough processor time. Without followers an entry costs too little to wait.
-   * Neither does an entry wait that has as many commands as were recently pending at once: all
-   * callers then wait for it, and no further command would arrive.
+   * Each entry costs CPU time on all replicas. When that is scarce, fewer and larger entries are
+   * faster. The measure of scarcity is squared, because short waits for a CPU are normal even when
+   * there is enough CPU time. Without followers an entry costs too little to wait. Neither does an
+   * entry wait that has as many commands as were recently pending at once: all callers then wait
+   * for it, and no further command would arrive.
    */
   #gathers(): boolean {
     if (this.#open === undefined || this.#isFull(this.#open)) return false

@@ -12,7 +12,7 @@ const reportMs = 200
  */
 const silenceMs = 400
 const tablePullMs = 100
-/** Limit of unanswered reports. Above it all are dropped and repeated. */
+/** Limit of unanswered reports. Above it all are dropped and retried. */
 const openMost = 1_024
 
 /**

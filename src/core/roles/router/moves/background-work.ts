@@ -1,6 +1,6 @@
 /**
- * The pause after a piece of work is this many times as long as the piece: when processors are
- * busy, pieces take longer and are less frequent.
+ * The pause after a piece of work is this many times as long as the piece: when CPUs are busy,
+ * pieces take longer and are less frequent.
  */
 const pauseFactor = 3
 const pauseMaxMs = 1_000

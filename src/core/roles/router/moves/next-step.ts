@@ -48,7 +48,9 @@ export function lastSteps(view: TableView, setId: string, all: readonly LoggedSl
   return [...steps.values()]
 }
 
-/** Undefined: the table shows no end of the slot's move. */
+/**
+ * The step with which a set follows the end of a slot's move; undefined if the table shows no end.
+ */
 function lastStep(view: TableView, setId: string, logged: LoggedSlot): Step | undefined {
   const { slot, state, slotEpoch, move } = logged
   // A table from before the move cannot tell how it ended.

@@ -29,7 +29,7 @@ type Part = PayloadOf<'SLOT_READ'>['part']
 /** One sequence of steps of an arrival. */
 interface Task {
   read: SetCall | undefined
-  /** The next step of the task. It is repeated until it succeeds. */
+  /** The next step of the task. It is retried until it succeeds. */
   step: () => void
 }
 
@@ -154,7 +154,7 @@ export class SlotArrival {
     this.copyAgain()
   }
 
-  /** Repeats steps that failed, and continues after waiting for imports. */
+  /** Retries steps that failed, and continues after waiting for imports. */
   tick(): void {
     const nowMs = this.#ports.parts.env.nowMs()
     for (const task of [...this.#tasks]) {
@@ -274,7 +274,10 @@ export class SlotArrival {
     this.#runStep(task, () => this.#storeFork(task, fork, from, count))
   }
 
-  /** @param skipped this many of the next messages are stored already. */
+  /**
+   * Stores the next page of a fork again.
+   * @param skipped this many of the next messages are stored already.
+   */
   #storeFork(task: Task, fork: Fork, from: number, skipped: number): void {
     const { session, first: forkMsgid, last: to } = fork
     if (from > to) this.#runStep(task, () => this.#nextFork(task))
@@ -596,7 +599,7 @@ export class SlotArrival {
       onResult()
       if (!isDone(result)) {
         // The move or the leadership is over, and with it this arrival. Or the log had no room, and
-        // the step is repeated.
+        // the step is retried.
         this.#pause()
         this.#begin()
       }

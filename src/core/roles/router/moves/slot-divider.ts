@@ -80,7 +80,7 @@ export class SlotDivider {
     const { machine, rows } = this.#ports.parts
     const total = slotTotal(machine.ownership.space(rows))
     if (total < slotTotal(machine.ownership.newestSpace(rows))) {
-      // Any entry carries the splits. An idle set has no other.
+      // Any log entry carries the splits. An idle set writes no entries, so it proposes this one.
       yield* this.#propose('routeEpoch', { epoch: 0 })
       return
     }
@@ -198,7 +198,7 @@ export class SlotDivider {
     return found
   }
 
-  /** @returns whether the command had its effect. */
+  /** Proposes a command, and waits for its result. @returns whether the command had its effect. */
   *#propose<K extends 'routeEpoch' | 'divideGroups' | 'endDivision' | 'endDivisions'>(
     name: K,
     command: CommandOf<K>

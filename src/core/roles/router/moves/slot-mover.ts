@@ -54,7 +54,7 @@ export class SlotMover {
   readonly #stepping = new Set<number>()
   #remindsAtMs = 0
   #comparesAtMs = 0
-  /** `Ownership.changes` at the last comparison. */
+  /** The value of `Ownership.changes` at the last comparison with the table. */
   #comparedChanges = -1
   #hasUnsettled = false
   /** A state has changed: the next step starts in this turn, because users of a slot wait. */

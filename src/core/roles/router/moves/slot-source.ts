@@ -110,7 +110,7 @@ export class SlotSource {
     return Math.min(limitBytes, this.#ports.parts.env.windowBytes(to))
   }
 
-  /** A request is refused as a whole. The new set repeats it with the slots that still move. */
+  /** A request is refused as a whole. The new set retries it with the slots that still move. */
   #refusal(from: EndpointId, request: SlotRead): ErrorCode | undefined {
     const { env } = this.#ports.parts
     const { payload } = request

@@ -122,8 +122,9 @@ export interface EntryHeader {
 
 /**
  * Writes the header of an entry.
- * @param tenants those of the cluster, while the group's log may not have them yet; otherwise none.
- * @param splits the same for the splits.
+ * @param tenants the tenants of the cluster, while the group's log may not have them yet; otherwise
+ * none.
+ * @param splits the splits of the table, under the same condition.
  */
 export function beginEntry(
   writer: ByteWriter,

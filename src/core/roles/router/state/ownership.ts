@@ -62,7 +62,7 @@ export class Ownership implements RowCache {
   #states = new Uint8Array(0)
   #epochs = new Float64Array(0)
   #moves = new Float64Array(0)
-  /** Its `slotCount` is 0 before the group has its first slots. */
+  /** The slot space in the log. Its `slotCount` is 0 before the group has its first slots. */
   #space = noSpace
   /** The space of this process's table. No command depends on it. */
   #expected = noSpace
@@ -76,7 +76,7 @@ export class Ownership implements RowCache {
   #moving = 0
   /** The number of changes that this process has applied. */
   changes = 0
-  /** This is called for each change, in the order of the log. */
+  /** This callback runs for each change of a slot, in the order of the log. */
   onChange: ((slot: number, state: SlotState, slotEpoch: number) => void) | undefined
 
   constructor(catalog: RowCatalog) {

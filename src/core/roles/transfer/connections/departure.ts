@@ -113,7 +113,7 @@ export class Departure {
     return isChanged
   }
 
-  /** Has no effect during a drain. @param windowMs gets the number of connections. */
+  /** Begins a drain, unless one is in progress. @param windowMs gets the number of connections. */
   #begin(windowMs: (connections: number) => number): void {
     if (this.#drains !== undefined) return
     const open = this.#connections

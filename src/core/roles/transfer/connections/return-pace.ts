@@ -15,7 +15,10 @@ export class ReturnPace {
   #periodEndMs = 0
   #admitted = 0
 
-  /** @param perSecond an estimate of the sign-ins that this gateway can take. */
+  /**
+   * Begins with an estimated rate.
+   * @param perSecond an estimate of the sign-ins that this gateway can take.
+   */
   constructor(perSecond: number) {
     this.#perSecond = perSecond
   }

@@ -12,7 +12,7 @@ const recentMax = 10_000
 const waitingMax = 100_000
 /** Maximum number of simultaneous retries. */
 const retriesMax = 16
-/** If REGISTER took this long, it was perhaps repeated, and a copy may still be on its way. */
+/** If REGISTER took this long, it was perhaps retried, and a copy may still be on its way. */
 const doubtMs = 300
 /** The copy has arrived after this time. */
 const copyMs = 10_000
@@ -43,7 +43,7 @@ export class RouteCloser {
   }
 
   /**
-   * `issuedAtMs` is that of the connect token.
+   * Registers the route of a connection. `issuedAtMs` is that of the connect token.
    * @param deadlineMs default: that of other requests.
    */
   open(

@@ -18,13 +18,17 @@ const duePerTick = 256
 const queued = packet('QUEUED', { withinMs: queuedMs, mayHurry: true })
 
 /**
+ * How soon a sign-in needs its turn.
  * - `urgent`: a user waits for the connection, or it has something to send.
  * - `impatient`: the client does not understand QUEUED, or cannot pass it on.
  * - `idle`: all others.
  */
 export type Urgency = 'urgent' | 'impatient' | 'idle'
 
-/** Who is first in each turn. No class waits for ever, because any client can claim any class. */
+/**
+ * The class of sign-ins that is first in each turn. No class waits for ever, because any client can
+ * claim any class.
+ */
 const turns: readonly Urgency[] = ['urgent', 'impatient', 'urgent', 'impatient', 'urgent', 'idle']
 
 /** Calls `onDone` with whether the set has answered. */
@@ -53,8 +57,8 @@ export class SignInQueue {
     idle: new Map()
   }
   /**
-   * When connections need a packet, in that order: their first one, and later ones. A client that
-   * can wait stays here while it is being registered.
+   * The times at which waiting connections need their first packet, and later ones, in ascending
+   * order. A client that can wait stays here while it is being registered.
    */
   readonly #firstDue = new Map<Connection, number>()
   readonly #laterDue = new Map<Connection, number>()

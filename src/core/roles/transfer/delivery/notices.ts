@@ -6,7 +6,7 @@ import { packet, priorities } from '#protocol/packets/packet.ts'
 import type { ConnectionTable } from '../connections/connection-table.ts'
 
 /**
- * Forwards notices to clients. They are not stored and not repeated. Changed read states that a
+ * Forwards notices to clients. They are not stored and not retried. Changed read states that a
  * device has missed come with the answer to its PING.
  */
 export class Notices {

@@ -14,7 +14,9 @@ const messageOverheadBytes = 48
  * encoded once.
  */
 export class Pushes {
-  /** That of the last DELIVER. A push carries it, because it may have messages up to there. */
+  /**
+   * The log mark of the last DELIVER. A push carries it, because it may have messages up to there.
+   */
   mark: LogMark | undefined
   readonly #links: ClientLinks
   readonly #metrics: Metrics

@@ -11,7 +11,7 @@ export const signalsPerSecond = 2
 
 /**
  * Forwards the signals of users once. Signals above the limit of their user are dropped without an
- * error, because a client must not repeat them.
+ * error, because a client must not retry them.
  */
 export class Signals {
   readonly #env: RoleEnv

@@ -13,7 +13,10 @@ const doubtfulWeight = 0.5
 
 interface Loss {
   readonly atMs: number
-  /** 1 if the instance ran the requests of only one user, and has not returned. */
+  /**
+   * How much the loss counts against a user: 1 if the instance ran the requests of only one user,
+   * and has not returned.
+   */
   weight: number
   /** The instance had not crashed, so the loss counts against no key. */
   hasReturned: boolean
@@ -39,7 +42,7 @@ export class CrashGuard {
     this.#settings = settings
   }
 
-  /** HANDLER_CRASHED if the request has used up its retries. */
+  /** Returns HANDLER_CRASHED if the request has used up its retries. */
   stopOf(request: Suspect): RingsetError | undefined {
     if (request.key === undefined || this.#ofRequests.size === 0) return undefined
     const losses = this.#recent(this.#ofRequests, requestIdOf(request), handlerLimits.keepMs)
@@ -47,7 +50,7 @@ export class CrashGuard {
     return crashes.length > this.#settings.retries ? new RingsetError('HANDLER_CRASHED') : undefined
   }
 
-  /** RATE_LIMITED while the user may not call the handler. */
+  /** Returns RATE_LIMITED while the user may not call the handler. */
   pauseOf(request: Suspect): RingsetError | undefined {
     if (this.#pausedUntilMs.size === 0) return undefined
     const id = userIdOf(request)
@@ -133,7 +136,9 @@ export class CrashGuard {
   }
 }
 
-/** At the limit, the entry that was changed first is forgotten. */
+/**
+ * Stores an entry in a bounded map. At the limit, the entry that was changed first is forgotten.
+ */
 function remember<K, V>(all: Map<K, V>, key: K, value: V): void {
   all.delete(key)
   if (all.size >= entriesMax) all.delete(all.keys().next().value!)

@@ -5,7 +5,10 @@ import { poolIdOf } from '#protocol/table/table-rules.ts'
 
 /** The recent figures are those of the present period, and of the ones before it. */
 const recent = { periodMs: 10_000, periods: 3 } as const
-/** Combinations of tenant, handler and version. Above it, the least recently used one ends. */
+/**
+ * The limit of the series, one for each tenant, handler and version. Above it, the least recently
+ * used one is dropped.
+ */
 const seriesMax = 2_000
 
 /** Requests by their outcomes, and the latency of those that a handler has got. */
@@ -20,7 +23,7 @@ export class Counts {
 /** The requests to one version of one handler. Those that no instance has got have no version. */
 export class Series {
   readonly labels: StableVersion
-  /** Since the start of the gateway. */
+  /** The counts since the start of the gateway. */
   readonly total = new Counts()
   usedAtMs: number
   readonly #sinceMs: number

@@ -11,26 +11,32 @@ const quietMs = 2_000
  * further ejection without a success in between lasts twice as long (Envoy's outlier detection).
  */
 const ejection = { failures: 5, users: 3, firstMs: 10_000, longestMs: 80_000 } as const
-/** Requests of one instance that are remembered after their deadlines. */
+/** The limit of the requests of one instance that are remembered after their deadlines. */
 const overdueMax = 64
 /** A handler can crash its instance soon after its answer, for example by a forgotten `await`. */
 const lateCrash = { withinMs: 250, requestsMax: 32 } as const
 
-/** From the best to the worst. An instance gets a request only if no better one has room. */
+/**
+ * The states of an instance, from the best to the worst. An instance gets a request only if no
+ * better one has room.
+ */
 export const instanceStates = ['up', 'full', 'ejected', 'silent'] as const
 
 /** A request that an instance has got. */
 export interface SentRequest {
   readonly uid: string
   readonly name: string
-  /** Undefined for a request without a key. */
+  /** The idempotency key; undefined for a request without one. */
   readonly key: string | undefined
   readonly sentAtMs: number
 }
 
 interface Admission {
   readonly endpoint: EndpointId
-  /** Undefined for the holder of an operator's certificate, and for an HTTP endpoint. */
+  /**
+   * The API key of the instance; undefined for the holder of an operator's certificate, and for an
+   * HTTP endpoint.
+   */
   readonly key: ApiKey | undefined
   readonly tenant: string
   readonly nowMs: number
@@ -40,7 +46,7 @@ interface Admission {
 export class HandlerInstance {
   readonly endpoint: EndpointId
   readonly key: ApiKey | undefined
-  /** Empty if it serves all users. */
+  /** The tenant that the instance serves; empty if it serves all users. */
   readonly tenant: string
   readonly instance: string
   readonly instanceId: number
@@ -48,21 +54,31 @@ export class HandlerInstance {
   readonly version: string
   readonly names: readonly string[]
   readonly admittedAtMs: number
-  /** The instances of its service, as it knew them when it came to this gateway. */
+  /**
+   * The number of instances of the service, as this instance knew it when it came to this gateway.
+   */
   readonly peers: number
   isStopping: boolean
-  /** From its last offer. Undefined for an instance of version 2.1. */
+  /** The report in the last offer of the instance; undefined for an instance of version 2.1. */
   report: InstanceReport | undefined
-  /** Rises when the instance may have got the result of a user whom it did not know. */
+  /**
+   * This counter rises when the instance may have got the result of a user whom it did not know.
+   */
   guestEpoch = 0
   heardAtMs: number
-  /** Requests of this gateway without an answer, and the size of their data. */
+  /** The number of requests of this gateway without an answer, and the size of their data. */
   pending = 0
   pendingBytes = 0
   readonly pendingOfUsers = new Tally()
-  /** Requests that have missed their deadlines since its last packet. One of them may block it. */
+  /**
+   * The requests that have missed their deadlines since the last packet of the instance. One of
+   * them may block it.
+   */
   overdue: SentRequest[] = []
-  /** Of this gateway since the admission. `failures`: requests whose outcome is unknown. */
+  /**
+   * The requests of this gateway since the admission. `failures` counts those whose outcome is
+   * unknown.
+   */
   requests = 0
   failures = 0
   /** The next offer may have left before a guest arrived. */
@@ -89,7 +105,7 @@ export class HandlerInstance {
     this.heardAtMs = nowMs
   }
 
-  /** The handlers that it runs for all gateways, as far as this gateway knows. */
+  /** The handlers that the instance runs for all gateways, as far as this gateway knows. */
   get running(): number {
     return this.report?.running ?? this.pending
   }
@@ -109,13 +125,13 @@ export class HandlerInstance {
     this.heard(nowMs)
   }
 
-  /** This gateway has sent it a guest, which its next offer will show. */
+  /** This gateway has sent the instance a guest, which its next offer will show. */
   tookGuest(): void {
     this.guestEpoch++
     this.#offersUntilGuest = 2
   }
 
-  /** Whether it may have the results of requests whose home is another instance. */
+  /** Whether the instance may have the results of requests whose home is another instance. */
   get hasGuests(): boolean {
     return this.#offersUntilGuest > 0 || (this.report?.guests ?? 0) > 0
   }
@@ -131,7 +147,7 @@ export class HandlerInstance {
     if (this.#answered.push({ request, atMs }) > lateCrash.requestsMax) this.#answered.shift()
   }
 
-  /** The requests that it has answered just before this time. */
+  /** The requests that the instance has answered just before this time. */
   answeredBefore(nowMs: number): SentRequest[] {
     return this.#answered.flatMap(one => (nowMs - one.atMs < lateCrash.withinMs ? one.request : []))
   }

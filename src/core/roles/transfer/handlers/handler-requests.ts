@@ -78,15 +78,15 @@ interface Pending extends WheelEntry, SentRequest {
   readonly deadlineAtMs: number
   /** What the request costs without its result. */
   priceBytes: number
-  /** The budget of the user has let it begin. */
+  /** The budget of the user has let the request begin. */
   isCharged: boolean
-  /** The instances that do not know it, and those among them that had no room. */
+  /** The instances that do not know the request, and those among them that had no room. */
   readonly asked: HandlerInstance[]
   readonly full: HandlerInstance[]
-  /** The instance that has it, and since when. */
+  /** The instance that has the request, and the time at which the request was sent to it. */
   instance: HandlerInstance | undefined
   sentAtMs: number
-  /** That instance only looks for an earlier attempt. */
+  /** The instance that has the request only looks for an earlier attempt. */
   isLookUp: boolean
 }
 
@@ -114,7 +114,7 @@ export class HandlerRequests implements Ticking {
   readonly #guard: CrashGuard
   readonly #budgets: WorkQueue<Pending>
   readonly #pending = new Map<number, Pending>()
-  /** Those for which there is no instance yet. */
+  /** The requests for which there is no instance yet. */
   readonly #unplaced = new Set<Pending>()
   readonly #ofUsers = new Tally()
   readonly #wheel: TimerWheel<Pending>
@@ -154,7 +154,10 @@ export class HandlerRequests implements Ticking {
     this.#accept({ uid, deviceId: connection.route!.deviceId, reply }, request)
   }
 
-  /** @param isStopping a server of the API must then choose another gateway. */
+  /**
+   * Takes a packet of an instance, or of a server of the API.
+   * @param isStopping a server of the API must then choose another gateway.
+   */
   onPacket(from: EndpointId, received: HandlerPacket, isStopping: boolean): void {
     const reply = (sent: Packet): void => void this.#env.send(from, sent)
     if (received.kind === 'HANDLE_OK') this.#answered(from, received)

@@ -11,7 +11,7 @@ import { HandlerInstance } from './handler-instance.ts'
 import { Pool, type Routed } from './pool.ts'
 import { StableWatch } from './stable-watch.ts'
 
-/** Instances with the same API key at one gateway. */
+/** The limit of the instances with the same API key at one gateway. */
 const instancesPerKey = 256
 /** Above this number of users, the gateway forgets which instances do not know them. */
 const placesMax = 100_000
@@ -39,7 +39,7 @@ export class Instances {
   #isIndexed = true
   #serial = 0
   #checkAtMs = 0
-  /** By pool and uid: the instances that did not know the user, each with its `guestEpoch` then. */
+  /** The instances that did not know a user, by pool and uid, each with its `guestEpoch` then. */
   readonly #strangers = new Map<string, Map<HandlerInstance, number>>()
 
   constructor(env: RoleEnv, ports: InstancePorts) {
@@ -56,7 +56,7 @@ export class Instances {
     return this.#byEndpoint.get(endpoint)
   }
 
-  /** By `poolIdOf`. */
+  /** The pools, by `poolIdOf`. */
   get pools(): ReadonlyMap<string, Pool> {
     if (!this.#isIndexed) this.#index()
     return this.#pools

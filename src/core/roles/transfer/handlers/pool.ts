@@ -7,28 +7,28 @@ import { type HandlerInstance, instanceStates } from './handler-instance.ts'
 const learningMs = 3_000
 
 export interface PoolMembers {
-  /** Empty for the instances that serve all users. */
+  /** The tenant of the instances; empty if they serve all users. */
   readonly tenant: string
   readonly name: string
   readonly serving: readonly HandlerInstance[]
   readonly stopping: readonly HandlerInstance[]
   /** The rules for the versions of `serving`. */
   readonly grey: readonly GreyRule[]
-  /** For the users whom no rule selects. Empty if no instance serves. */
+  /** The version for the users whom no rule selects; empty if no instance serves. */
   readonly version: string
 }
 
 /** A request, as far as its instance depends on it. */
 export interface Routed {
   readonly uid: string
-  /** Undefined for a request without a key. */
+  /** The idempotency key; undefined for a request without one. */
   readonly key: string | undefined
 }
 
 /** The instances that offer one handler to one tenant, or to all users, until they change. */
 export class Pool {
   readonly members: PoolMembers
-  /** Differs for all pools of a gateway. */
+  /** A number that is unique among the pools of a gateway. */
   readonly serial: number
   readonly #choice: InstanceChoice<HandlerInstance> | undefined
   readonly #hasAffinity: boolean
@@ -66,8 +66,8 @@ export class Pool {
   }
 
   /**
-   * Whether all its instances have just come to this gateway, and know of further ones. That
-   * happens after a start, a pause or a partition of the gateway.
+   * Whether all instances of the pool have just come to this gateway, and know of further ones.
+   * That happens after a start, a pause or a partition of the gateway.
    */
   isLearning(nowMs: number): boolean {
     return nowMs < this.#learnsUntilMs

@@ -27,7 +27,7 @@ interface Held {
   readonly request: Packet
   /** For a heartbeat: the users whose presence the connection got when it arrived. */
   readonly watched: readonly string[]
-  /** Undefined until the set has answered. */
+  /** The scope of the guest; undefined until the set has answered. */
   scope: LogicResult<'GUEST_SCOPE'> | undefined
 }
 
@@ -38,7 +38,10 @@ interface Held {
  */
 export class GuestGate {
   readonly #ports: GuestGatePorts
-  /** Each list has at most `limits.unackedPerConnection` items, and is deleted when it is empty. */
+  /**
+   * The held requests of each connection. A list has at most `limits.unackedPerConnection` items,
+   * and is deleted when it is empty.
+   */
   readonly #held = new Map<Connection, Held[]>()
 
   constructor(ports: GuestGatePorts) {

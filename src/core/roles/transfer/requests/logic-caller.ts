@@ -102,7 +102,7 @@ class Call implements PendingEntry {
 }
 
 /**
- * The gateway's bounded retry queue for requests to logic. Each request is repeated with the same
+ * The gateway's bounded retry queue for requests to logic. Each request is retried with the same
  * idempotency id and payload, at another logic if there is one, until an answer, a final error or
  * its deadline. Under overload, messages and heartbeats go before other requests (`SetLoad`).
  */

@@ -18,6 +18,7 @@ export class WorkQueue<T> {
   readonly #start: (request: T) => boolean
 
   /**
+   * Creates the queue for a limit.
    * @param options its limit may change in place.
    * @param seats the requests of one user that are in progress at once.
    * @param start returns false for a request that is not needed; otherwise `finished` must follow.

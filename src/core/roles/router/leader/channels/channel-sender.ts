@@ -16,7 +16,7 @@ import { OutgoingChannel } from './outgoing-channel.ts'
 /** The outbox is trimmed after this many acknowledged items, or after this time. */
 const trimItems = 4_096
 const trimMs = 1_000
-/** Longer than a leader that has lost its majority can answer. */
+/** This time is longer than a leader that has lost its majority can answer. */
 const behindMaxMs = 15_000
 
 type Batch = Pick<PayloadOf<'CHANNEL'>, 'firstPosition' | 'items'>

@@ -29,7 +29,7 @@ interface Pull {
   /** What was waiting when the request was sent: see `Gap.renewal` and `renew`. */
   readonly gapRenewal: number | undefined
   readonly renewal: Renewal | undefined
-  /** When the pull is repeated after a failure. */
+  /** When the pull is retried after a failure. */
   retryAtMs: number
   state: 'requested' | 'filling' | 'resting'
 }
@@ -223,7 +223,7 @@ export class GapPuller {
 
   /**
    * Logs a base that the home has sent. If that fails, the messages after the base leave a gap, and
-   * the pull is repeated.
+   * the pull is retried.
    */
   #takeBase(command: CommandOf<'pullBase'>): void {
     const writer = this.#proposals.open()

@@ -93,7 +93,7 @@ export class RestrictionSender {
   }
 
   /**
-   * Completes one task with the steps of `changeSettings` in the logic. Each step can be repeated.
+   * Completes one task with the steps of `changeSettings` in the logic. Each step can be retried.
    */
   #complete(term: Term, task: RestrictionTask): void {
     const { env, machine, rows } = this.#parts

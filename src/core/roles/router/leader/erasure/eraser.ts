@@ -30,7 +30,7 @@ interface Run {
   readonly beginsAtMs: number
   readonly steps: Steps
   step: Step | undefined
-  /** When the next attempt is due; Infinity while one is in progress. */
+  /** The time of the next attempt; Infinity while one is in progress. */
   dueAtMs: number
 }
 
@@ -43,7 +43,7 @@ const slotsPerTick = 64
 const checkedSessions = 500
 
 /**
- * Carries out the erasures of the users of this set (ADR 112). Each step is repeated until it
+ * Carries out the erasures of the users of this set (ADR 112). Each step is retried until it
  * succeeds. The progress is in the user's slot, so that another leader or set continues.
  */
 export class Eraser {

@@ -29,7 +29,7 @@ interface Ports extends SharedPorts {
 const pageRooms = 8
 const pageBytes = 256 * 1024
 
-/** Answers ERASE and USER_ROOMS. Each request does a bounded step, and can be repeated. */
+/** Answers ERASE and USER_ROOMS. Each request does a bounded step, and can be retried. */
 export class ErasureRequests {
   readonly #ports: Ports
 

@@ -19,7 +19,7 @@ const pauseMaxMs = 1_000
 interface Question {
   hasAnswer: boolean
   failures: number
-  /** Infinite while a request is in flight. */
+  /** The time of the next request; infinite while a request is in flight. */
   dueAtMs: number
 }
 
@@ -92,7 +92,7 @@ export class Fence {
     this.tick(this.#ports.parts.env.nowMs())
   }
 
-  /** The router calls this in each state. */
+  /** Advances the check of the set. The router calls this method in each `state`. */
   tick(nowMs: number): number {
     this.#update()
     if (!this.#branchStart.isWitnessed) return restMs

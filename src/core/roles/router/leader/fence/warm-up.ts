@@ -12,12 +12,12 @@ export class WarmUp {
   #term = 0
   #sinceMs = 0
 
-  /** @param waitMs a leader has ended its check after this time. */
+  /** Begins as not warm. @param waitMs a leader has ended its check after this time. */
   constructor(waitMs: number) {
     this.#waitMs = waitMs
   }
 
-  /** @param term in which the replica follows a leader; 0 if it follows none. */
+  /** Notes the term in which the replica follows a leader. @param term 0 if it follows none. */
   follows(term: number, nowMs: number): void {
     if (term !== this.#term) {
       this.#term = term

@@ -165,7 +165,7 @@ export class GroupRequests {
    */
   #introduceFrom(command: CommandOf<'introduceAgain'>, from: number): void {
     const { env, machine, rows } = this.#parts
-    // After a split, the owners lack its slots.
+    // After a split, the owners in the command lack the new slots.
     const isOutdated = env.table().table!.splits?.some(({ epoch }) => epoch > command.epoch)
     const writer = isOutdated ? undefined : this.#proposals.open()
     if (writer === undefined) return

@@ -40,7 +40,8 @@ export function* prepareChange(
   // A bot must not become the owner: it cannot manage a group, and cannot transfer it back.
   const isTransfer = change.action === 'role' && change.role === 'owner'
   if (isTransfer && change.uids.some(isBotUid)) return 'FORBIDDEN'
-  // The same holds for a guest. Only the owner gets this refusal, because it shows who is a guest.
+  // A guest must not become the owner either. Only the owner gets this refusal, because it shows
+  // who is a guest.
   const mayTransfer = isTransfer && (uid === owner || uid === '')
   if (mayTransfer && (yield* isGuestMember(parts, at, change.uids[0]!))) return 'FORBIDDEN'
   if (change.action !== 'leave') return change
@@ -48,7 +49,10 @@ export function* prepareChange(
   return uid === owner ? yield* withSuccessor(parts, at, plain, nextTurn) : plain
 }
 
-/** False also if the set of the member does not answer: that must not stop a transfer. */
+/**
+ * Whether a member is a guest. The result is false if the member's set does not answer: that must
+ * not stop a transfer.
+ */
 function* isGuestMember(parts: RouterParts, at: GroupRows, uid: string): Steps<boolean> {
   const { env, machine, rows } = parts
   const view = env.table()

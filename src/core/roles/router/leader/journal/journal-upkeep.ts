@@ -33,7 +33,9 @@ export class JournalUpkeep {
   #trimAtMs = 0
   /** The slots in which to search for lost connections. */
   readonly #unswept = new Set<number>()
-  /** Those that have left `#unswept` because a scan has found connections, or could not tell. */
+  /**
+   * The slots that have left `#unswept` because a scan has found connections, or could not tell.
+   */
   #suspected: number[] = []
   #isSweeping = false
   /** Slot → the ownership epoch in which it was searched. */

@@ -24,8 +24,7 @@ interface Waiting {
 
 /**
  * Requests that arrive during an election wait for its result. If they were refused, the sender
- * would retry several times while the election needs the processor, and would notice the new leader
- * late.
+ * would retry several times while the election needs the CPU, and would notice the new leader late.
  */
 export class ElectionQueue {
   hasWork = false

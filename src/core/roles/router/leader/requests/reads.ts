@@ -249,9 +249,9 @@ export class Reads {
   }
 
   /**
-   * Whether a read repeats one in progress. Callers repeat a read that takes long, and the answer
-   * to the first attempt serves all of them. To execute each one would make a busy leader slower
-   * still.
+   * Whether a read is a retry of one in progress. Callers retry a read that takes long, and the
+   * answer to the first attempt serves all of them. To execute each one would make a busy leader
+   * slower still.
    */
   #isRepeated(read: PendingRead): boolean {
     if (!isLong(read.request)) return false
@@ -430,7 +430,7 @@ export class Reads {
       case 'REACTIONS': {
         const { uid, session } = request.payload
         checkUid(uid)
-        // A visitor asks the home.
+        // A visitor of a group sends this read to the home of the group.
         const home = this.#routes.homeSlot(session)
         const own = this.#slotOf(uid)
         const slot = isGroup(session) ? this.#admission.homeOrOwn(request, home, own) : own

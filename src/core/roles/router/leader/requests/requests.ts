@@ -74,7 +74,7 @@ const appendCostBytes = 2_048
 const quantumBytes = 8 * 1024
 /**
  * A sender whose oldest message has waited this long must slow down. With a longer queue, messages
- * would reach the log after their senders have timed out and repeated them.
+ * would reach the log after their senders have timed out and retried them.
  */
 const waitMaxMs = 500
 

@@ -26,7 +26,7 @@ export function checkRetention({ uid, session, policy }: PayloadOf<'RETENTION'>)
 
 /**
  * Whether a change of the policy counts for the storage quota, as each event does. A user without
- * room may still end a timer, and repeat a request.
+ * room may still end a timer, and retry a request.
  */
 export function needsQuota(
   parts: RouterParts,

@@ -108,7 +108,7 @@ export class RoomHome {
     const { room, uid, type, body } = payload
     checkUid(uid)
     checkRoomMessage(payload)
-    // A repetition is answered as its first attempt was, also if the room is busy now.
+    // A retry is answered as its first attempt was, also if the room is busy now.
     const earlier = parts.machine.rooms.earlier(parts.rows, { slot, ...payload })
     if (earlier !== undefined) {
       replies.ok(from, request, 'ROOM_PUBLISH_OK', { id: earlier.id, atMs: earlier.atMs })

@@ -18,7 +18,7 @@ export class ActiveUsers {
   /** A user who was active stays so, whichever replica leads. */
   onLeadership(): void {}
 
-  /** The sketches by day. */
+  /** The sketches of the active users of a partition, by day. */
   of(partition: string): ReadonlyMap<number, UserSketch> {
     return this.#byPartition.get(partition) ?? new Map()
   }

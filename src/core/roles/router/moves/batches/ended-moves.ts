@@ -37,7 +37,7 @@ export class EndedMoves {
     this.#outboxes = new OutboxScanner(ports.parts)
   }
 
-  /** @param unsettled all slots whose move has not ended in the log. */
+  /** Follows the slots whose move has not ended in the log. @param unsettled all of those slots. */
   update(unsettled: readonly LoggedSlot[]): void {
     const { machine, rows } = this.#ports.parts
     const { ownership } = machine

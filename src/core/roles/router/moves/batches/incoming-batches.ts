@@ -53,7 +53,7 @@ export class IncomingBatches {
   readonly #surveys = new Map<string, SetCall | number>()
   #isStopped = false
 
-  /** @param arbiterReachable whether an arbiter could complete a move. */
+  /** Begins without batches. @param arbiterReachable whether an arbiter could complete a move. */
   constructor(ports: ArrivalPorts, arbiterReachable: () => boolean) {
     const maySeal = (batch: SlotBatch): boolean => {
       if (this.#sealing.size < sealsMax && arbiterReachable()) this.#sealing.add(batch)
@@ -84,7 +84,7 @@ export class IncomingBatches {
     )
   }
 
-  /** The term has ended. */
+  /** Cancels all batches, because the term has ended. */
   stop(): void {
     this.#isStopped = true
     for (const { batch } of this.#running) for (const slot of batch.slots) batch.remove(slot)

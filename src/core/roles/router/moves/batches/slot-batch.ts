@@ -65,7 +65,7 @@ export class SlotBatch {
   #waited = false
   #pausedUntilMs = 0
 
-  /** @param slots a slot without a size is copied by its own arrival. */
+  /** Begins a batch. @param slots a slot without a size is copied by its own arrival. */
   constructor(origin: BatchOrigin, slots: readonly BatchedSlot[], ports: BatchPorts) {
     this.origin = origin
     this.slots = new Set(slots.map(({ slot }) => slot))
@@ -79,7 +79,7 @@ export class SlotBatch {
     }
   }
 
-  /** Repeats steps that failed, and continues after waiting. */
+  /** Retries steps that failed, and continues after waiting. */
   tick(): void {
     if (this.#phase !== 'sealing') for (const arrival of this.#arrivals.values()) arrival.tick()
     this.#advance()
@@ -157,7 +157,7 @@ export class SlotBatch {
     })
   }
 
-  /** @returns false if the log has no room. */
+  /** Proposes the import of the rows of plain slots. @returns false if the log has no room. */
   #importPlain(slots: readonly number[], rows: Answer['rows']): boolean {
     if (rows.length === 0) return true
     const writer = this.#ports.proposals.open()
@@ -188,7 +188,10 @@ export class SlotBatch {
     else this.#pause()
   }
 
-  /** @param onSealed gets only an answer of a replica in which all these slots are sealed. */
+  /**
+   * Sends SLOT_READ to the old set.
+   * @param onSealed gets only an answer of a replica in which all these slots are sealed.
+   */
   #ask(part: 'seal' | 'plain', slots: number[], onSealed: (answer: Answer) => void): void {
     const { calls } = this.#ports.parts
     const { setId, move } = this.origin

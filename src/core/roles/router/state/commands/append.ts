@@ -89,8 +89,8 @@ export const amendArchived: Handler = {
 }
 
 /**
- * The rights of a sender without any limit. `blocksPeer` says that the sender has blocked the other
- * member.
+ * The permissions of a sender without any limit. `blocksPeer` says that the sender has blocked the
+ * other member.
  */
 const unrestricted: SenderRights & {
   readonly blocksPeer: boolean
@@ -421,7 +421,7 @@ function duplicateResult(
   const notice = (isRecall ? first : again).header?.notice
   // An outbox marks a message as deferred when it has waited, also after its first attempt.
   const header = { ...(again.header ?? plainHeader), notice, deferred: first.header?.deferred }
-  // Another device of the user may repeat an idempotency key.
+  // Another device of the user may retry with the same idempotency key.
   const repeated = marked({ ...again, header, deviceId: first.deviceId }, first.header ?? {})
   const isErased = isRecalled(first) || first.header?.kind === messageKinds.hidden
   const isComparable = !isErased && first.header?.rewritten !== true

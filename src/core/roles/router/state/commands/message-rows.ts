@@ -22,7 +22,7 @@ export interface Planning {
 export interface PlannedMessage extends SessionRef {
   /** Bit i = member i lives in this set. */
   readonly localMembers: number
-  /** The uid of its sender. */
+  /** The uid of the sender of the message. */
   from(): string
   /** The senders of the message as `Dedup.get` names them. In a copy it has none. */
   senders?(): readonly string[]

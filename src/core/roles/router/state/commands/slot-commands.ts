@@ -192,7 +192,10 @@ export const slotCommands = {
     }
   }),
 
-  /** `dropRows` and the step `forget`, for slots without sessions. `keys` are all their rows. */
+  /**
+   * Combines `dropRows` and the step `forget`, for slots without sessions. `keys` are all their
+   * rows.
+   */
   forgetSlots: command({
     number: 242,
     level: featureLevels.batches,
@@ -208,7 +211,10 @@ export const slotCommands = {
   })
 }
 
-/** @returns false if the slot is not in the state where the step begins. */
+/**
+ * Applies one step of a move to a slot.
+ * @returns false if the slot is not in the state where the step begins.
+ */
 function takeStep(
   state: RouterState,
   { rows, space }: AppliedEntry,

@@ -38,7 +38,7 @@ export const userCommands = {
     }
   }),
 
-  /** Executes END_SIGN_INS. A repetition has no effect. */
+  /** Executes END_SIGN_INS. A retry has no effect. */
   endSignIns: ownerCommand({
     number: 121,
     names: namesIn.uid,
@@ -113,7 +113,7 @@ export const userCommands = {
         state.presence.routes(entry.rows, slot, uid).map(({ signInId }) => signInId)
       const before = signIns()
       const answer = changeUser(state, entry, fields)
-      // A repeated request closes no connection.
+      // A retry closes no connection.
       if (signIns().length < before.length) state.access.endSignIns(entry.rows, slot, uid, before)
       return answer
     }

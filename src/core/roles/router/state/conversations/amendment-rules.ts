@@ -104,7 +104,7 @@ export function judgeAmendment(
 }
 
 /**
- * The effect of an amendment of an archived message. The request is repeated if an amendment since
+ * The effect of an amendment of an archived message. The request is retried if an amendment since
  * the leader's read may change the result.
  */
 function lateEffectOf(

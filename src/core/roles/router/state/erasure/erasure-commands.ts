@@ -26,7 +26,7 @@ const stepBytes = 1024 * 1024
 
 /**
  * An erasure waits for the user's messages that are still on their way: longer if the user was
- * connected, because a gateway repeats a message for 5 s.
+ * connected, because a gateway retries a message for 5 s.
  */
 const delayMs = { connected: 7_000, offline: 1_000 } as const
 

@@ -37,6 +37,7 @@ export type FenceFacts = ValueOf<typeof fenceFacts>
 const suspectStart = struct({ index: uint(), messages: uint(), hasAssigned: bool() })
 
 /**
+ * The history of this set.
  * - `branch`: the newest branch that has begun at `featureLevels.fencing`; 0 before that level.
  * - `messages`, `uncopied`: see `SetMark`.
  * - `startMessages`, `startUncopied`: their values at the last start of the whole set.
@@ -86,7 +87,10 @@ export class SetHistory {
     })
   }
 
-  /** @param isStart the replicas have started since the last branch, possibly from older disks. */
+  /**
+   * Records that a branch begins.
+   * @param isStart the replicas have started since the last branch, possibly from older disks.
+   */
   begin(rows: RowReader, branch: number, index: number, isStart: boolean): void {
     const row = this.#own.ofGroup(rows)
     row.branch = branch
@@ -137,13 +141,16 @@ export class SetHistory {
     this.#own.touch(row)
   }
 
-  /** @param index of the entry that was applied last. It must belong to the newest branch. */
+  /**
+   * The present mark of this set.
+   * @param index of the entry that was applied last. It must belong to the newest branch.
+   */
   mark(rows: RowReader, index: number): SetMark {
     const { branch, messages, uncopied } = this.#own.ofGroup(rows)
     return { branch, index, messages, uncopied }
   }
 
-  /** Undefined unless the set is fenced. A fence is permanent. */
+  /** Why the set is fenced; undefined if it is not. A fence is permanent. */
   fence(rows: RowReader): Readonly<FenceFacts> | undefined {
     return this.#own.ofGroup(rows).fence
   }

@@ -37,7 +37,10 @@ export interface GroupRows {
 export const formerMembersPerShard = 256
 export const formerMembersPerBucket = 32
 
-/** Of more unread deferred messages of one member, the oldest count as unread for that member. */
+/**
+ * The limit of the own deferred messages that are remembered for a member. Older ones count as
+ * unread for that member.
+ */
 export const deferredMax = 1_000
 
 /**

@@ -36,7 +36,7 @@ export const bucketBytesMax = 64 * 1024
 export const requestPauseMs = 60_000
 
 /**
- * After this code, callers repeat the request. Unlike after OVERLOADED, they do not send less to
+ * After this code, callers retry the request. Unlike after OVERLOADED, they do not send less to
  * this set.
  */
 export const retryLater = 'SLOT_SEALED'
@@ -294,7 +294,7 @@ export function bySuccession(a: Member, b: Member): number {
 
 function changeRole({ uids, info, change: { role }, member }: Context, rank: number): Draft {
   // A transfer to the present owner changes nothing and is no error, so that the former owner may
-  // repeat the request.
+  // retry the request.
   if (role === 'owner' && uids[0] === info.owner) return undefined
   if (rank < ownerRank) return 'NOT_OWNER'
   if (uids.some(uid => !isPresent(member(uid)))) return 'TARGET_NOT_MEMBER'

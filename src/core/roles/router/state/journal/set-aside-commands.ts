@@ -86,8 +86,8 @@ export const setAsideCommands = {
 }
 
 /**
- * Applies the outcomes of a batch. A repetition has no effect. The cursor stops before a refused
- * event for which the list has no room.
+ * Applies the outcomes of a batch. A retry has no effect. The cursor stops before a refused event
+ * for which the list has no room.
  */
 function settle(
   journal: Journal,

@@ -76,7 +76,9 @@ export class GroupParticipant implements Participant {
     return latestFor(this.member, this.row.latest)
   }
 
-  /** Joining and sending move the read cursor without a change of its row; `deferred` does not. */
+  /**
+   * The read cursor. Joining and sending move it without a change of its row; `deferred` does not.
+   */
   get readTo(): number {
     return Math.max(this.#listing.readTo, this.sentTo, lastInterval(this.member).from)
   }

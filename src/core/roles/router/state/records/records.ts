@@ -17,7 +17,7 @@ import { countedFilesKey, FileBytes } from '../statistics/file-bytes.ts'
 import { Deactivated } from '../users/deactivated.ts'
 import { collectionPrefixOf, RecordCounts } from './record-counts.ts'
 
-/** A slot recognises a repetition of this many of its last writes, for this time. */
+/** A slot recognises a retry of this many of its last writes, for this time. */
 export const recentWrites = { count: 256, ageMs: 60_000 } as const
 
 /** Ends the owner and the key in the id of a row. It sorts before all characters of both. */
@@ -149,7 +149,7 @@ export class Records {
     })
   }
 
-  /** Applies all changes, or none. A repetition of an applied write has no effect. */
+  /** Applies all changes, or none. A retry of an applied write has no effect. */
   write({ rows, wallMs }: { readonly rows: Rows; readonly wallMs: number }, write: Write): boolean {
     const { slot, id, changes } = write
     const recent = this.#writes.ofSlot(rows, slot, `${slot}`)

@@ -48,7 +48,10 @@ export type SlotRowKind = RowFormat &
      * the `slot` itself stays.
      */
     readonly of: RowOwner | 'slot'
-    /** For a row of the slot itself that a split slot begins with a copy of: its id. */
+    /**
+     * The id of the row that a split slot inherits as a copy. Only rows of the slot itself have
+     * one.
+     */
     inheritedId?(slot: number): string
     /** The counter that has the number of these rows. Slot moves keep it correct. */
     readonly counter?: 'users'

@@ -4,8 +4,8 @@ import { parseSession, peerOf, unescapeUid } from '#protocol/session.ts'
 export interface RowOwner {
   nameOf(id: string): string
   /**
-   * For kinds with many rows for one name: a text after the ids of those that follow this one. A
-   * scan skips to it.
+   * Returns a text that sorts after the following ids of the same name, so that a scan can skip
+   * them. Only kinds with many rows for one name have it.
    */
   endOf?(id: string): string
 }
@@ -33,23 +33,23 @@ export const rowOwners = {
     nameOf: id => parseSession(splitAtSession(id).session).routingKey,
     endOf: id => {
       const [whole] = leadingSession.exec(id)!
-      // Between a session and its rows with longer ids are those of sessions with longer names.
+      // The rows of sessions with longer names sort between a session and its rows with longer ids.
       return id === whole ? id : `${whole}0`
     }
   },
-  /** `<session>/<uid>`, in the slot of the user. */
+  /** The id is `<session>/<uid>`, and the row is in the slot of the user. */
   member: { nameOf: id => splitAtSession(id).rest },
-  /** `<session>/<uid>`, in the slot of `restrictionOwner`. */
+  /** The id is `<session>/<uid>`, and the row is in the slot of `restrictionOwner`. */
   restricted: {
     nameOf: id => {
       const { session, rest } = splitAtSession(id)
       return restrictionOwner(session, rest)
     }
   },
-  /** `<number>/<name>` */
+  /** The id is `<number>/<name>`. */
   afterNumber: { nameOf: id => id.slice(id.indexOf('/') + 1) },
-  /** `<name>/<number>` */
+  /** The id is `<name>/<number>`. */
   beforeNumber: { nameOf: id => id.slice(0, id.lastIndexOf('/')) },
-  /** `<escaped uid>/<anything>` */
+  /** The id is `<escaped uid>/<anything>`. */
   escapedUid: { nameOf: id => unescapeUid(id.slice(0, id.indexOf('/'))) }
 } satisfies Record<string, RowOwner>

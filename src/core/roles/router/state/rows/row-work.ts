@@ -8,7 +8,7 @@ import type { LiveRow, Rows } from '#raft/replica/state-machine.ts'
 export class RowWork implements WorkMeter {
   /** All work since the start of the router. */
   bytes = 0
-  /** Rows that were read from the store. The router reports and resets it. */
+  /** The number of rows that were read from the store. The router reports and resets it. */
   storedRows = 0
   /** The work of each command of the entry that was applied last. */
   readonly ofCommands: number[] = []

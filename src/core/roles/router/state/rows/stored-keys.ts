@@ -96,7 +96,7 @@ export class StoredKeys {
     return pieces
   }
 
-  /** Undefined for a row of the slot. For another row: the key after which a scan continues. */
+  /** The key after which a scan continues if a row belongs to another slot; otherwise undefined. */
   #skipAfter(key: string, slot: number, space: SlotSpace): string | undefined {
     const { kind, id } = slotRowName(key)
     const { of } = this.#catalog.slotRows(kind).kind

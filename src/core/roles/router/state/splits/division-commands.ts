@@ -46,7 +46,7 @@ export const divisionCommands = {
     apply: (state, { original }, { rows }) => ({ done: endDivision(state, rows, original) })
   }),
 
-  /** `divideGroups` without corrections, and `endDivision`, for each of these families. */
+  /** Applies `divideGroups` without corrections, and `endDivision`, to each of these families. */
   endDivisions: command({
     number: 243,
     level: featureLevels.batches,

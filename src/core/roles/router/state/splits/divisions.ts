@@ -9,6 +9,7 @@ const part = struct({ slot: u16(), parent: u16(), position: uint() })
 export type DivisionPart = ValueOf<typeof part>
 
 /**
+ * The division of a family of slots.
  * - `changedIndex`: the last entry that has split one of the slots, or has listed a group in one.
  * - `hasGroups`: each slot names the groups that it needs.
  */

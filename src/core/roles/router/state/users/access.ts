@@ -20,7 +20,7 @@ interface AccessRow extends Row {
   notBeforeMs: number
   /** Number of changes so far: a request names the number that it is based on. */
   changes: number
-  /** The latest change, and its answer, for repeated requests. */
+  /** The latest change, and its answer, for retries. */
   change: UserChange
   answer: Answer
   /** Whether contacts see the user's presence. The user sets this. */
@@ -118,7 +118,7 @@ export class Access extends SlotTable<AccessRow> {
     return isBanned || this.guestStatus(rows, slot, uid, wallMs) === 'expired'
   }
 
-  /** @param guestUntilMs undefined makes the user a member. */
+  /** Sets the end of a guest's access. @param guestUntilMs undefined makes the user a member. */
   setGuest(rows: RowReader, slot: number, uid: string, guestUntilMs: number | undefined): void {
     const row = this.ofSlot(rows, slot, uid)
     if (row.guestUntilMs !== guestUntilMs) this.touch(Object.assign(row, { guestUntilMs }))
@@ -192,7 +192,7 @@ export class Access extends SlotTable<AccessRow> {
   ): Answer | undefined {
     const row = this.ofSlot(rows, slot, uid)
     if (row.changes !== after) {
-      // A repeated request must not undo a later change.
+      // A retry must not undo a later change.
       const repeated = row.changes === after + 1 && row.change === change
       return repeated ? row.answer : undefined
     }

@@ -107,7 +107,7 @@ describe('presence', () => {
     for (const route of [phone, web(1), web(2), web(3)])
       expect(open(route, 3)).toEqual({ replaced: [] })
     expect(open(web(4), 3)).toEqual({ replaced: [web(1)] })
-    // A repeated request does not count twice.
+    // A retry does not count twice.
     expect(open(web(4), 3)).toEqual({ replaced: [] })
     expect(open(web(1), 3)).toEqual({ error: 'DEVICE_REPLACED' })
     expect(open(web(5), 1)).toEqual({ replaced: [web(2), web(3), web(4)] })
