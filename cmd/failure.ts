@@ -30,7 +30,7 @@ const unreachable: readonly ErrorCode[] = [
   'SET_UNAVAILABLE'
 ]
 
-/** For errors whose lines are not a list of problems. */
+/** Summaries for the errors whose lines are not a list of problems. */
 const summaries: Partial<Record<ErrorCode, string>> = {
   MACHINE_FAILED: 'see the output of the machine above.',
   ACME_FAILED: 'see the output of the machine above.',

@@ -19,7 +19,7 @@ import { note, print, printJson } from './output/terminal.ts'
 /** Context of a command that changes sets. */
 export interface SetScene {
   readonly target: SetTarget
-  /** Defined if the data folder is that of a deployment. */
+  /** The sets on the machines, if the data folder is that of a deployment. */
   readonly deployed?: DeployedSets | undefined
   /** For reads before the first change. */
   readonly operator: SetOperator
@@ -45,7 +45,7 @@ export interface Leaving {
   readonly facts?: object
   /** Advice on the folders of its nodes. */
   readonly folders: string
-  /** Removes its nodes from the machines of a deployment. */
+  /** Removes the nodes of the set from the machines of a deployment. */
   readonly uninstall?: (() => Promise<void>) | undefined
 }
 

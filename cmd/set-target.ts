@@ -34,7 +34,7 @@ export async function withSetTarget<T>(
   }
 }
 
-/** For a cluster that `up` did not start. */
+/** Runs `work` on a cluster that `up` did not start, with the nodes of its configuration file. */
 export async function withFile<T>(
   options: SetTargetOptions,
   path: string,

@@ -15,7 +15,7 @@ export function resetText(restored: boolean): string {
     : 'reset: the cluster was created again, and its earlier messages are gone'
 }
 
-/** Shown for the `gap` event. */
+/** The text that is shown for the `gap` event. */
 export function gapText({ session, first, last }: ClientEvents['gap']): string {
   return `gap: this device has missed the messages ${first} to ${last} of ${session}, which were deleted or archived`
 }

@@ -13,7 +13,7 @@ export interface Picture {
   readonly attention?: Attention
   readonly service?: Service
   readonly perSecond: ReadonlyMap<string, SetRates>
-  /** Node id → processor time in use; 1: one core. */
+  /** Node id → CPU time in use; 1: one core. */
   readonly cores: ReadonlyMap<string, number>
 }
 

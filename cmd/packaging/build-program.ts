@@ -19,14 +19,15 @@ const external = [
   ...unused
 ]
 const searching = [
-  // They load the sources when there is no build, or a file of the build.
+  // These modules load the sources when there is no build, or a file of the build.
   'src/operations/launch/entry.ts',
   'src/server/services/foundation/parsing/parser-thread.ts',
-  // It reads the version of the installed binding of LevelDB.
+  // This module reads the version of the installed binding of LevelDB.
   'src/server/storage/level.ts',
-  // It loads the SDK of another version, for a comparison.
+  // This module loads the SDK of another version, for a comparison.
   'src/verify/bench/counts/chatting-users.ts',
-  // For features that ringset does not use: transports of logs, channelz, ORCA, a default title.
+  // These modules search for files only for features that ringset does not use: transports of logs,
+  // channelz, ORCA, a default title.
   'node_modules/pino/lib/transport.js',
   'node_modules/thread-stream/index.js',
   'node_modules/@grpc/grpc-js/build/src/channelz.js',

@@ -7,9 +7,12 @@ import type { Plugin } from 'rolldown'
 
 /** A source file declares this to load a library late and synchronously. */
 const ownRequire = /^const require = createRequire\(import\.meta\.url\)$/m
-/** A backtick before it marks code that a library generates as text. */
+/**
+ * Matches a load of a module by a literal name. A backtick before the load marks code that a
+ * library generates as text.
+ */
 const literalLoad = /(?<![`\w$.])(?:(?:__)?require(?:\$\d+)?|import)\(\s*"([^".][^"]*)"/g
-/** With these, a module finds files in ways that a bundler cannot follow. */
+/** Matches the expressions with which a module finds files in ways that a bundler cannot follow. */
 const ownSearch = /\bcreateRequire\b|\b__dirname\b|\brequire\.resolve\b/
 
 export interface Outside {

@@ -9,7 +9,7 @@ export interface StoreHarness {
   group(name: string): Promise<GroupStore>
   /** Starts an operation and waits for its callback, driving the disk if it has to be driven. */
   run<T>(start: (done: (value: T) => void) => void): Promise<T>
-  /** Stops in order and opens again. */
+  /** Shuts down gracefully and opens again. */
   reopen(): Promise<void>
   /** Dies and opens again: what was synced and answered is there, anything later may be. */
   crash(): Promise<void>

@@ -43,8 +43,8 @@ const seeSafe = () => page.getByText('No data is at risk', { exact: true }).wait
 const open = (name: string) => page.getByRole('link', { name }).first().click()
 
 /**
- * Waits until the action `title` is done. The time limit applies to each report of progress,
- * because the whole duration depends on the machine. A failure shows the last report.
+ * Waits until the action `title` is done. The timeout applies to each report of progress, because
+ * the whole duration depends on the machine. A failure shows the last report.
  */
 async function seeDone(title: string): Promise<void> {
   const report = () => page.locator('.task', { hasText: title }).last().textContent()

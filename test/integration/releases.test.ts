@@ -57,7 +57,7 @@ describe.each(isLongRun ? withServices : withServices.slice(0, -1))('version %s'
     const step = new SecondFactor(entry, ticket)
     await step.prove({ code: secrets.recoveryCode })
     await using mei = await connect({ entry, ...(await step.finish()) })
-    // If a set answers late, the message is repeated, and its refusal becomes CANCELLED.
+    // If a set answers late, the message is retried, and its refusal becomes CANCELLED.
     let code = 'CANCELLED'
     while (code === 'CANCELLED')
       code = await mei.send({ to: 'deactivated' }, 'x').then(String, error => error.code)

@@ -29,7 +29,7 @@ function scriptOf(page: string): string {
   return `mkdir -m 777 /mnt/files\n${script.replace(/--acme \S+ --seaweedfs/, options)}`
 }
 
-/** The busy processors of a test could be an obstacle, so it uses force. */
+/** The busy CPUs of a test could be an obstacle, so it uses force. */
 const drain = `
 ringset deploy init --hosts a.example.com,b.example.com,c.example.com --cores 2 \\
   --public-url https://chat.example.com --certificate fullchain.pem --key privkey.pem

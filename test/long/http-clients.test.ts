@@ -64,8 +64,8 @@ describe('a person', () => {
 })
 
 /**
- * The time limits of the cluster do not decide: a JVM that the drill kills and starts
- * again competes with the nodes for the processors. Those of the program count for safety.
+ * The time limits of the cluster do not decide: a JVM that the drill kills and starts again
+ * competes with the nodes for the CPUs. Those of the program count for safety.
  */
 async function usersCheck(name: string, command: readonly string[]) {
   const drill = new Drill(name, '--safety-only', '--with', command.join(' '))

@@ -39,7 +39,7 @@ it('stores A, B, C and D in order when the ACK of A is late and the home set sto
           ...events,
           onPacket: received => {
             const ack = received.kind === 'ACK' && !received.payload.duplicate ? ++firstAcks : 0
-            // The device has repeated A when its ACK arrives.
+            // The device has retried A when its ACK arrives.
             if (ack === 1) kernel.schedule(5_000, () => events.onPacket(received))
             else events.onPacket(received)
             // D leaves with the ACK of B, before the device can know what happened to C.

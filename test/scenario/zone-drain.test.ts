@@ -13,7 +13,7 @@ const small = { sets: 1, users: 4, sendEveryMs: 300 }
 const zoneOfLeader = (world: World, group: string): string =>
   world.topology.zoneOf(leaderOf(world, group).nodeId)
 
-/** Repeats the request like the command line, which finds the new leader of the arbiters. */
+/** Retries the request like the command line, which finds the new leader of the arbiters. */
 function drain(world: World, zone: string, nodes = nodesIn(world, zone)): void {
   const untilMs = world.kernel.nowMs() + 1_000
   repeatedly(world, { fromMs: 0, untilMs, everyMs: 250 }, () =>

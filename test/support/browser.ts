@@ -3,7 +3,7 @@ import { actionDelayMs, addDelays } from './browser-delays.ts'
 import { programPath } from './programs.ts'
 
 const disabledFeatures = [
-  // Each window would spend a second of processor time on the pop-ups of its address bar.
+  // Each window would spend a second of CPU time on the pop-ups of its address bar.
   'WebUIOmniboxPopup',
   'WebUIOmniboxAimPopup',
   // This option replaces that of Playwright. Its waits and interceptions need these entries.

@@ -3,7 +3,7 @@
  * test/support/measure-fairness.ts [single|cluster] [seconds] [rounds] [floods…]`, after `npm run
  * build`. 40 users of one set send 200 short messages a second. In every second period, a flood of
  * floods.ts comes from another process. The environment variable PROFILES names a folder for the
- * processor profiles of the nodes, and LIMITS has limits of the cluster, as JSON.
+ * CPU profiles of the nodes, and LIMITS has limits of the cluster, as JSON.
  */
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'

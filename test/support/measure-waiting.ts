@@ -1,8 +1,8 @@
 /**
- * Compares the processor time of waiting `Sync` calls with that of silent connections:
- * `node --import tsx test/support/measure-waiting.ts [users] [seconds] [waitSeconds …]`, after
- * `npm run build`. Each case has its own node with all roles, and all run at the same time. It
- * fails if the longest wait costs more than twice as much as the connections.
+ * Compares the CPU time of waiting `Sync` calls with that of silent connections: `node --import tsx
+ * test/support/measure-waiting.ts [users] [seconds] [waitSeconds …]`, after `npm run build`. Each
+ * case has its own node with all roles, and all run at the same time. It fails if the longest wait
+ * costs more than twice as much as the connections.
  */
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'

@@ -201,7 +201,7 @@ export class Nats extends ServerProcess {
 
 /** Receives webhooks, and verifies them with the reference library. */
 export class WebhookReceiver {
-  /** All events that were accepted, with repetitions. */
+  /** All events that were accepted, with duplicates. */
   readonly events: PublicEvent[] = []
   /** The size of each accepted request with events. */
   readonly requests: { readonly events: number; readonly bytes: number }[] = []

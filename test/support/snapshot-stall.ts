@@ -32,7 +32,7 @@ function keyOf(row: number): string {
   return `${(row % 1024).toString(16).padStart(4, '0')}/session/p2p:user${row}:user${row + 1}`
 }
 
-/** Processor time of the main thread; wall time if the system does not report it. */
+/** CPU time of the main thread; wall time if the system does not report it. */
 function mainThreadMs(): number {
   try {
     return Number(readFileSync('/proc/self/schedstat', 'latin1').split(' ')[0]) / 1e6
@@ -46,15 +46,12 @@ export interface LoopFigures {
   readonly maxMs: number
   readonly p99Ms: number
   /**
-   * Longest processor time of one turn of the loop. It does not include delays caused by other
-   * processes.
+   * Longest CPU time of one turn of the loop. It does not include delays caused by other processes.
    */
   readonly busyMs: number
 }
 
-/**
- * Measures every turn of the event loop. The system counts processor time in steps of up to 4 ms.
- */
+/** Measures every turn of the event loop. The system counts CPU time in steps of up to 4 ms. */
 class LoopMeter {
   readonly #delay = monitorEventLoopDelay({ resolution: 1 })
   #busyMs = 0

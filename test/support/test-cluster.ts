@@ -46,7 +46,7 @@ export async function withEntryPoint(setIds: readonly string[]): Promise<Cluster
 
 /**
  * For tests in which no node fails: the first replica of each group, such as `s1-a` and `a1`. They
- * need a third of the processor time.
+ * need a third of the CPU time.
  */
 export function smallNodes({ nodes }: ClusterConfigInput): ClusterConfigInput['nodes'] {
   return nodes.filter(({ roles }) => roles.some(role => 'replica' in role && role.replica === 1))

@@ -6,7 +6,7 @@ import { type ClusterOptions, wholeNumber } from '../../options.ts'
 import { StopSignals } from '../../stop-signals.ts'
 import { withControl } from '../../target.ts'
 
-/* What `backup create` and `backup run` have in common. */
+/** The code that `backup create` and `backup run` share. */
 
 export interface CreateOptions extends ClusterOptions {
   readonly maxRate?: number

@@ -138,7 +138,7 @@ export function addRepositoryCommands(command: Command): void {
 const isDeployment = ({ data, config }: RepositoryOptions): boolean =>
   config === undefined && existsSync(dataFolder(data).connectFile)
 
-/** Defined if the repository is a folder on the machines of a deployment. */
+/** The access to the machines of a deployment, if the repository is a folder on them. */
 function machinesOf(options: RepositoryOptions) {
   const isThere =
     options.to === undefined &&

@@ -44,7 +44,7 @@ interface RollCommandOptions extends ClusterOptions, SiteOptions {
   readonly finalize?: true
 }
 
-/** What the command works on. */
+/** The cluster on which the command works. */
 interface Target {
   readonly control: ClusterControl
   /** The processes of `up`, or the machines of a deployment. */

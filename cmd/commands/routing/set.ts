@@ -157,7 +157,7 @@ async function runScene(
   )
 }
 
-/** On a deployment, it first installs the nodes of the set. */
+/** Adds a set. On a deployment, it first installs the nodes of the set. */
 function runAdd(asked: string | undefined, options: AddOptions): Promise<void> {
   if (options.rebalance === false && (options.atOnce ?? options.perSecond) !== undefined) {
     const text = '--no-rebalance cannot be combined with --at-once or --per-second'
@@ -265,7 +265,7 @@ interface AddPlan {
   readonly weight: number
   readonly layout: SetLayout | undefined
   readonly moves: readonly PlannedMove[]
-  /** On the machines of a deployment. */
+  /** The steps of the change on the machines of a deployment. */
   readonly steps?: readonly string[] | undefined
 }
 

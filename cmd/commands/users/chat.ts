@@ -90,7 +90,7 @@ async function talk(screen: Interface, client: BasicClient, session: string): Pr
   await Promise.all(sending)
 }
 
-/** False also if the commands cannot be read. */
+/** Whether a session has a command with this name. False if the commands cannot be read. */
 async function isDeclared(client: BasicClient, session: string, name: string): Promise<boolean> {
   const commands = await new Bots(client).commands(session).catch(() => [])
   return commands.some(command => command.name === name)

@@ -9,7 +9,7 @@ const require = createRequire(import.meta.url)
 export interface Component {
   readonly name: string
   readonly version: string
-  /** An SPDX expression. */
+  /** The licence, as an SPDX expression. */
   readonly license: string
   /** The texts that must accompany a copy. */
   readonly notice: string

@@ -14,9 +14,9 @@ const folderProperty = 'cdx:npm:package:path'
 
 export interface Artefact {
   readonly name: string
-  /** The folders of the libraries that it contains. */
+  /** The folders of the libraries that the artefact contains. */
   readonly libraries: readonly string[]
-  /** What it contains that is not from npm. */
+  /** The components of the artefact that are not from npm. */
   readonly others?: readonly Component[]
   /** The folders of the libraries that npm installs beside it. They get only a notice. */
   readonly installed?: readonly string[]

@@ -1,13 +1,13 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** The bytes of an ELF header that name the processor. */
+/** The bytes of an ELF header that name the CPU. */
 const machineOf = (binary: Buffer): number => binary.readUInt16LE(18)
 
 /**
  * The oldest glibc on which the archive in `folder` runs, such as `2.28`: the highest version of a
- * symbol that its Node.js or a native module for the same processor needs. Undefined if they do
- * not use glibc.
+ * symbol that its Node.js or a native module for the same CPU needs. Undefined if they do not use
+ * glibc.
  */
 export function neededGlibc(folder: string): string | undefined {
   const node = readFileSync(join(folder, 'node'))

@@ -74,7 +74,7 @@ export class ArchiveOperator {
     this.#nodes = sets.flatMap(({ router }) => router.leader ?? [])
   }
 
-  /** Repeats the call for some seconds after a temporary error, on each node in turn. */
+  /** Retries the call for some seconds after a temporary error, on each node in turn. */
   call<T>(request: (calls: ControlCalls) => Promise<T>, signal?: AbortSignal): Promise<T> {
     if (this.#nodes.length === 0) throw new RingsetError('NO_LEADER', 'no set has a leader')
     const attempt = (): Promise<T> =>

@@ -17,11 +17,14 @@ import {
 import { restoreBackup } from './restore-backup.ts'
 
 export interface MachineRestore {
-  /** Of a backup in the repository. */
+  /** The name of a backup in the repository. */
   readonly name: string
-  /** The same on each machine, and new for each restore. It becomes part of a path. */
+  /**
+   * The label of the restore: the same on each machine, and new for each restore. It becomes part
+   * of a path.
+   */
   readonly label: string
-  /** Any node of this machine. */
+  /** The id of any node of this machine. */
   readonly nodeId: string
   readonly configFile: string
   readonly dataDirectory: string

@@ -148,7 +148,7 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
     for (const [name, text] of Object.entries({ ...files, ...revision }))
       write(join(folder, name), text)
     chmodSync(join(folder, 'install.sh'), 0o700)
-    // The user of a container reads them.
+    // The user of a container reads these files.
     for (const name of ['cluster.yaml', 'revisions']) chmodSync(join(folder, name), 0o644)
   }
   // A running Prometheus watches this folder, so it is updated in place.

@@ -13,12 +13,12 @@ export interface ConfigEdit {
   readonly turn?: object | undefined
   /** Moves the public address, and the addresses that `deploy init` has derived from it. */
   readonly domain?: { readonly url: string; readonly origins: readonly string[] }
-  /** A YAML list. A node that exists gets the roles that it lacks. */
+  /** The nodes to add, as a YAML list. A node that exists gets the roles that it lacks. */
   readonly addNodes?: string
   readonly addSet?: NonNullable<ClusterConfigInput['sets']>[number]
-  /** Also removes the roles of the set. */
+  /** The id of a set to remove. The roles of the set are removed too. */
   readonly removeSet?: string
-  /** `group`: a set, or empty for the arbiters. */
+  /** The replicas to remove. `group` is a set, or empty for the arbiters. */
   readonly removeReplicas?: readonly { readonly node: string; readonly group: string }[]
   /** The new site of some sets, by their id. */
   readonly homes?: Readonly<Record<string, string>>

@@ -15,7 +15,10 @@ import { render } from './templates.ts'
  * a Prometheus that has a client certificate (ADR 390).
  */
 
-/** `proxy` is that of nginx, on all addresses. `exporter` is that of node_exporter. */
+/**
+ * The ports for monitoring. `proxy` is the port of nginx, on all addresses. `exporter` is the port
+ * of node_exporter.
+ */
 export const monitoringPorts = { proxy: 7050, exporter: 7051 }
 
 const serverName = 'ringset-metrics'
@@ -27,7 +30,9 @@ type Files = Record<string, string>
 export interface Monitoring {
   /** The folder `monitoring`, with which Prometheus needs no other file. */
   readonly scraperFiles: Files
-  /** By their paths in the folder of a machine. They include `scraperFiles`. */
+  /**
+   * The monitoring files of a machine, by their paths in its folder. They include `scraperFiles`.
+   */
   filesOf(host: string): Files
 }
 
@@ -82,7 +87,7 @@ function mustLeavePortsFree({ nodes }: ClusterConfig): void {
   }
 }
 
-/** In the format of Prometheus's file-based service discovery. */
+/** The targets to scrape, in the format of Prometheus's file-based service discovery. */
 function targetFiles(config: ClusterConfig, setup: Setup): Files {
   const targetOf = (machine: string, path: string, labels: object) => ({
     targets: [hostPort(machine, monitoringPorts.proxy)],

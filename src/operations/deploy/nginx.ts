@@ -75,13 +75,16 @@ function serverLines(node: NodeConfig, port: number, isFar: boolean): string {
   return isFar ? second : `${serverLine(node, port)}\n${second}`
 }
 
-/** Where the machine of a node reaches its monitoring port; undefined if it has none. */
+/**
+ * The URL at which the machine of a node reaches the node's monitoring port; undefined if it has
+ * none.
+ */
 export function monitorUrl({ monitorHost, monitorPort }: NodeConfig): string | undefined {
   const host = ['0.0.0.0', '::'].includes(monitorHost) ? '127.0.0.1' : monitorHost
   return monitorPort === undefined ? undefined : `http://${hostPort(host, monitorPort)}`
 }
 
-/** Where drains.sh asks for the drained nodes. */
+/** The URLs at which drains.sh asks for the drained nodes. */
 function monitorUrls(nodes: readonly NodeConfig[]): string[] {
   const urls = nodes.flatMap(node => monitorUrl(node) ?? [])
   return urls.slice(0, monitorsMax).map(url => `${url}/drained`)
@@ -172,7 +175,10 @@ function nginxMqtt(nodes: readonly NodeConfig[], publicName: string, common: obj
   })
 }
 
-/** One machine is preferred, so that a node reads what it has written: the nearest. */
+/**
+ * The part of the nginx configuration for SeaweedFS. It prefers one machine, the nearest, so that a
+ * node reads what it has written.
+ */
 function nginxStore(
   nodes: readonly NodeConfig[],
   { seaweedfs, host: own }: ProxyOptions,

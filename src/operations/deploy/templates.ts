@@ -30,7 +30,7 @@ export interface Machine extends Pick<Layout, 'publicUrl' | 'processes' | 'mqtt'
   readonly number: number
   readonly zone?: string | undefined
   readonly hasArbiter: boolean
-  /** `offset` decides the ports of a set. Default: its index. */
+  /** The sets. `offset` decides the ports of a set, and defaults to the index of the set. */
   readonly sets: readonly { readonly id: string; readonly hasRouter: boolean; offset?: number }[]
   /** Its replicas wait until they are added to their groups. */
   readonly joins?: boolean

@@ -58,7 +58,10 @@ export interface Surroundings {
   /** Nodes with a running process on this machine, whether they respond or not. */
   readonly living: ReadonlySet<string>
   readonly clocks: readonly ClockReading[]
-  /** All nodes must have this epoch. While slots move, the newest one is always on its way. */
+  /**
+   * The epoch of the routing table that all nodes must have. While slots move, the newest one is
+   * always on its way.
+   */
   readonly dueEpoch?: number | undefined
   /** Undefined when no leader of the arbiters responds. */
   readonly issued: IssuedTable | undefined
@@ -338,7 +341,9 @@ function processes({ nodes: all, table }: ClusterSample): Finding[] {
   return orOk(found, 'processes', 'all running processes are up in the routing table')
 }
 
-/** Empty unless a zone or a gateway drains, for example after a killed drill or rolling restart. */
+/**
+ * Reports the zones and gateways that drain, for example after a killed drill or rolling restart.
+ */
 function draining(sample: ClusterSample): Finding[] {
   const gateways = listedSets(clusterStatus(sample)).flatMap(({ transfers }) => transfers)
   const zones = (sample.table?.drainedZones ?? []).map(({ zone, nodes }) => {

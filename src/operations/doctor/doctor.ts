@@ -62,7 +62,10 @@ export interface DoctorOptions {
   readonly secretsDirectory?: string | undefined
 }
 
-/** As for `status`, so that both commands describe a slow node in the same way. */
+/**
+ * The timeout for the answer of a node. It is that of `status`, so that both commands describe a
+ * slow node in the same way.
+ */
 const answerMs = defaultTimeoutMs
 /** Time within which a changed table reaches all nodes. */
 const convergeMs = 1_000

@@ -14,12 +14,12 @@ export interface Finding {
 export interface DiskOutlook {
   /** The first of the nodes that share the disk. */
   readonly node: string
-  /** Names all of them, as in `m1` or `a1 and 8 other nodes`. */
+  /** Names all nodes that share the disk, as in `m1` or `a1 and 8 other nodes`. */
   readonly nodes: string
   readonly freeBytes: number
-  /** Undefined in the first days. */
+  /** The daily growth of the data on the disk. Undefined in the first days. */
   readonly growthBytesPerDay: number | undefined
-  /** Such as `full in about 19 days`. */
+  /** The forecast as text, such as `full in about 19 days`. */
   readonly forecast: string
   /** The disk is full within 30 days, but is not full yet. */
   readonly isUrgent: boolean

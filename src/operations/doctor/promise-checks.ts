@@ -10,7 +10,7 @@ import { clusterStatus, type ReplicaView } from '@ringset/server/services/contro
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { type Finding, fail, type Level } from './finding.ts'
 
-/** Further nodes are only counted. */
+/** A text names at most this many nodes. Further nodes are only counted. */
 const namedMax = 4
 
 /** The commands for the supervisor of these nodes, or else for that of this process. */
@@ -72,7 +72,10 @@ export function weakenedByRemoval(sample: ClusterSample, set: string, replica: n
   return weakenings(verdictsOf(replicas), verdictsOf(replicas.filter(({ id }) => id !== replica)))
 }
 
-/** Each text once. It names its nodes unless all agree. */
+/**
+ * The findings that the nodes report for a check, each text once. A problem names the nodes that
+ * report it, unless all agree.
+ */
 function reportedFindings(all: readonly NodeStatus[], check: string): Finding[] {
   const verdicts = all.flatMap(({ nodeId, promises }) =>
     promises.filter(({ promise }) => promise === check).map(verdict => ({ nodeId, ...verdict }))

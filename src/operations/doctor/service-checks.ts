@@ -11,7 +11,10 @@ const electionsMin = 10
 
 /** Whether users are served. */
 export interface Service {
-  /** `impaired`: requests are late or fail. `down`: a set is fenced, or lacks a role. */
+  /**
+   * How well users are served. `impaired`: requests are late or fail. `down`: a set is fenced, or
+   * lacks a role.
+   */
   readonly level: 'served' | 'impaired' | 'down'
   /** A sentence without a full stop. */
   readonly text: string

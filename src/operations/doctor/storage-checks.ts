@@ -6,12 +6,17 @@ import type { ClusterSample } from '@ringset/server/services/control/cluster-con
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { type DiskOutlook, type Finding, orOk, warn } from './finding.ts'
 
-/** Fewer events since the start of a node say nothing about its caches. */
+/**
+ * A ratio is taken over at least this many reads or messages. Fewer events since the start of a
+ * node say nothing about its caches.
+ */
 const eventsMin = 20_000
-/** Loading the index of a table costs as much as ten reads. */
+/**
+ * The limit of evicted indexes per read. Loading the index of a table costs as much as ten reads.
+ */
 const evictionsPerReadMax = 0.1
 const uncachedShareMax = 0.5
-/** Of `storage.cacheBytes`, for each active conversation with all its rows. */
+/** The part of `storage.cacheBytes` that an active conversation needs with all its rows. */
 const conversationBytes = 3_500
 /** Indexes have 2 % of the size of their tables, and get a quarter of the memory of a node. */
 const memoryPerTableByte = 0.02 * 4
@@ -76,7 +81,10 @@ function forecastText(metrics: NodeStatus['metrics']): string {
 export const outlookText = ({ nodes, forecast }: DiskOutlook): string =>
   `the disk of ${nodes} is ${forecast}`
 
-/** Empty if no node reports a forecast. The check `node-disks` reports a disk that is full. */
+/**
+ * Checks the forecasts of the disks; empty if no node reports one. The check `node-disks` reports a
+ * disk that is full.
+ */
 export function forecastChecks(sample: ClusterSample): Finding[] {
   const outlooks = diskOutlooks(sample)
   if (outlooks.length === 0) return []

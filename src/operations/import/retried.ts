@@ -4,7 +4,7 @@ import pRetry from 'p-retry'
 
 const backoff = { retries: 20, minTimeout: 50, maxTimeout: 5_000 } as const
 
-/** Repeats a step that is safe to repeat, for about a minute: longer than a failover takes. */
+/** Retries a step that is safe to retry, for about a minute: longer than a failover takes. */
 export function retried<T>(step: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   const attempt = (): Promise<T> =>
     signal?.aborted ? Promise.reject(new RingsetError('IMPORT_STOPPED')) : step()

@@ -49,7 +49,7 @@ export interface ImportRun {
   ): Promise<ApiResponse<'importMessages'>>
 }
 
-/** A call ends at one of these. Uploads expire, and are repeated after a crash. */
+/** A call ends at one of these. Uploads expire, and are retried after a crash. */
 const batchLimits = { messages: 1_000, sizeBytes: 512 * 1024, files: 20 }
 /** The parts of a body other than its text: the rest, each mention, and each file. */
 const reservedBytes = { rest: 100, mention: 70, file: 550 }
@@ -122,7 +122,7 @@ export class ConversationImport {
     }
     if (skipped.length > 0) await this.#confirm(skipped)
     await this.#flush()
-    // Alone, because the answer to a repetition would lack the losses.
+    // This is sent alone, because the answer to a retry would lack the losses.
     await this.#run.send({
       id: this.#conversation.id,
       session: this.#target.session,

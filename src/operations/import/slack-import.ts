@@ -62,8 +62,8 @@ const conversationRefusals = [
 
 /**
  * Imports an export of Slack: see docs/operate/import.md. `counts` is undefined if the plan was not
- * confirmed. `dropped` counts the losses of history. The cluster knows the progress, so a
- * repetition continues.
+ * confirmed. `dropped` counts the losses of history. The cluster knows the progress, so a retry
+ * continues.
  */
 export async function importSlack(given: SlackImportOptions) {
   let dropped = 0

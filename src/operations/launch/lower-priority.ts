@@ -11,7 +11,7 @@ const nicenessMax = 19
  * Lowers the priority of a process. Needs no privileges. Has no effect where the system does not
  * allow it.
  * @param niceness added to the niceness of this process, and used for the session of the process.
- * Each step reduces the share of a contended processor by about a fifth.
+ *   Each step reduces the share of a contended CPU by about a fifth.
  */
 export async function lowerPriority(pid: number, niceness: number): Promise<void> {
   // Process id 0 means this process.
@@ -22,8 +22,8 @@ export async function lowerPriority(pid: number, niceness: number): Promise<void
     // The process has ended or has another owner.
     return
   }
-  // Linux may first divide processor time between sessions (autogroup). Then only the niceness of
-  // the session counts.
+  // Linux may first divide CPU time between sessions (autogroup). Then only the niceness of the
+  // session counts.
   await pRetry(() => writeFile(`/proc/${pid}/autogroup`, `${niceness}\n`), {
     retries: attemptsMax,
     minTimeout: againMs,

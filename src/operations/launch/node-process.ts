@@ -18,7 +18,10 @@ export interface Ending {
 }
 
 const pollMs = 20
-/** `PF_KTHREAD`. A kernel thread has no command line, and may get the id of an ended node. */
+/**
+ * The flag `PF_KTHREAD` of Linux. A kernel thread has no command line, and may get the id of an
+ * ended node.
+ */
 const kernelThreadFlag = 0x20_0000
 
 /**
@@ -121,7 +124,10 @@ function exists(pid: number): boolean {
   }
 }
 
-/** Undefined where the system does not provide it, and while the process is in exec or exit. */
+/**
+ * The command line of a process. Undefined where the system does not provide it, and while the
+ * process is in exec or exit.
+ */
 function commandLine(pid: number): string[] | undefined {
   if (process.platform === 'linux') {
     try {

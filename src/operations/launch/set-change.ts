@@ -208,8 +208,8 @@ export async function retireNode(cluster: RunningCluster, id: string): Promise<v
 }
 
 /**
- * Starts the stopped nodes of a set, one at a time, because each start takes a processor for a
- * second and the cluster has users. Throws NODE_FAILED, TIMEOUT.
+ * Starts the stopped nodes of a set, one at a time, because each start takes a CPU for a second and
+ * the cluster has users. Throws NODE_FAILED, TIMEOUT.
  */
 export async function startSet(cluster: RunningCluster, setId: string): Promise<void> {
   for (const { id } of nodesOf(cluster.config, setId)) {

@@ -34,7 +34,7 @@ export interface Former {
   readonly hasData: boolean
 }
 
-/** Of the machine with the newest revision. Undefined before the first installation. */
+/** The sources on the machine with the newest revision. Undefined before the first installation. */
 export function installedSources(surveys: readonly Survey[]): Former | undefined {
   const [newest] = surveys
     .filter(({ config }) => config !== '')
@@ -113,7 +113,9 @@ function renumbered(before: ClusterConfig, after: ClusterConfig): string[] {
   })
 }
 
-/** Throws PROMISE_WEAKENED unless the operator accepts these, or there are none. */
+/**
+ * Throws PROMISE_WEAKENED unless the operator accepts the weakened guarantees, or there are none.
+ */
 export function mustConsent(
   site: Omit<Consenting, 'directory'>,
   weakened: readonly string[]

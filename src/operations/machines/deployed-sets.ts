@@ -45,14 +45,16 @@ export class DeployedSets {
     return isConfigured || openRequest(directory)?.removeSet === id
   }
 
-  /** Undefined if the machines have the set already. Changes nothing. */
+  /**
+   * Plans the addition of a set; undefined if the machines have the set already. Changes nothing.
+   */
   async planAddition(id: string, weight: number | undefined): Promise<Change | undefined> {
     const open = openRequest(this.#site.directory)?.addSet
     if (open?.id !== id && this.has(id)) return undefined
     return await this.#plan({ addSet: open?.id === id ? open : { id, weight } }, `set add ${id}`)
   }
 
-  /** Undefined if the folder does not know the set. Changes nothing. */
+  /** Plans the removal of a set; undefined if the folder does not know the set. Changes nothing. */
   async planRemoval(id: string): Promise<Change | undefined> {
     return this.has(id) ? await this.#plan({ removeSet: id }, `set remove ${id}`) : undefined
   }

@@ -57,7 +57,7 @@ export async function prepareInstall(
   return { surveys, deployment }
 }
 
-/** For an installation of the edits of the operator. */
+/** Checks that installing the edits of the operator keeps the data and the guarantees. */
 export async function mustBeSafe(site: Site, surveys: readonly Survey[]): Promise<void> {
   mustKeepData(site, surveys)
   await mustKeepPromises(site, installedSources(surveys))

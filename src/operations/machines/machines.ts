@@ -58,7 +58,7 @@ function unfinishedChange(directory: string, request: Request): Change | undefin
   const text = textOf(pathsOf(directory).change)
   if (text === undefined) return undefined
   const open: Change = JSON.parse(text)
-  // The store may be omitted in a repetition.
+  // The store may be omitted in a retry.
   const repeated = { ...request, store: request.store ?? open.request.store }
   if (JSON.stringify(repeated) === JSON.stringify(open.request)) return open
   throw new RingsetError(
@@ -277,7 +277,10 @@ function erase(run: Run, { replicas }: Extract<Step, { do: 'erase' }>): Promise<
 
 const storeUnits = storeParts.map(part => `ringset-store-${part}.service`).join(' ')
 
-/** False when the step that stops it is repeated. */
+/**
+ * Whether the volume server of SeaweedFS runs on a machine. It does not when the step that stops it
+ * is retried.
+ */
 async function hasWholeStore({ shell }: Run, host: string): Promise<boolean> {
   return (
     (await shell(

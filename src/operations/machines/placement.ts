@@ -57,9 +57,9 @@ export interface Placement {
   readonly lastNumber: number
   /** The replicas that leave machines which stay. */
   readonly moved: readonly { readonly node: string; readonly group: string }[]
-  /** By the id of each set whose site disappears: its new home. */
+  /** The new home of each set whose site disappears, by the id of the set. */
   readonly homes: Readonly<Record<string, string>>
-  /** The machines afterwards, the new ones first. */
+  /** The machines after the change, the new ones first. */
   readonly machines: readonly Machine[]
 }
 

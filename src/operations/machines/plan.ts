@@ -137,7 +137,10 @@ export async function planChange(
   return { request, hosts, storeHosts: storeHosts ?? [], steps, notes, weakened }
 }
 
-/** `leaving`: the machine that SeaweedFS loses, if any. Throws USAGE. */
+/**
+ * Plans the machines of SeaweedFS after a change. `leaving` is the machine that SeaweedFS loses, if
+ * any. Throws USAGE.
+ */
 function storeChange(machines: readonly Machine[], setup: Setup, remove: readonly string[]) {
   const present = setup.seaweedfs
   if (present === undefined) return { seaweedfs: undefined, leaving: undefined }

@@ -63,7 +63,10 @@ export async function pullDeployment(
   return { ...(await updateDeployment(directory)), formerFolder }
 }
 
-/** The copy of `host` is the first. Only that copy decides which other machines are asked. */
+/**
+ * Reads the copies of the deployment on its machines, beginning with that of `host`. Only that copy
+ * decides which other machines are asked.
+ */
 async function readCopies({ shell, onWarning }: Access, host: string): Promise<Copy[]> {
   const first = copyOf(await survey(shell, host))
   if (first === undefined) {

@@ -39,7 +39,9 @@ export function deployedSettings(directory: string): BackupSettings {
   return { ...backup, credentialsFile: join(pathsOf(directory).otherSecrets, name) }
 }
 
-/** Returns the output of `ringset backup` there. Throws MACHINE_FAILED and REPOSITORY_FAILED. */
+/**
+ * Returns the output of `ringset backup` on `host`. Throws MACHINE_FAILED and REPOSITORY_FAILED.
+ */
 function backupOn({ shell }: Access, host: string, words: readonly string[]): Promise<string> {
   const hint = 'it has no ringset: with Compose, use `docker compose exec backup ringset` there'
   const script = `command -v ringset >/dev/null || { echo ${quoted(hint)} >&2; exit 1; }

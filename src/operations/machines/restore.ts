@@ -13,7 +13,7 @@ import { type FetchRequest, fetchDeployedBackup } from './repositories.ts'
 import { send } from './shell.ts'
 import { persist, type Site, withNodes } from './site.ts'
 
-/** `backup` may also be the folder of a backup. */
+/** A request to restore a deployment. Here `backup` may also be the folder of a backup. */
 export interface RestoreRequest extends FetchRequest {
   /** The folder of the original deployment, if this is another one. */
   readonly secretsDirectory?: string | undefined

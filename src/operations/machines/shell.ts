@@ -20,7 +20,7 @@ export type Shell = (
 ) => Promise<string>
 
 export const defaultSsh = 'ssh -o ConnectTimeout=10 -o ServerAliveInterval=10'
-/** Begins a command of ringset on a machine, with the rights of its nodes. */
+/** Begins a command of ringset on a machine, with the permissions of its nodes. */
 export const asNodeUser = 'setpriv --reuid ringset --regid ringset --init-groups ringset'
 const errorLinesMax = 25
 

@@ -25,12 +25,12 @@ export interface Site {
   onWarning(text: string): void
 }
 
-/** Enough to read the machines. */
+/** The part of a `Site` that is needed to read the machines. */
 export type Access = Pick<Site, 'directory' | 'shell' | 'onProgress' | 'onWarning'>
 
 const pollMs = 500
 
-/** Repeats an attempt that throws a `RingsetError`. After the time limit, throws the last one. */
+/** Retries an attempt that throws a `RingsetError`. After the timeout, throws the last one. */
 export function persist<T>(site: Site, attempt: () => Promise<T>): Promise<T> {
   return pRetry(attempt, {
     retries: Number.POSITIVE_INFINITY,

@@ -26,7 +26,7 @@ export class Spread {
     return this.#replicas.some(replica => replica.host === host && replica.group === group)
   }
 
-  /** One for each replica. */
+  /** The sites of a group, with one entry for each replica. */
   sitesOf(group: string): string[] {
     return this.#holders(group).flatMap(({ site }) => site ?? [])
   }
@@ -93,7 +93,7 @@ export class Spread {
       .sort((a, b) => isOld(a) - isOld(b) || this.#load(a) - this.#load(b))
   }
 
-  /** Those of them in sites without one. */
+  /** The machines in sites that have no replica of the group. */
   #vacant(group: string): Machine[] {
     const sites = this.sitesOf(group)
     return this.#free(group).filter(({ site }) => !sites.includes(site!))

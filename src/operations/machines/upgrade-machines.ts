@@ -8,7 +8,7 @@ import { archiveFor, changeLines, survey } from './survey.ts'
 
 /** The part of an upgrade that changes the machines of a deployment. */
 export interface Installation {
-  /** Empty if the machines have the archive already. */
+  /** The changes that the installation makes. Empty if the machines have the archive already. */
   readonly changes: readonly string[]
   run(): Promise<void>
 }

@@ -8,7 +8,10 @@ interface WindowLimits {
   readonly atOnce?: number | undefined
   readonly batchesAtOnce?: number | undefined
   readonly perSecond?: number | undefined
-  /** False below `featureLevels.batches`: each slot is a batch, and the table limits the moves. */
+  /**
+   * Whether slots move in batches. False below `featureLevels.batches`: each slot is a batch, and
+   * the table limits the moves.
+   */
   readonly hasBatches: boolean
 }
 

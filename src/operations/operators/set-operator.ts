@@ -46,7 +46,7 @@ export interface NewSet {
 export type CarriedSlots = Omit<MoveReport, 'seconds'>
 
 export interface SetWork extends MovePace {
-  /** Without `atOnce`: limit of the batches in progress. Default: `batchesAtOnce`. */
+  /** The limit of the batches in progress, unless `atOnce` is set. Default: `batchesAtOnce`. */
   readonly batchesAtOnce?: number | undefined
   /** Aborted: stop waiting, and start no more moves. */
   readonly signal?: AbortSignal | undefined
@@ -113,7 +113,7 @@ export class SetOperator {
     return this.#slots.measure(moves)
   }
 
-  /** Moves its share of the slots to the set. Repeats aborted moves while others succeed. */
+  /** Moves its share of the slots to the set. Retries aborted moves while others succeed. */
   fill(id: string, work: SetWork = {}): Promise<CarriedSlots> {
     return this.#carry(async () => fillOf(await this.table(), id), work)
   }
@@ -245,7 +245,7 @@ export class SetOperator {
       }
       const report = await this.#slots.carry(due, options)
       moved += report.moved
-      // Aborted moves are repeated while at least one move succeeds.
+      // Aborted moves are retried while at least one move succeeds.
       if (signal?.aborted || report.moved === 0) return { moved, total, aborted: report.aborted }
     }
   }

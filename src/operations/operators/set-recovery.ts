@@ -25,7 +25,7 @@ export interface RecoveryPlan {
   readonly set: string
   /** The recovery has already started with this `survivor`. */
   readonly lost: boolean
-  /** Defined if the set is fenced: it counts the messages that the set lacks. */
+  /** The fence of the set, if it is fenced. It counts the messages that the set lacks. */
   readonly fence?: SetFence | undefined
   /** The other sets without a leader. The recovery waits for them, to read their copies. */
   readonly awaited: readonly string[]
@@ -43,7 +43,7 @@ export interface RecoveryPlan {
  * reachable.
  */
 export class ReplicaReports {
-  /** Defined if the set is fenced. */
+  /** The fence of the set, if it is fenced. */
   fence: SetFence | undefined
   readonly #set: SetEntry
   readonly #said = new Map<number, { readonly node: string; readonly raft: ReplicaStatus }>()

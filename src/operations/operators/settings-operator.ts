@@ -105,7 +105,7 @@ export class SettingsOperator {
    * @param version 0: no overrides. Default: the one before the present version.
    */
   async rollback(version?: number, comment?: string, mayDelete = false): Promise<SettingsChange> {
-    // Determined once, so that a repeated request does not go back further.
+    // Determined once, so that a retried request does not go back further.
     const restoreVersion = version ?? (await this.get()).version - 1
     if (restoreVersion < 0) {
       throw new RingsetError('SETTINGS_VERSION_UNKNOWN', 'the settings have never been changed')

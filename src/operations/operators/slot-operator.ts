@@ -57,7 +57,7 @@ export interface AbortReport {
   readonly moved: readonly number[]
 }
 
-/** Limits of moves, which compete with the traffic of the cluster for its processors. */
+/** Limits of moves, which compete with the traffic of the cluster for its CPUs. */
 export interface MovePace {
   /** Limit of the slots that move at the same time. */
   readonly atOnce?: number | undefined
@@ -66,7 +66,7 @@ export interface MovePace {
 }
 
 export interface CarryOptions extends MovePace {
-  /** Without `atOnce`: limit of the batches in progress. Default: none. */
+  /** The limit of the batches in progress, unless `atOnce` is set. Default: none. */
   readonly batchesAtOnce?: number | undefined
   /** False: return as soon as all moves have started. */
   readonly wait?: boolean

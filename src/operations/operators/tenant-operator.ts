@@ -40,7 +40,7 @@ type TenantNode = Callable<
 export interface TenantPlace {
   readonly sets?: readonly string[] | undefined
   readonly site?: string | undefined
-  /** All other slots leave these sets. */
+  /** Whether all other slots must leave the sets of the tenant. */
   readonly isExclusive?: boolean | undefined
 }
 
@@ -74,7 +74,7 @@ export interface ChangedNames {
   readonly groups: number
   /** The accounts whose invitation is still unused. */
   readonly invited: number
-  /** A few of them, by which a mistaken prefix shows. */
+  /** A few of the changed names, so that the operator notices a mistaken prefix. */
   readonly examples: readonly string[]
   /** The groups whose owners isolation would separate from them. */
   readonly dividedGroups: readonly string[]
@@ -85,7 +85,10 @@ export interface ChangedNames {
 export interface TenantReport extends MoveReport {
   /** Uid → new handle, for users whose handle was taken outside the removed tenant. */
   readonly newHandles: Readonly<Record<string, string>>
-  /** False after an interruption or an aborted move. The same command then continues. */
+  /**
+   * Whether the command has finished its work. False after an interruption or an aborted move. The
+   * same command then continues.
+   */
   readonly isComplete: boolean
 }
 
@@ -94,16 +97,24 @@ export interface TenantView {
   readonly prefix: string
   readonly first: number
   readonly slots: number
-  /** `adding`, `removing`: the command was interrupted. A `removed` tenant leaves its slots. */
+  /**
+   * The state of the tenant. `adding` and `removing` mean that the command was interrupted. A
+   * `removed` tenant leaves its slots.
+   */
   readonly state: 'declared' | 'added' | 'adding' | 'removing' | 'removed'
-  /** Empty if it may be in all shared sets. */
+  /** The sets in which the tenant is placed. Empty if it may be in all shared sets. */
   readonly sets: readonly string[]
   readonly isExclusive: boolean
-  /** Number of its slots by set. */
+  /** The number of the tenant's slots, by set. */
   readonly owners: Readonly<Record<string, number>>
-  /** Number of slots, its own or others, that its placement requires to move. */
+  /**
+   * The number of slots, of the tenant or of others, that the tenant's placement requires to move.
+   */
   readonly misplaced: number
-  /** Without a placement: the number of its slots that a removal or `--anywhere` would move. */
+  /**
+   * For a tenant without a placement, the number of its slots that a removal or `--anywhere` would
+   * move.
+   */
   readonly away: number
 }
 

@@ -11,7 +11,7 @@ export interface RestartOptions {
   readonly local?: RunningCluster | undefined
   /** A shell command that restarts the node `$RINGSET_NODE` on the machine `$RINGSET_HOST`. */
   readonly command?: string | undefined
-  /** Time limit of the command, and of the start of a supervised node. */
+  /** Timeout of the command, and of the start of a supervised node. */
   readonly timeoutMs: number
 }
 

@@ -16,7 +16,7 @@ import {
 
 export interface Program {
   readonly version: string
-  /** The highest feature level that it knows. */
+  /** The highest feature level that the program knows. */
   readonly knownLevel: number
 }
 
@@ -26,7 +26,10 @@ interface Versions {
   readonly nodes: readonly (Program & { readonly id: string })[]
 }
 
-/** It omits the nodes that do not respond. */
+/**
+ * The feature level of the cluster and the versions of its nodes. Nodes that do not respond are
+ * omitted.
+ */
 export function versionsOf({ table, nodes }: ClusterSample): Versions {
   return {
     level: table?.level ?? 0,

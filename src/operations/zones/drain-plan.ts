@@ -14,7 +14,7 @@ import { connectionsOf, groupsOf, livingSets, workIn } from './zone-work.ts'
 
 export interface DrainPlan {
   readonly zone: string
-  /** The ids of its nodes, ascending. */
+  /** The ids of the zone's nodes, ascending. */
   readonly nodes: readonly string[]
   /** What has to move, one text for each part. */
   readonly work: readonly string[]
@@ -22,7 +22,7 @@ export interface DrainPlan {
   readonly obstacles: readonly string[]
 }
 
-/** The remaining gateways and processors may be used up to this share. */
+/** The remaining gateways and CPUs may be used up to this share. */
 const usableShare = 0.9
 
 /** Whether a node is neither in the zone nor in one that is drained already. */
@@ -30,7 +30,7 @@ type Remains = (nodeId: string) => boolean
 
 /**
  * Judges whether the rest of the cluster can do without a zone. Throws ZONE_UNKNOWN.
- * @param cpuShares node id → the used share of the processors of its machine, where it is known.
+ * @param cpuShares node id → the used share of the CPUs of its machine, where it is known.
  */
 export function planDrain(
   sample: ClusterSample,

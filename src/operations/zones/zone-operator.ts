@@ -20,7 +20,7 @@ export interface ZoneReport {
   readonly zone: string
   readonly nodes: readonly string[]
   readonly state: 'drained' | 'active'
-  /** False when the zone was already in that state. */
+  /** Whether the state of the zone has changed. */
   readonly changed: boolean
   /** How long the command took. */
   readonly seconds: number
@@ -40,7 +40,7 @@ const pollMs = 250
 const patienceMs = 1_000
 /** After this many refusals by arbiters outside the zone, a leader inside it is asked too. */
 const replacementsMax = 4
-/** The load of the processors is the mean over this time. */
+/** The load of the CPUs is the mean over this time. */
 const loadMs = 30_000
 
 /** Drains the zones of a running cluster: see docs/operate/zones.md. */
@@ -160,7 +160,9 @@ export class ZoneOperator {
     }
   }
 
-  /** A new sample of the same nodes. It does not wait long for those of the zone or silent ones. */
+  /**
+   * A new sample of the same nodes. It does not wait long for nodes that are in the zone or silent.
+   */
   async #sampleBeside(before: ClusterSample, zoneNodes: readonly string[]): Promise<ClusterSample> {
     const nodes = await Promise.all(
       before.nodes.map(async (node): Promise<NodeSample> => {

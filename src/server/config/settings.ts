@@ -28,7 +28,7 @@ collect('', configSchema, false)
 /** The names of all fields outside lists. */
 export const fieldNames: readonly string[] = [...fields.keys()]
 
-/** Undefined for a field without a default. */
+/** The default value of a field; undefined if it has none. */
 export function defaultOf(name: string): unknown {
   return fields.get(name)?.schema.safeParse(undefined).data
 }

@@ -5,12 +5,12 @@ import { readHost } from './observe/host-meter.ts'
 
 /** How a node divides `storage.cacheBytes`. */
 export interface MemoryShares {
-  /** The setting, or its default on this machine. */
+  /** The setting `storage.cacheBytes`, or its default on this machine. */
   readonly cacheBytes: number
   readonly database: {
     /** LevelDB has a second buffer while it writes the first one to a table. */
     readonly writeBufferBytes: number
-    /** For the indexes and Bloom filters of the tables. */
+    /** The memory for the indexes and Bloom filters of the tables. */
     readonly indexCacheBytes: number
     /** For the newest log entries of each group. The log of an arbiter is too small to count. */
     readonly tailLimitBytes: number
@@ -37,7 +37,7 @@ const indexShare = 0.25
 
 /** The memory that a process can get. */
 export interface MemoryLimits {
-  /** Of the machine, or of the container. */
+  /** The memory of the machine, or of the container. */
   readonly memoryBytes: number
   readonly heapBytes: number
 }
@@ -60,7 +60,8 @@ export function shareMemory(
     cacheBytes,
     database: {
       writeBufferBytes,
-      // These two may exceed their share, and do not reduce that of the rows.
+      // The index cache and the write buffer may exceed their share, and do not reduce that of the
+      // rows.
       indexCacheBytes: Math.max(
         5 * sixteenthBytes - writeBufferBytes,
         Math.floor(indexShare * memoryBytes)

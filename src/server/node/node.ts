@@ -81,7 +81,10 @@ export interface NodeOptions {
   readonly onRestart?: (() => void) | undefined
   /** Without it, the entry points serve no console. */
   readonly startConsole?: StartConsole
-  /** Without it, the node assumes that the repository keeps its backups. */
+  /**
+   * Checks the repository of the backups. Without this function, the node assumes that the
+   * repository keeps its backups.
+   */
   readonly checkRepository?: CheckRepository
 }
 
@@ -112,7 +115,7 @@ const processClock: Clock = {
 const guardMs = 1_000
 /** An idle node writes nothing, and asks the file system only in one of this many checks. */
 const idleDiskChecks = 4
-/** Time limit of the hand-over of all roles when the node stops. */
+/** Timeout of the hand-over of all roles when the node stops. */
 const leaveMs = 8_000
 
 /** The parts of one node, started in order and stopped in reverse order. */

@@ -7,24 +7,22 @@ const averageMs = 1_000
 export interface ProcessorWaitOptions {
   nowMs(): number
   /**
-   * Content of `/proc/self/schedstat`: nanoseconds that the main thread ran, and waited for a
-   * processor.
+   * Content of `/proc/self/schedstat`: nanoseconds that the main thread ran, and waited for a CPU.
    */
   read?(): string | undefined
 }
 
 /**
- * Measures the shortage of processors. The processor time of this process is not sufficient: nine
- * processes saturate two cores while each uses a fifth of one. Therefore this measures the time
- * that the main thread waited in the queue of the scheduler. Only Linux reports it; elsewhere the
- * result is 0.
+ * Measures the shortage of CPUs. The CPU time of this process is not sufficient: nine processes
+ * saturate two cores while each uses a fifth of one. Therefore this measures the time that the main
+ * thread waited in the queue of the scheduler. Only Linux reports it; elsewhere the result is 0.
  */
 export class ProcessorWait {
   readonly #options: ProcessorWaitOptions
   #readAtMs = Number.NEGATIVE_INFINITY
   #ranNs = 0
   #waitedNs = 0
-  /** Recent time on a processor and in the queue. Older time has a lower weight. */
+  /** Recent time on a CPU and in the queue. Older time has a lower weight. */
   #ran = 0
   #waited = 0
 
@@ -32,7 +30,7 @@ export class ProcessorWait {
     this.#options = options
   }
 
-  /** The share of time that the event loop waited for a processor while it could run, 0 to 1. */
+  /** The share of time that the event loop waited for a CPU while it could run, 0 to 1. */
   share(): number {
     const nowMs = this.#options.nowMs()
     if (nowMs - this.#readAtMs >= readEveryMs) this.#read(nowMs)

@@ -41,7 +41,7 @@ export interface DiskWriterParts {
 
 /** How long the writes of a database take. */
 export interface WriteTimes {
-  /** Since the start of the write in progress; 0 without one. */
+  /** The time since the start of the write in progress; 0 without one. */
   readonly pendingMs: number
   /** The median of the last synced writes; 0 if there has been none for a minute. */
   readonly recentMs: number

@@ -19,7 +19,7 @@ export class HeldFiles {
   readonly #directory: string
   readonly #descriptors: number
   readonly #onChange: () => Promise<void>
-  /** By path. */
+  /** The open files, by path. */
   readonly #files = new Map<string, FileHandle>()
   #modifiedAtMs = 0
   #timer: NodeJS.Timeout | undefined
@@ -40,7 +40,10 @@ export class HeldFiles {
     this.#look(true)
   }
 
-  /** Undefined unless the file is held. It may be closed in any later turn. */
+  /**
+   * The descriptor of a file; undefined unless the file is held. It may be closed in any later
+   * turn.
+   */
   descriptorOf(path: string): number | undefined {
     return this.#files.get(path)?.fd
   }

@@ -41,7 +41,10 @@ export interface MetaGroup {
 const sound: MetaGroup = { term: 0, vote: 0, rowsDamaged: false, quarantined: false }
 
 const blockBytes = 64 * 1024
-/** Magic u32, version u48, size u32, CRC-32 of the block with 0 in this place. */
+/**
+ * The size of a block's header: magic u32, version u48, size u32, CRC-32 of the block with 0 in
+ * this place.
+ */
 const headerBytes = 18
 const checksumAt = 14
 const magic = 0x52534d31

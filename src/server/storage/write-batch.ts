@@ -14,7 +14,7 @@ export class WriteBatch {
   readonly #batch: LevelBatch
   sizeBytes = 0
   operations = 0
-  /** The hashes of the keys of its rows: see `PointReads.willWrite`. */
+  /** The hashes of the keys of the batch's rows: see `PointReads.willWrite`. */
   rowHashes: number[] = []
   /** The batch has a term or vote that differs from the meta file, which must be written first. */
   metaFirst = false

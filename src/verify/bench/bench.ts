@@ -90,7 +90,7 @@ export async function measured(
   return { name, rows: [{ name, ...figures }], usage, facts }
 }
 
-/** The processor time of the cluster, divided among `count` operations. */
+/** The CPU time of the cluster, divided among `count` operations. */
 export function cpuMicrosEach({ cpuPercent, seconds }: Usage, count: number): number {
   return count === 0 ? 0 : Math.round((cpuPercent * 10_000 * seconds) / count)
 }

@@ -21,7 +21,7 @@ export interface ChaosOptions {
   readonly program?: string | undefined
   /** A shell command that starts one instance of the user's handlers. */
   readonly handlers?: string | undefined
-  /** Default: all. */
+  /** The faults to inject into the user's program. Default: all. */
   readonly programFaults?: readonly ProgramFault[] | undefined
   /** The drill's own cluster gets the layout and the settings of this one. */
   readonly config?: ClusterConfig | undefined

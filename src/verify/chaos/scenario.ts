@@ -187,7 +187,10 @@ export const scenarioSchema = z.strictObject({
       editsPerSecond: z.number().min(0).max(100).default(1),
       signInsPerSecond: z.number().min(0).max(100).default(1),
       filesPerSecond: z.number().min(0).max(100).default(0.5),
-      /** With it, three instances of handlers run, and are killed and frozen one at a time. */
+      /**
+       * The rate of requests to handlers. If it is set, three instances of handlers run, and are
+       * killed and frozen one at a time.
+       */
       handlerRequestsPerSecond: z.number().min(1).max(1_000).optional(),
       /** A temporary cluster gets a webhook sink. The sinks of a running one must catch up. */
       sink: z.boolean().default(true),
@@ -221,7 +224,10 @@ export const scenarioSchema = z.strictObject({
       untouchedTimes: z.number().min(1).optional(),
       /** From due to acknowledged while faults are active, at the 99th percentile. */
       duringMs: withUnits(timeUnits, z.number().min(1)).optional(),
-      /** From due to acknowledged while a zone is drained, at the 99th percentile. */
+      /**
+       * Limit for the time from due to acknowledged while a zone is drained, at the 99th
+       * percentile.
+       */
       drainedMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /** Maximum time from the first node with a new routing table to the last. */
       convergeMs: withUnits(timeUnits, z.number().min(1)).optional(),

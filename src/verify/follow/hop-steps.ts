@@ -2,7 +2,10 @@ import type { MessageHop } from '@ringset/core/protocol/content/message-hop.ts'
 import type { TimedStep } from './journey.ts'
 import type { MessageName } from './message-name.ts'
 
-/** Either is enough, so that a msgid which was given twice shows both of its messages. */
+/**
+ * Whether `seen` belongs to the named message. An equal label or an equal msgid is enough, so that
+ * a msgid which was given twice shows both of its messages.
+ */
 export function isOfMessage(seen: Partial<MessageName>, name: MessageName): boolean {
   if (seen.session !== name.session) return false
   if (name.label !== undefined && seen.label === name.label) return true
@@ -62,7 +65,10 @@ export function storedAs(hops: readonly MessageHop[], { session, label }: Messag
 const isCommit = ({ kind, from }: MessageHop): boolean =>
   kind.endsWith('_OK') && !from.startsWith('logic/')
 
-/** Equal for a request and its answer. The id alone is not unique: each role counts for itself. */
+/**
+ * A key that is equal for a request and its answer. The id alone is not unique: each role counts
+ * for itself.
+ */
 function exchangeOf({ id, from, to, session }: MessageHop): string {
   return session === undefined ? `${id} ${to} ${from}` : `${id} ${from} ${to}`
 }

@@ -5,11 +5,11 @@ import type { HistoryLine } from '../check/history.ts'
 export interface Recording {
   /** The time of the history's 0 on the clock of the hops and notes. */
   readonly historyStartMs: number
-  /** Steps count their time from this one. */
+  /** The time from which the steps count their time. */
   readonly startMs: number
   history(): Iterable<HistoryLine>
   hops(): Iterable<MessageHop>
-  /** In any order. */
+  /** Returns the notes, in any order. */
   notes(): Iterable<Note>
 }
 
@@ -21,12 +21,18 @@ export interface Note {
 }
 
 export interface Step {
-  /** Seconds, as on the timeline of the report or in the trace of the simulation. */
+  /**
+   * The time of the step in seconds, as on the timeline of the report or in the trace of the
+   * simulation.
+   */
   readonly at: number
-  /** `client`: seen by a user or a back end. `commit`: a hop that reports a commit. */
+  /**
+   * The kind of the step. `client`: seen by a user or a back end. `commit`: a hop that reports a
+   * commit.
+   */
   readonly kind: 'client' | 'hop' | 'commit' | 'fault' | 'log'
   readonly from: string
-  /** Only hops and commits have a receiver. */
+  /** The receiver, which only hops and commits have. */
   readonly to?: string
   readonly text: string
 }
@@ -36,7 +42,7 @@ export type TimedStep = Omit<Step, 'at'> & { readonly atMs: number }
 
 /** What happened to one message, in the order of time. */
 export interface Journey {
-  /** One sentence. */
+  /** The journey in one sentence. */
   readonly summary: string
   readonly steps: readonly Step[]
   /** Number of further steps that were left out. */

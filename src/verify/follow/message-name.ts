@@ -12,7 +12,7 @@ export interface MessageName {
 export interface MessageValue {
   readonly session?: string
   readonly clientMsgId?: number
-  /** Of a line about the user's program. */
+  /** The label of the message, in a line about the user's program. */
   readonly label?: string
   readonly msgid?: number
   readonly entry?: { readonly msgid: number }

@@ -31,7 +31,7 @@ export interface SimContext {
   readonly invariants: Invariants
   readonly marks: Marks
   readonly history: SimHistory
-  /** Defined in a world in which a set goes back in time. */
+  /** The rollback, in a world in which a set goes back in time. */
   readonly rollback: Rollback | undefined
   counted(what: string): void
 }

@@ -124,7 +124,7 @@ export interface Swarm extends ClusterShape {
   readonly groups: boolean
   /** A group becomes large with its third member. */
   readonly largeGroups: boolean
-  /** With `groups`: a guest of one group tries to use all of them. No seed draws it. */
+  /** Whether, with `groups`, a guest of one group tries to use all of them. No seed draws it. */
   readonly guests: boolean
   /** Further users edit, recall, react and block. */
   readonly amendments: boolean
@@ -142,8 +142,8 @@ export interface Swarm extends ClusterShape {
   /** Never random: share of the pushes and notices that devices lose until the faults end. */
   readonly pushLoss: number
   /**
-   * Never random: the world has no faults except a shortage of bandwidth or processors, so its
-   * transfers must neither be repeated nor cancelled.
+   * Whether the world has no faults except a shortage of bandwidth or CPUs. This is never drawn at
+   * random. In such a world, transfers must neither be repeated nor cancelled.
    */
   readonly scarce?: boolean
   /** Never random: a leader dies when a slot has reached this step of its move. */

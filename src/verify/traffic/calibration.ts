@@ -4,7 +4,7 @@ import type { Workload } from './workload.ts'
 
 /** What a rate has cost. */
 export interface Strain {
-  /** Share of the time in which the processors of this machine were in use, 0 to 1. */
+  /** Share of the time in which the CPUs of this machine were in use, 0 to 1. */
   readonly busyShare: number
   /** Median wait for an acknowledgement. It also shows the load of other machines. */
   readonly ackMs: number
@@ -33,7 +33,7 @@ export async function chooseRate(
   measure: (rate: number) => Promise<Strain>
 ): Promise<number> {
   if (most <= least) return most
-  // New processes still compile their code, so the use of processors does not count yet.
+  // New processes still compile their code, so the use of CPUs does not count yet.
   const usualMs = (await measure(least)).ackMs
   let rate = least
   while (rate < most) {
@@ -47,13 +47,13 @@ export async function chooseRate(
 
 /** A part of a load. */
 export interface LoadShare {
-  /** 1, 1/2, 1/4 or 1/8. */
+  /** The share of the load: 1, 1/2, 1/4 or 1/8. */
   readonly share: number
-  /** False: the processors were too busy even with the smallest share. */
+  /** False if the CPUs were too busy even with the smallest share. */
   readonly hasRoom: boolean
 }
 
-/** Halves a load until the processors have room for a recovery. */
+/** Halves a load until the CPUs have room for a recovery. */
 export async function chooseShare(measure: (share: number) => Promise<Strain>): Promise<LoadShare> {
   // New processes still compile their code, so the whole load gets a second chance.
   for (const share of [1, 1, 1 / 2, 1 / 4, leastShare]) {
@@ -78,7 +78,7 @@ export async function strainAt(workload: Workload, rate: number): Promise<Strain
   return { busyShare, ackMs: waitsMs.sort()[waitsMs.length >> 1] ?? stepMs }
 }
 
-/** The share of the next `ms` in which the processors of this machine are in use. */
+/** The share of the next `ms` in which the CPUs of this machine are in use. */
 export async function busyShareOver(ms: number): Promise<number> {
   const before = processorTimes(cpus())
   await pause(ms)
@@ -88,7 +88,7 @@ export async function busyShareOver(ms: number): Promise<number> {
 
 export type Processors = readonly { readonly times: Readonly<Record<string, number>> }[]
 
-/** Milliseconds of all processors together. */
+/** Milliseconds of all CPUs together. */
 export function processorTimes(processors: Processors): { idle: number; total: number } {
   const all = processors.flatMap(({ times }) => Object.values(times))
   const idle = processors.reduce((sum, { times }) => sum + times.idle!, 0)

@@ -2,7 +2,7 @@ import type { BasicClient } from '@ringset/sdk/client/api.ts'
 
 /** A period in which a device had no gateway. Times by `performance.now`. */
 export interface Outage {
-  /** `uid/deviceId`. */
+  /** The device, as `uid/deviceId`. */
   readonly device: string
   /** The previous gateway. */
   readonly transfer: string
@@ -11,7 +11,7 @@ export interface Outage {
   readonly lostMs: number
   /** When the device connected to any gateway again; 0: not yet. */
   backMs: number
-  /** Its attempts to connect so far. */
+  /** The attempts of the device to connect so far. */
   attempts: number
 }
 

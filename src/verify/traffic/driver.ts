@@ -3,13 +3,13 @@ import { createToken } from '@ringset/sdk/backend/create-token.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import pMap from 'p-map'
 
-/* What the scripted users of drills, checks, `roll` and benchmarks have in common (ADR 281). */
+/** The code that the scripted users of drills, checks, `roll` and benchmarks share (ADR 281). */
 
 const signInsAtOnce = 100
 /** A rate that is behind its schedule reads its sockets after this number of operations. */
 const startsPerTurn = 10_000
 const sweepStepMs = 10
-/** Longer than any drill or benchmark. */
+/** A duration that is longer than any drill or benchmark. */
 export const runMs = 86_400_000
 
 /** A connect token that does not expire during a run. */
@@ -26,7 +26,7 @@ export const connectPatiently = (client: BasicClient): Promise<boolean> =>
 export const isConnected = ({ client }: { readonly client: BasicClient }): boolean =>
   client.status.state === 'connected'
 
-/** Never rejects: a client may have ended already. */
+/** Closes the clients. It never rejects, because a client may have ended already. */
 export async function closeAll(clients: readonly { close(): Promise<unknown> }[]): Promise<void> {
   await Promise.allSettled(clients.map(client => client.close()))
 }

@@ -40,7 +40,7 @@ export class ReadBack {
   }
 
   /**
-   * Each user, and a backend on behalf of each, reads all sessions. A read that fails is repeated
+   * Each user, and a backend on behalf of each, reads all sessions. A read that fails is retried
    * until no read has succeeded for `patienceMs`. Returns the first failures.
    * @param isSettled all replicas and devices have caught up, so no page or count may lag.
    */
@@ -73,7 +73,7 @@ export class ReadBack {
     })
   }
 
-  /** Each `read` resolves with false if it failed. */
+  /** Yields the reads of a user. Each `read` resolves with false if it failed. */
   *#readsOf(
     uid: string,
     isSettled: boolean

@@ -8,7 +8,7 @@ import type { RecordedOperations } from './recorded-operations.ts'
 interface Range {
   /** Undefined: the newest messages. */
   readonly from?: number
-  /** Only after the load. True: all replicas and devices have caught up. */
+  /** Whether all replicas and devices have caught up. It is set only after the load. */
   readonly settled?: boolean
 }
 
@@ -130,7 +130,7 @@ export class RecordedReads {
   }
 }
 
-/** Repeats a read while the set of the user is unavailable, at most for `patientMs`. */
+/** Retries a read while the set of the user is unavailable, at most for `patientMs`. */
 function patiently<T>(read: () => Promise<T>): Promise<T> {
   return pRetry(read, {
     retries: Number.POSITIVE_INFINITY,

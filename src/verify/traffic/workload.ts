@@ -246,7 +246,10 @@ export class Workload {
     return this.#devices.settle(withinMs, signal)
   }
 
-  /** Call before the history is checked. See `Devices.recordUnfinished`. */
+  /**
+   * Records the devices that have not caught up: see `Devices.recordUnfinished`. Call it before the
+   * history is checked.
+   */
   recordUnfinished(): void {
     this.#devices.recordUnfinished()
   }

@@ -66,7 +66,7 @@ function healthy(at: Machine, ids: string): Promise<ClusterStatus> {
   )
 }
 
-/** Repeats a command that is refused while a replica catches up. */
+/** Retries a command that is refused while a replica catches up. */
 const done = (...words: string[]) =>
   eventually(words.join(' '), withinMs, () => ringset.json(...words))
 

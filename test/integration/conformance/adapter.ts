@@ -6,7 +6,7 @@
 
 /** What an application learns from its client. */
 export type Observation =
-  /** `isFlagged`: the client has said that it may be a repetition. */
+  /** `isFlagged`: the client has said that it may be a duplicate. */
   | { readonly type: 'message'; readonly text: string; readonly isFlagged?: boolean }
   | { readonly type: 'gap' | 'reset' }
   /** The client has ended, and receives nothing more. */

@@ -111,7 +111,7 @@ export async function sdkCaller(stage: Stage, uid: string): Promise<Caller> {
   }
 }
 
-/** It repeats a request only if that has a key, as docs/build/handlers.md says. */
+/** It retries a request only if that has a key, as docs/build/handlers.md says. */
 export function httpCaller(stage: Stage, uid: string): Caller {
   const { httpPort, token } = stage.setupOf(uid)
   const request: Caller['request'] = async (name, data, key, limitMs = timeoutMs) => {

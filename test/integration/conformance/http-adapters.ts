@@ -16,7 +16,7 @@ function runOf({ httpPort, token }: Setup) {
 
 type Run = ReturnType<typeof runOf>
 
-/** Repeats a call as docs/build/http-client.md says. */
+/** Retries a call as docs/build/http-client.md says. */
 async function call<T>({ api, authorization, signal }: Run, method: string, request: object) {
   const url = `${api}/${method}`
   const headers = { authorization, 'idempotency-key': randomUUID() }

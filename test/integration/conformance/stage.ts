@@ -199,7 +199,7 @@ export class Stage {
     await this.cluster.startAll()
   }
 
-  /** Stops all nodes in an orderly way, and starts them again. */
+  /** Shuts all nodes down gracefully, and starts them again. */
   async restart(): Promise<void> {
     await Promise.all(this.nodeIds.map(id => this.cluster.cluster.stopNode(id)))
     await this.cluster.startAll()

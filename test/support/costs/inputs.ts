@@ -10,7 +10,7 @@ import {
 } from './hostile-state.ts'
 import type { Shape } from './shapes.ts'
 
-/** A request. `make` gets a new number each time, so that no repetition is a duplicate. */
+/** A request. `make` gets a new number each time, so that no request is a duplicate. */
 export interface Input {
   readonly name: string
   make(n: number): unknown

@@ -51,7 +51,7 @@ export interface Probe {
 const host = '127.0.0.1'
 let lastNumber = Date.now()
 
-/** A large request is encoded once, so that the attacker leaves the processor to the node. */
+/** A large request is encoded once, so that the attacker leaves the CPU to the node. */
 function encoder(input: Input, encode: (value: unknown, n: number) => Buffer): () => Buffer {
   let kept: Buffer | undefined
   return () => {

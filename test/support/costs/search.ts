@@ -61,7 +61,7 @@ export interface Usage {
 
 /**
  * Runs in the node, and measures its main thread by the scheduler of Linux. A stretch is the time
- * between two calls of a fast timer, without the time in which other processes had the processor.
+ * between two calls of a fast timer, without the time in which other processes had the CPU.
  */
 const usageMeter = `(() => {
   const { readFileSync } = process.getBuiltinModule('node:fs')

@@ -2,15 +2,18 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { groupFileName } from '../backup-folder.ts'
 import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repository.ts'
 
-/** Of the files of messages. A run has checked all of them, and the next one repairs them. */
+/**
+ * The number of files of messages that a check samples. A run has checked all of them, and the next
+ * one repairs them.
+ */
 const sampledFiles = 3
 /** A quick check stops reading the messages at the first of these limits. */
 const quick = { bytes: 64 * 1024 * 1024, ms: 8_000 }
 
 export interface CheckOptions {
-  /** Default: any. */
+  /** The cluster whose backup is checked. Default: any. */
   readonly clusterId?: string | undefined
-  /** Of the configuration, if there is one. */
+  /** The ids of the sets in the configuration, if there is one. */
   readonly setIds?: readonly string[] | undefined
   /** Reads only a few files, and of a large backup a random sample of the parts. */
   readonly quick?: boolean | undefined

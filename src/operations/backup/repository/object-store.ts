@@ -102,7 +102,7 @@ class Bucket implements ObjectStore {
       attemptMs: requestMs,
       answerBytes: objectBytesMax,
       backoff,
-      // No user waits for a backup, so it repeats everything but a refusal.
+      // No user waits for a backup, so the client retries everything but a refusal.
       shouldRetry: ({ isTemporary, status }) => isTemporary || status === 0 || status >= 500
     })
   }

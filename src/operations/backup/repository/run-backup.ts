@@ -23,7 +23,7 @@ export interface RunOptions extends BackupOptions {
   readonly checkShare: number
   /** Does nothing if the cluster has a more recent backup in the repository. */
   readonly unlessWithinMs?: number | undefined
-  /** For the temporary copy of the messages, if the usual folder is read-only. */
+  /** A folder for the temporary copy of the messages, if the usual folder is read-only. */
   readonly spareDirectory?: string | undefined
 }
 

@@ -94,7 +94,7 @@ export interface ClusterNode {
   readonly id: string
   readonly state: string
   readonly zone: string
-  /** Whether its zone is drained. */
+  /** Whether the zone of the node is drained. */
   readonly isDrained: boolean
   readonly version: string
   readonly epoch: number
@@ -149,7 +149,7 @@ export interface ListedGuest {
   readonly uid: string
   readonly name: string
   readonly state: string
-  /** 0 for no expiry. */
+  /** When the access of the guest expires; 0 for no expiry. */
   readonly untilMs: number
   readonly invitedBy: string
   readonly groups: readonly string[]

@@ -15,7 +15,10 @@ export interface HandlerProblem {
   /** The handler, with its tenant and version if they matter. */
   readonly subject: string
   readonly text: string
-  /** False for a handler without instances that no user has called recently. */
+  /**
+   * Whether requests have failed. False for a handler without instances that no user has called
+   * recently.
+   */
   readonly hasErrors: boolean
 }
 
@@ -82,7 +85,7 @@ const instanceTexts = {
   silent: ['does not respond', 'look for a handler that blocks it, and for a frozen machine']
 } as const
 
-/** No finding in a cluster without handlers. */
+/** Checks the handlers. A cluster without handlers has no finding. */
 export function handlerChecks(sample: ClusterSample): Finding[] {
   const instances = handlerViews(sample)
   const found = [

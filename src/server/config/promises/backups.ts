@@ -6,15 +6,15 @@ import { advice } from './supervisors.ts'
 
 /* A recent backup exists off the machines, and can be restored. */
 
-/** Where the repository is. `folder`: only its machine can tell whether it is mounted. */
+/** Where the repository is. For a `folder`, only its machine can tell whether it is mounted. */
 export type BackupPlace = 'none' | 'machine' | 'folder' | 'remote'
 
 /** What the nodes know about the backups that were made. Times are in ms since 1970. */
 export interface BackupHistory {
   readonly nowMs: number
-  /** Since when the cluster runs. */
+  /** The time since which the cluster runs. */
   readonly sinceMs: number
-  /** Of the newest complete backup; 0: there is none. */
+  /** The time of the newest complete backup; 0 if there is none. */
   readonly lastMs: number
   readonly hasFailed: boolean
   /** The result of `backup check`, if there is one since the last backup. */
@@ -25,7 +25,7 @@ export interface BackupHistory {
 
 export interface BackupFacts {
   readonly place: BackupPlace
-  /** Undefined in a plan. */
+  /** The backups that were made. Undefined in a plan. */
   readonly history?: BackupHistory | undefined
 }
 

@@ -49,7 +49,10 @@ export function judgeConfiguration(facts: ConfigurationFacts): Judgement[] {
   return faults.length > 0 ? faults : [kept('the configuration in the files is in force')]
 }
 
-/** Equal for files that differ only in comments and layout. The text must be valid YAML. */
+/**
+ * The id of a configuration file, equal for files that differ only in comments and layout. The text
+ * must be valid YAML.
+ */
 export function configurationId(text: string): string {
   return contentId(parse(text, { logLevel: 'error' }))
 }
@@ -107,9 +110,9 @@ interface Dependency {
   readonly field: string
   /** An operator would rely on a protection or a limit that does not exist. */
   readonly isSerious?: true
-  /** Default: `settableFields`. */
+  /** The names of the fields among which `field` is matched. Default: `settableFields`. */
   readonly among?: readonly string[]
-  /** What is missing, if anything. */
+  /** Returns what the field lacks to have an effect, if anything. */
   missing(config: ClusterConfig, tenants: readonly string[]): string | false | undefined
 }
 

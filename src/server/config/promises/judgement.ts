@@ -1,10 +1,13 @@
 /** The state of a promise. */
 export interface Judgement {
-  /** `warn`: the deployment has never made the promise. `fail`: it has, and does not keep it. */
+  /**
+   * The severity. `warn`: the deployment has never made the promise. `fail`: it has, and does not
+   * keep it.
+   */
   readonly level: 'ok' | 'warn' | 'fail'
   /** A sentence without a capital letter and a full stop. */
   readonly text: string
-  /** Empty when there is nothing to do. */
+  /** What the operator should do. Empty when there is nothing to do. */
   readonly remedy: string
   /** Orders the states of one promise: more is safer. Undefined if ringset cannot know it. */
   readonly strength?: number | undefined

@@ -9,13 +9,13 @@ import { broken, type Judgement, kept, lacking } from './judgement.ts'
 
 export interface Machine {
   readonly host: string
-  /** Undefined in a deployment without sites. */
+  /** The site of the machine. Undefined in a deployment without sites. */
   readonly site?: string | undefined
 }
 
 /** A Raft group. */
 export interface Group {
-  /** For messages: `set s1`, or `the arbiter group`. */
+  /** The name of the group in texts: `set s1`, or `the arbiter group`. */
   readonly name: string
   readonly voters: readonly { readonly host: string; readonly isDown?: boolean }[]
 }
@@ -28,9 +28,9 @@ export interface MessageFacts {
 /** What a machine with SeaweedFS has answered. */
 export interface StoreMember {
   readonly host: string
-  /** Those of `master`, `volume` and `filer` that do not respond. */
+  /** The parts of SeaweedFS (`master`, `volume`, `filer`) that do not respond. */
   readonly downParts: readonly string[]
-  /** The ids of its volumes. */
+  /** The ids of the volumes on the machine. */
   readonly volumes: readonly number[]
 }
 
@@ -106,7 +106,7 @@ function possibleOn(machines: readonly Machine[]): number {
   return machines.length >= 3 ? survives.machine : survives.nothing
 }
 
-/** @param subject plural. */
+/** @param subject a noun in the plural. */
 function survival(subject: string, machines: readonly Machine[]): Judgement {
   const strength = possibleOn(machines)
   if (strength === survives.site)

@@ -41,7 +41,10 @@ export interface Verdict extends Judgement {
   readonly promise: PromiseName
 }
 
-/** At least one verdict for each promise with facts. One that is `ok` is the only one. */
+/**
+ * Returns at least one verdict for each promise with facts. A promise with an `ok` verdict has no
+ * other verdict.
+ */
 export function judge(facts: Facts): Verdict[] {
   return promiseNames.flatMap(promise => {
     const judgements = facts[promise] ? promises[promise](facts[promise] as never) : []

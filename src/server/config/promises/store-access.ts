@@ -4,7 +4,7 @@ import { z } from 'zod'
 export const storeAccessSchema = z.object({
   hosts: z.array(z.string()),
   ports: z.object({ master: z.int(), volume: z.int(), filer: z.int() }),
-  /** PEM: the authority of the store, and a certificate from it with its key. */
+  /** The authority of the store, and a certificate from it with its key, all in PEM. */
   authority: z.string(),
   credential: z.string()
 })

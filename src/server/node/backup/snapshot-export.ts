@@ -32,7 +32,7 @@ export class SnapshotExport {
   #source: SnapshotSource | undefined
   #endHold: (() => boolean) | undefined
   #term = 0
-  /** Kept, so that a request can be repeated. */
+  /** Kept, so that a request can be retried. */
   #newest: { readonly number: number; readonly chunk: Promise<Chunk> } | undefined
   #reading = false
   #closed = false

@@ -43,7 +43,7 @@ export class RouteHandler extends RouteRole {
   /** For services that have their own calls. */
   readonly link: { readonly env: RouteEnv; readonly route: RouteClient }
   readonly records: Records
-  /** Of the users for whom services send requests. */
+  /** The rate limits of the users for whom services send requests. */
   readonly budgets: Budgets
   readonly gateways: GatewayCaller
   readonly #parts: NodeParts

@@ -4,7 +4,7 @@ import { hopFolderVariable, messageHops } from '@ringset/core/protocol/content/m
 import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import { preciseWallMs } from '@ringset/net/peers/hop-trace.ts'
 
-/** About 250,000 hops. Later ones are not recorded. */
+/** The size limit of the file, enough for about 250,000 hops. Later hops are not recorded. */
 const fileMaxBytes = 64 * 1_024 * 1_024
 
 /**
@@ -17,7 +17,10 @@ export class HopLog {
   #leftBytes: number
   #pending = ''
 
-  /** Undefined unless a drill has started this process, and has named a folder. */
+  /**
+   * Opens the hop log of a node. Undefined unless a drill has started this process, and has named a
+   * folder.
+   */
   static open(node: string): HopLog | undefined {
     const folder = process.env[hopFolderVariable]
     return folder ? new HopLog(node, join(folder, `${node}.jsonl`)) : undefined

@@ -1,8 +1,6 @@
 /** Injected shortage of resources. */
 export interface Pressure {
-  /**
-   * Blocks the event loop for this share of each 100 ms, as if other processes used the processor.
-   */
+  /** Blocks the event loop for this share of each 100 ms, as if other processes used the CPU. */
   readonly stalledShare: number
   /** Additional heap memory in small objects, as with a leak. */
   readonly heldBytes: number
@@ -11,11 +9,11 @@ export interface Pressure {
 export interface PressurePorts {
   /** Calls `run` once. Returns a function that cancels it. */
   after(ms: number, run: () => void): () => void
-  /** Blocks the event loop without using a processor. */
+  /** Blocks the event loop without using a CPU. */
   block(ms: number): void
 }
 
-/** The period of Linux for the processor limit of a container. */
+/** The period of Linux for the CPU limit of a container. */
 const periodMs = 100
 /** The heap grows in steps of a few milliseconds, so that the node continues between them. */
 const stepBytes = 2 ** 20
@@ -24,7 +22,7 @@ const stepMs = 10
 const objectBytes = 40
 const none: Pressure = { stalledShare: 0, heldBytes: 0 }
 
-/** Takes processor time and memory from the present process. */
+/** Takes CPU time and memory from the present process. */
 export class PressureFaults {
   readonly #ports: PressurePorts
   readonly #held: object[][] = []

@@ -13,7 +13,7 @@ import { type DiskSample, daysUntilFull, growthDays, growthPerDay } from './disk
 const sampleEveryMs = timeUnits.h
 /** After a longer outage, the former growth says little. */
 const sampleAgeMaxDays = 2 * growthDays
-/** A later date is not reported. */
+/** The forecast reports no date that is more than this many days ahead. */
 const horizonDays = 730
 
 export interface DiskForecastOptions {
@@ -23,18 +23,24 @@ export interface DiskForecastOptions {
   readonly config: { readonly retention: Retention }
   readonly log: Log
   wallMs(): number
-  /** Undefined until it is measured. `spareBytes` is the free space above the reserve. */
+  /**
+   * The space of the disk; undefined until it is measured. `spareBytes` is the free space above the
+   * reserve.
+   */
   space(): { readonly usedBytes: number; readonly spareBytes: number } | undefined
 }
 
 type Retention = Pick<ClusterConfig['retention'], 'maxAgeMs' | 'tenants'>
 
 export interface Forecast {
-  /** Equal for the nodes that share a file system. It may change when the machine restarts. */
+  /**
+   * The id of the disk, equal for the nodes that share a file system. It may change when the
+   * machine restarts.
+   */
   readonly diskId: number
   /** The first of the nodes in this data folder that share it. */
   readonly diskName: string
-  /** Undefined while there are too few samples. */
+  /** The daily growth of the data. Undefined while there are too few samples. */
   readonly growthBytesPerDay: number | undefined
   /** The time until only the reserve is free. Undefined if that is unknown, or over two years. */
   readonly fullInMs: number | undefined
@@ -55,7 +61,10 @@ export class DiskForecast {
     this.#options = options
   }
 
-  /** By the present free space and the present retention. Undefined before the first sample. */
+  /**
+   * The forecast, based on the present free space and the present retention. Undefined before the
+   * first sample.
+   */
   get current(): Forecast | undefined {
     const space = this.#options.space()
     if (this.#last === undefined || space === undefined) return undefined

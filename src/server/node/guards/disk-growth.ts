@@ -1,8 +1,8 @@
-/** When a disk is full, if it continues to fill as it did: see ADR 392. */
+/** Estimates when a disk will be full, if it continues to fill as it did: see ADR 392. */
 
 /** The use of a disk at the moment of a day at which it was lowest. */
 export interface DiskSample {
-  /** A result of `dayOf`. */
+  /** The day of the sample, as `dayOf` returns it. */
   readonly day: number
   readonly usedBytes: number
   /** The part of `usedBytes` to which retention applies. */

@@ -10,7 +10,7 @@ export interface ResourceReading {
   /** See `RecurringLag`. */
   readonly lagMs: number
   readonly processor: ProcessorShares
-  /** By node id. */
+  /** The congestion of the links to other nodes, by node id. */
   readonly congestions: ReadonlyMap<string, Congestion>
   readonly uptimeMs: number
 }
@@ -19,7 +19,10 @@ export interface ResourceReading {
 export const slowWriteMs = 250
 export const hungWriteMs = 5_000
 export const starvedLagMs = 250
-/** Of the time, or of the periods of the scheduler. */
+/**
+ * The share of the time, or of the scheduler's periods, from which a process counts as short of CPU
+ * time.
+ */
 const starvedShare = 0.5
 /** The figures of a younger process include the time for loading its code. */
 const startMs = 45_000

@@ -70,7 +70,7 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
   return { ...(await listenOn(http.server, at, log)), close: () => http.close(0) }
 }
 
-/** One line of words, for the shell script of a proxy: the epoch, and the drained nodes. */
+/** Sends one line of words, for the shell script of a proxy: the epoch, and the drained nodes. */
 function sendDrained(response: ServerResponse, table: RoutingTable | undefined): void {
   const nodes = table?.drainedZones?.flatMap(zone => zone.nodes) ?? []
   if (table === undefined) send(response, 503, 'there is no routing table\n')

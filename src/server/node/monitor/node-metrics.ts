@@ -75,7 +75,7 @@ function addHost(out: Exposition, { config: { watermarks } }: NodeParts): void {
   }
 }
 
-/** These series exist only during a shortage. */
+/** Adds the series of shortages, which exist only during a shortage. */
 function addShortages(out: Exposition, { shortages }: NodeParts): void {
   for (const { resource, peer, figure, isHung } of shortages.check()) {
     if (resource === 'link') out.gauge('slow_link_bytes_per_second', figure, { peer })
@@ -84,7 +84,7 @@ function addShortages(out: Exposition, { shortages }: NodeParts): void {
   }
 }
 
-/** These series exist only while their values are known. */
+/** Adds the series of the disk forecast, which exist only while their values are known. */
 function addForecast(out: Exposition, { forecast }: NodeParts): void {
   const { diskName: disk = '', growthBytesPerDay, fullInMs } = forecast.current ?? {}
   if (growthBytesPerDay === undefined) return

@@ -59,7 +59,7 @@ export class Readiness {
   }
 }
 
-/** False for a node that has no process in the table. */
+/** Whether the table marks a node as down. False for a node that has no process in the table. */
 function isDown({ sets }: RoutingTable, nodeId: string): boolean {
   const processes = sets
     .flatMap(({ routers, transfers, logics }) => [...routers, ...transfers, ...logics])

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs'
 import { availableParallelism, cpus, freemem, totalmem } from 'node:os'
 
 export interface HostReading {
-  /** Processors that this process may use. */
+  /** CPUs that this process may use. */
   readonly processors: number
-  /** Time of all processors of the machine since it started. */
+  /** Time of all CPUs of the machine since it started. */
   readonly busyMs: number
   readonly idleMs: number
   /** In a container with a memory limit, both refer to that limit. */
@@ -12,7 +12,7 @@ export interface HostReading {
   readonly availableBytes: number
 }
 
-/** Processor time and memory of the machine. */
+/** CPU time and memory of the machine. */
 export function readHost(): HostReading {
   let busyMs = 0
   let idleMs = 0

@@ -12,7 +12,7 @@ export interface ProcessReading {
 
 const windowMs = 10_000
 
-/** Measures memory, processor time and event loop delay of this process. */
+/** Measures memory, CPU time and event loop delay of this process. */
 export class ProcessMeter {
   readonly #delays = createHistogram()
   #sinceMs = performance.now()

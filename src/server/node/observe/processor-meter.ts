@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs'
 
 /** How the recent time was spent. The first three are shares of the elapsed time, from 0 to 1. */
 export interface ProcessorShares {
-  /** The main thread ran. */
+  /** The share in which the main thread ran. */
   readonly running: number
-  /** It could run, and waited for a processor. */
+  /** The share in which the main thread could run, but waited for a CPU. */
   readonly waiting: number
-  /** The host of this virtual machine gave its processors to other machines. */
+  /** The share in which the host of this virtual machine gave its CPUs to other machines. */
   readonly stolen: number
   /** The share of the scheduler's periods in which the control group has exceeded its quota. */
   readonly throttled: number
@@ -18,7 +18,7 @@ const intervalMs = 10_000
 type Totals = ReturnType<typeof totalsOf>
 type Read = (path: string) => string | undefined
 
-/** Tells why a process lacks processor time. Only Linux reports it; elsewhere all shares are 0. */
+/** Tells why a process lacks CPU time. Only Linux reports it; elsewhere all shares are 0. */
 export class ProcessorMeter {
   readonly #read: Read
   #before: { readonly atMs: number; readonly totals: Totals } | undefined
@@ -28,7 +28,7 @@ export class ProcessorMeter {
     this.#read = read
   }
 
-  /** Of the last complete interval. Call it regularly. */
+  /** Returns the shares of the last complete interval. Call it regularly. */
   shares(nowMs: number): ProcessorShares {
     const before = this.#before
     if (before !== undefined && nowMs - before.atMs < intervalMs) return this.#shares
@@ -62,7 +62,10 @@ function totalsOf(read: Read) {
   }
 }
 
-/** Of version 1 or 2 of control groups. A container sees its own group as the root. */
+/**
+ * Reads `cpu.stat` of this process's control group, in version 1 or 2 of control groups. A
+ * container sees its own group as the root.
+ */
 function groupStatistics(read: Read): string {
   const groups = read('/proc/self/cgroup') ?? ''
   const first = /^\d+:(?:[^:]*,)?cpu(?:,[^:]*)?:(.*)$/m.exec(groups)?.[1]

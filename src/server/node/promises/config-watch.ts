@@ -12,7 +12,7 @@ import type { ClusterConfig } from '#config/schema/schema.ts'
 
 /** The configuration file of a node as it is now. */
 export interface PresentFile {
-  /** That of the start, if the file cannot be used. */
+  /** The configuration in the file, or that of the node's start if the file cannot be used. */
   readonly config: ClusterConfig
   readonly id: string
   readonly unusable?: string
@@ -21,10 +21,12 @@ export interface PresentFile {
 }
 
 interface WatchOptions {
-  /** As at the start. */
+  /** The configuration with which the node has started. */
   readonly config: ClusterConfig
   readonly nodeId: string
-  /** Undefined if the configuration has not come from a file. */
+  /**
+   * The path of the configuration file. Undefined if the configuration has not come from a file.
+   */
   readonly configFile: string | undefined
   readonly secretsDirectory: string
 }
@@ -34,7 +36,10 @@ const rereadMs = 1_000
 /** Compares the files that a node has read at its start with their present content. */
 export class ConfigWatch {
   readonly #options: WatchOptions
-  /** By path. The node reads all other files again by itself. */
+  /**
+   * The contents of the hook's module and of the environment file at the start, by path. The node
+   * reads all other files again by itself.
+   */
   readonly #codeFiles: ReadonlyMap<string, string>
   #text: string | undefined
   #parsed: PresentFile
@@ -104,7 +109,10 @@ export class ConfigWatch {
   }
 }
 
-/** `join` matters only until a replica is added. */
+/**
+ * The entry of a node in the configuration, without `join`. `join` matters only until a replica is
+ * added.
+ */
 function ownPart({ nodes }: ClusterConfig, nodeId: string): object | undefined {
   const node = nodes.find(({ id }) => id === nodeId)
   return node && { ...node, roles: node.roles.map(role => ({ ...role, join: false })) }

@@ -37,7 +37,7 @@ type Report = Pick<
   'promises' | 'backups' | 'configurationId' | 'installedRevision' | 'restartFault' | 'supervisor'
 >
 
-/** For a status that skips the health checks. */
+/** The report for a status that skips the health checks. */
 export const emptyReport: Report = {
   promises: [],
   backups: undefined,
@@ -55,7 +55,7 @@ export class PromiseWatch {
   readonly #options: PromiseOptions
   readonly #file: ConfigWatch
   readonly #repository: RepositoryWatch
-  /** One node of each machine examines what its nodes share. */
+  /** Whether this is the one node of its machine that examines what the machine's nodes share. */
   readonly #isFirstOfMachine: boolean
   readonly #startedMs: number
   #timer: NodeJS.Timeout | undefined

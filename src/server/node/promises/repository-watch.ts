@@ -39,7 +39,10 @@ export class RepositoryWatch {
     return { place: this.#place, ...this.#result, ...(isOutdated && { check: 'running' }) }
   }
 
-  /** Never rejects. Unless `isUrgent`, it checks only after a backup or after a long time. */
+  /**
+   * Checks the repository, and never rejects. Unless `isUrgent`, it checks only after a backup or
+   * after a long time.
+   */
   async check(clusterId: string, lastMs: number, isUrgent: boolean): Promise<void> {
     const isDue = lastMs !== this.#checkedBackupMs || performance.now() >= this.#dueAtMs
     if (!isUrgent && (!isDue || this.#running !== undefined)) return

@@ -20,7 +20,10 @@ const paths = { master: '/cluster/status', volume: '/status', filer: '/status' }
 
 /** Asks each part of the bundled SeaweedFS directly. Through nginx, one machine hides another. */
 export class StoreWatch {
-  /** Undefined before the first answers, and without such a store. */
+  /**
+   * The answers of the machines with SeaweedFS. Undefined before the first answers, and without
+   * such a store.
+   */
   members: readonly StoreMember[] | undefined
   readonly #config: ClusterConfig
   readonly #node: NodeConfig
@@ -36,7 +39,10 @@ export class StoreWatch {
     return this.#config.files.s3.credentialsFile === installed.storeKey
   }
 
-  /** Never rejects. Concurrent calls share one round of requests. */
+  /**
+   * Asks the machines of the store, and never rejects. Concurrent calls share one round of
+   * requests.
+   */
   check(): Promise<void> {
     this.#running ??= this.#askAll()
       .catch(() => {})

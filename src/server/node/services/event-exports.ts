@@ -28,7 +28,7 @@ function isPaused({ config, keeper }: Pick<NodeParts, 'config' | 'keeper'>, id: 
   return !isProduction(keeper.view().table) || config.events.paused.includes(id)
 }
 
-/** It delivers nothing until `EventExports` has started. */
+/** Creates the request log of a node. It delivers nothing until `EventExports` has started. */
 export function openRequestLog(
   parts: Pick<NodeParts, 'config' | 'keeper' | 'node' | 'bootId' | 'clock' | 'log' | 'metrics'>
 ): RequestLog {

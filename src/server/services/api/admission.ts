@@ -11,13 +11,16 @@ import { isStruct } from '@ringset/net/rpc/plain.ts'
 
 /** A user can name all members of a group that is not large. */
 export const userShape: ShapeLimits = { values: 6_000, depth: 32 }
-/** That many values of three bytes fill the largest request. */
+/**
+ * The limits for the shape of a key's request. That many values of three bytes fill the largest
+ * request.
+ */
 export const keyShape: ShapeLimits = { values: 262_144, depth: 32 }
 
 /** The options of a field in api.proto. */
 export interface FieldRules {
   readonly isRequired: boolean
-  /** Undefined if any text is allowed. */
+  /** The texts that the field allows. Undefined if any text is allowed. */
   readonly words: readonly string[] | undefined
   /** The items of a list, or the values of a `Struct`. */
   readonly itemsMax: number

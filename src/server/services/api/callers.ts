@@ -18,7 +18,7 @@ import { keyShape, userShape } from './admission.ts'
 export const requestBytes = 1024 * 1024
 /** Limit of the calls of one key that are in progress at one server. */
 export const callsPerKey = 256
-/** This many of them may wait for handlers. The others remain for messages. */
+/** This many calls of one key may wait for handlers. Its other calls remain for messages. */
 const handlerCallsMax = 128
 /** This many requests to sets count as one call of a key. */
 const requestsPerCall = 8
@@ -52,7 +52,10 @@ export class CallLimits {
   readonly context: ServiceContext
   readonly ofKeys: Limiter
   readonly ofUsers: Limiter
-  /** Other users decide how often a user calls `Sync`, so it does not count for `ofUsers`. */
+  /**
+   * The limiter for calls of `Sync`. Other users decide how often a user calls `Sync`, so it does
+   * not count for `ofUsers`.
+   */
   readonly ofSync: Limiter
   readonly ofHandlers: Limiter
 
@@ -238,7 +241,7 @@ export class UserCallers {
     return caller
   }
 
-  /** For an authenticated user. A promotion counts within a second. */
+  /** Whether an authenticated user is a guest. A promotion takes effect within a second. */
   isGuest(uid: string): Promise<boolean> {
     return this.#tokens.isGuest(uid)
   }

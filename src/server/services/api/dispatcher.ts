@@ -228,7 +228,8 @@ export class Dispatcher {
       caller = await this.authenticate(incoming.header('authorization'), incoming.method)
       const outcome = await this.#charged(incoming, caller)
       this.#record(method, caller, startMs)
-      // That of `Sync` is the time until an event, and that of `Request` the time of a handler.
+      // The duration of `Sync` is the time until an event, and that of `Request` the time of a
+      // handler.
       if (method !== 'Sync' && method !== 'Request')
         this.#metrics.observe('api_call_ms', this.#ports.clock.nowMs() - startMs)
       this.#log.debug('api_call', { method, key: caller.name })

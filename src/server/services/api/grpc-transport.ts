@@ -48,12 +48,15 @@ const prefixBytes = 5
 interface Connection {
   readonly socket: Socket
   readonly origin: ClientOrigin
-  /** Both are undefined during the TLS handshake. `input` is what `grpc` reads. */
+  /** `grpc` and `input` are undefined during the TLS handshake. `input` is what `grpc` reads. */
   readonly grpc?: Server
   readonly input?: Socket
-  /** It has shown the key of a back end. */
+  /** Whether the client has presented the key of a back end. */
   hasKey: boolean
-  /** Also of refused calls: the library keeps their data until the client ends them. */
+  /**
+   * The bytes that no call has read, also those of refused calls: the library keeps their data
+   * until the client ends them.
+   */
   unreadBytes: number
 }
 

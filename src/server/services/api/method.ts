@@ -83,7 +83,7 @@ export interface Origin {
 
 /** Texts that are the same in each retry of a call, at any server. */
 export interface Idempotency {
-  /** The header. */
+  /** The value of the header `Idempotency-Key`. */
   readonly given: string
   /** From the method and the header. For routers that compare the content themselves. */
   readonly id: string
@@ -117,7 +117,7 @@ export interface Method<Request, Response> {
   /** Required for a method with effects. */
   readonly audit?: Audit<Request>
   readonly confirmation?: Confirmation<Request, Response>
-  /** It can end the access of the users that it names. See lock-out.ts. */
+  /** Whether the method can end the access of the users that it names. See lock-out.ts. */
   readonly locksOut?: boolean
   /** Converts the names in a request to their stored form, before anything else sees them. */
   resolve?(request: Request): Request

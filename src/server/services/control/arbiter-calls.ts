@@ -32,8 +32,7 @@ const spreadPollMs = 50
 /** For this time after a status of all nodes, the node with the newest table speaks for them. */
 const recentLookMs = 5_000
 /**
- * Errors after which a request is repeated. Repeating a change that already took effect is
- * harmless.
+ * Errors after which a request is retried. Retrying a change that already took effect is harmless.
  */
 export const passingErrors: readonly ErrorCode[] = [
   'NOT_LEADER',

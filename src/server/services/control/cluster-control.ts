@@ -63,7 +63,7 @@ const discoverMs = 2_000
 const absentMs = 100
 /** If a set is down, each node would wait for it in turn. */
 const apiTimeoutsMax = 2
-/** Time limit for a node that responds to get a table that another one has. */
+/** Timeout for a node that responds to get a table that another one has. */
 const spreadMs = 5_000
 /** Shorter than the timeout of a call. */
 const tableWaitMs = 1_000
@@ -95,7 +95,7 @@ export class ClusterControl {
   #newest: string | undefined
   #hasChangedTable = false
   readonly #timeoutMs: number
-  /** According to the last sample. */
+  /** The factor by which the nodes are slow, according to the last sample. */
   #nodesSlowdown = 1
 
   constructor(options: ClusterControlOptions) {

@@ -94,13 +94,14 @@ export type SetFence = NonNullable<RouterStatus['fence']>
 export interface SetView {
   readonly id: string
   /**
-   * `active`, `draining`, `lost`, `fenced`, `unavailable` while its router group has no leader, or
-   * `unlisted` if nodes have its roles although it was removed or is not added yet.
+   * The state of the set: `active`, `draining`, `lost`, `fenced`, `unavailable` while its router
+   * group has no leader, or `unlisted` if nodes have its roles although it was removed or is not
+   * added yet.
    */
   readonly state: string
-  /** Present if the set has gone back in time, and refuses all requests. */
+  /** The fence of a set that has gone back in time, and refuses all requests. */
   readonly fence?: SetFence
-  /** The site in which it keeps its leader, if it has one. */
+  /** The site in which the set keeps its leader, if it has one. */
   readonly home?: string
   /** Present if the leader is in another site. */
   readonly isAway?: true
@@ -144,7 +145,7 @@ export interface NodeView {
   readonly id: string
   /** Failure domain. Empty while no node that knows it responds. */
   readonly zone: string
-  /** Present if its zone is drained. */
+  /** Present if the zone of the node is drained. */
   readonly isDrained?: true
   /**
    * `starting`, `running`, `stopping`, `unreachable`, or `WRONG_NODE` when another process uses the
@@ -187,9 +188,12 @@ export interface ClusterStatus {
   readonly archive?: ArchiveHealth | undefined
   /** Present if the cluster has relays. */
   readonly relays?: readonly RelayView[]
-  /** Present if instances run handlers. */
+  /** The instances that run handlers. Missing if there are none. */
   readonly handlers?: readonly HandlerView[]
-  /** Present if handlers are stored, run, or have had requests. */
+  /**
+   * The figures of the handlers that are stored, run, or have had requests. Missing if there are
+   * none.
+   */
   readonly handlerFigures?: readonly HandlerFigureView[]
   /** Entry points of the nodes that respond. */
   readonly entries: readonly EntryView[]

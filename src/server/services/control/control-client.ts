@@ -89,7 +89,7 @@ const storeCalls: ReadonlySet<CallName> = new Set([
   'takeFileStore'
 ])
 const storeTimeoutMs = 30_000
-/** Longer than the time for which a node repeats a request to the routers. */
+/** Longer than the time for which a node retries a request to the routers. */
 const apiTimeoutMs = 30_000
 const maxAnswerBytes = 16 * 1024 * 1024
 /**

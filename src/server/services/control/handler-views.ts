@@ -13,7 +13,10 @@ type Gateway = NodeStatus['transfers'][number]
 const gatewaysOf = ({ nodes }: Pick<Sample, 'nodes'>): Gateway[] =>
   nodes.flatMap(({ status }) => status?.transfers ?? [])
 
-/** The worst first. An instance has the worst state that a gateway sees. */
+/**
+ * The bad states of an instance, the worst first. An instance has the worst state that a gateway
+ * sees.
+ */
 const badStates = ['silent', 'full', 'ejected'] as const
 
 /** The instances that run handlers, sorted by their names. */
@@ -63,7 +66,10 @@ interface Sums extends StableVersion {
   perSecond: number
 }
 
-/** Each version of each handler that is stored, runs or had requests, in alphabetical order. */
+/**
+ * The figures of each version of each handler that is stored, runs or had requests, in alphabetical
+ * order.
+ */
 export function handlerFigureViews(sample: Sample): HandlerFigureView[] {
   const all = new Map<string, Sums>()
   const idOf = (one: StableVersion): string => `${one.name} ${one.tenant} ${one.version}`
@@ -99,13 +105,16 @@ export function handlerFigureViews(sample: Sample): HandlerFigureView[] {
 export interface HandlerRoute {
   readonly name: string
   readonly version: string
-  /** Empty for a service without affinity. */
+  /** The name of the instance. Empty for a service without affinity. */
   readonly instance: string
   /** The part of the grey rule that selects the user; empty if none does. */
   readonly rule: string
 }
 
-/** As a gateway of the user's set chooses them. @param tenant empty for a user without one. */
+/**
+ * The instances that get the requests of a user, as a gateway of the user's set chooses them.
+ * @param tenant empty for a user without one.
+ */
 export function handlerRoutes(
   sample: Sample,
   { uid, set, tenant }: { readonly uid: string; readonly set: string; readonly tenant: string }

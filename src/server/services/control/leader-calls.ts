@@ -7,9 +7,9 @@ interface LedGroup<V extends Led> {
   look(): Promise<V>
   /** Name for messages. */
   readonly group: string
-  /** Temporary errors, after which the call is repeated. */
+  /** Temporary errors, after which the call is retried. */
   readonly passing: readonly ErrorCode[]
-  /** Time limit of the repetitions. */
+  /** Timeout of the call with all its retries. */
   readonly timeoutMs: number
   /** Aborted: stop waiting. */
   readonly over?: AbortSignal | undefined

@@ -13,43 +13,49 @@ export interface RelayView {
 
 /** An instance that runs handlers, as the gateways that respond see it. */
 export interface HandlerView {
-  /** The name of its logic client. */
+  /** The name of the instance's logic client. */
   readonly instance: string
   readonly version: string
   readonly names: readonly string[]
-  /** `full`, `ejected`, `silent`: a gateway prefers the other instances. */
+  /**
+   * The state of the instance. If it is `full`, `ejected` or `silent`, a gateway prefers the other
+   * instances.
+   */
   readonly state: 'up' | 'draining' | 'full' | 'ejected' | 'silent'
-  /** The name of its API key, and the tenant of that key. Each may be empty. */
+  /** The name of the instance's API key, and the tenant of that key. Each may be empty. */
   readonly key: string
   readonly tenant: string
   readonly sets: readonly string[]
-  /** Ids of the gateways of these sets that it reaches, and of the others. */
+  /** The ids of the gateways of `sets` that the instance reaches, and of those that it does not. */
   readonly linked: readonly string[]
   readonly unlinked: readonly string[]
   /** The handlers that have not returned, and how many may run at once; 0 if that is unknown. */
   readonly pending: number
   readonly concurrency: number
-  /** Its runs since its start. `failures`: errors and missed deadlines. */
+  /** The runs of the instance since its start. `failures` counts errors and missed deadlines. */
   readonly requests: number
   readonly failures: number
 }
 
 /** One version of one handler, with the requests of all gateways in the last 20 to 30 s. */
 export interface HandlerFigureView {
-  /** Empty for all names that no instance has offered. */
+  /** The name of the handler. Empty for all names that no instance has offered. */
   readonly name: string
   readonly tenant: string
-  /** Empty for the requests that no instance has got. */
+  /** The version of the handler. Empty for the requests that no instance has got. */
   readonly version: string
   /** Whether the routing table has this version as the stable one. */
   readonly isStable: boolean
-  /** Whether it gets the users whom no rule selects. */
+  /** Whether this version gets the users whom no rule selects. */
   readonly isUsual: boolean
   readonly instances: number
   readonly perSecond: number
   /** The numbers of the requests, by the outcomes of docs/build/handlers.md. */
   readonly outcomes: Readonly<Record<string, number>>
-  /** Upper bounds, which are too high by a factor of at most two. 0 without requests. */
+  /**
+   * Upper bounds of the latency percentiles, which are too high by a factor of at most two. They
+   * are 0 without requests.
+   */
   readonly p50Ms: number
   readonly p99Ms: number
 }

@@ -1,6 +1,6 @@
 /** A timeout is stretched by this factor at most. */
 export const slowdownMax = 15
-/** A measurement covers at least this much processor time. */
+/** A measurement covers at least this much CPU time. */
 const measuredMs = 200
 /** Timeouts have room for a machine that is this much slower than an idle one. */
 const toleratedSlowdown = 2
@@ -9,7 +9,7 @@ let last = { busyMs: 0, processorMs: 0, slowdown: 1 }
 
 /**
  * The factor by which this process must stretch its timeouts, because it needs that much longer for
- * its work than the processor time that it gets. A command often shares its machine with the nodes.
+ * its work than the CPU time that it gets. A command often shares its machine with the nodes.
  */
 export function ownSlowdown(): number {
   const { user, system } = process.cpuUsage()

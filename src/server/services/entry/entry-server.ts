@@ -47,7 +47,7 @@ export interface EntryServer {
 }
 
 const maxBodyBytes = 16 * 1024
-/** Time limit of the requests in progress when the server is closed. */
+/** Timeout of the requests in progress when the server is closed. */
 const closeGraceMs = 1_000
 
 /** Starts the HTTP server of an entry point. Rejects with a `listenFailure`. */

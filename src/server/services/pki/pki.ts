@@ -77,7 +77,7 @@ export class Pki {
 
   /**
    * Stores the authorities, and updates all credentials: each trusts these authorities, and has a
-   * certificate of the current one. After a crash, repeat the call.
+   * certificate of the current one. After a crash, retry the call.
    */
   async setAuthorities(authorities: Rotating<KeyPair>): Promise<StoredCredential[]> {
     const credentials = this.credentials()

@@ -14,7 +14,7 @@ interface Answer {
   readonly results: readonly (number | string)[]
 }
 
-/** One message asks for about this much at most. */
+/** One message to the thread asks for at most about this many bytes. */
 const messageBytes = 4 * 1024 * 1024
 
 /** The program of the thread. It has one file open at a time. */
@@ -50,7 +50,10 @@ export class FileThread {
   readonly #sent: Request[][] = []
   #isClosed = false
 
-  /** @returns fewer bytes at the end of the file. Rejects with an error that has a `code`. */
+  /**
+   * Reads an extent of a file, or fewer bytes at the end of the file. Rejects with an error that
+   * has a `code`.
+   */
   read(path: string, extent: Extent): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       if (this.#collected.push({ path, extent, resolve, reject }) === 1) {

@@ -10,7 +10,7 @@ interface Cached {
 export class IndexCache {
   sizeBytes = 0
   readonly #limitBytes: number
-  /** The next one to evict is first. */
+  /** The cached indexes, by table. The next one to evict is first. */
   readonly #cached = new Map<PlacedTable, Cached>()
 
   constructor(limitBytes: number) {
@@ -23,7 +23,7 @@ export class IndexCache {
     return cached?.index
   }
 
-  /** @returns the number of indexes that it has evicted. */
+  /** @returns the number of indexes that the cache has evicted. */
   add(table: PlacedTable, index: TableIndex): number {
     this.delete(table)
     let evicted = 0

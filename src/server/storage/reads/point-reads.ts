@@ -22,16 +22,17 @@ export interface PointReadsOptions {
   /** Memory for the indexes and filters of tables. */
   readonly indexCacheBytes: number
   readonly metrics: Metrics
-  /** A block of a table fails its checksum. */
+  /** Is called when a block of a table fails its checksum. */
   onDamage(damage: RingsetError): void
   /**
-   * Whether LevelDB then answers the read, because no other replica could. It does not verify
-   * blocks: it may return an older version, or abort the process. Otherwise the read throws.
+   * Whether LevelDB answers the read of a damaged block, because no other replica could. LevelDB
+   * does not verify blocks: it may return an older version, or abort the process. Otherwise the
+   * read throws.
    */
   readonly readsDamagedBlocks: boolean
 }
 
-/** For reads on the event loop. Most blocks have a little more than 4 KiB. */
+/** The buffer for reads on the event loop. Most blocks have a little more than 4 KiB. */
 const scratch = Buffer.allocUnsafeSlow(16 * 1024)
 
 /**
@@ -67,7 +68,10 @@ export class PointReads {
     this.#indexes = new IndexCache(options.indexCacheBytes)
   }
 
-  /** Must precede the first write. If it fails, LevelDB answers all reads. Never rejects. */
+  /**
+   * Reads the manifest, and must precede the first write. If it fails, LevelDB answers all reads.
+   * Never rejects.
+   */
   async start(): Promise<void> {
     const edits = await this.#manifest.read().catch(() => [])
     for (const edit of edits) this.#levels.apply(edit)
@@ -75,7 +79,10 @@ export class PointReads {
     this.#options.metrics.gauge('storage_table_bytes', this.#levels.sizeBytes)
   }
 
-  /** Must precede the write of each batch. @param hashes `hashOf` its keys that may be read. */
+  /**
+   * Records the keys of a batch, and must precede the write of each batch. @param hashes `hashOf`
+   * its keys that may be read.
+   */
   willWrite(batch: number, hashes: readonly number[], sizeBytes: number): void {
     this.#recent.add(batch, hashes, sizeBytes)
   }
@@ -264,7 +271,10 @@ export class PointReads {
     return value
   }
 
-  /** Most often a compaction has deleted the table since the last `update`. */
+  /**
+   * Handles a failed read of a table. Most often a compaction has deleted the table since the last
+   * `update`.
+   */
   #failed(error: unknown): void {
     this.#options.metrics.count('storage_repeated_reads_total')
     const isDamage = error instanceof RingsetError && error.code === 'DATA_DAMAGED'
@@ -275,7 +285,7 @@ export class PointReads {
 }
 
 interface Found {
-  /** The newest one so far. */
+  /** The newest version that the search has found so far. */
   version: Version | undefined
   usedDisk: boolean
 }

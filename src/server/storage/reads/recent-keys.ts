@@ -1,6 +1,6 @@
 /** The keys of consecutive batches. */
 interface Run {
-  /** Undefined: they are forgotten, so any key may be among them. */
+  /** The hashes of the keys. Undefined if they are forgotten, so any key may be among them. */
   hashes: Set<number> | undefined
   lastBatch: number
   sizeBytes: number
@@ -8,7 +8,10 @@ interface Run {
 
 /** A run is forgotten as a whole, so each has only a part of a write buffer. */
 const runsPerBuffer = 4
-/** Two write buffers hold less. More runs remain only while the manifest cannot be read. */
+/**
+ * The limit of the runs that keep their hashes. Two write buffers hold fewer. More runs remain only
+ * while the manifest cannot be read.
+ */
 const runsMax = 8 * runsPerBuffer
 /** V8 stores numbers of 30 bits without an allocation. */
 const hashMask = 0x3fff_ffff
@@ -26,7 +29,10 @@ export class RecentKeys {
     this.#runBytes = writeBufferBytes / runsPerBuffer
   }
 
-  /** Must precede the write of the batch. @param batch its sequence, above all earlier ones. */
+  /**
+   * Records the keys of a batch, and must precede its write. @param batch its sequence, above all
+   * earlier ones.
+   */
   add(batch: number, hashes: readonly number[], sizeBytes: number): void {
     const runs = this.#runs
     if (runs.length === 0 || runs.at(-1)!.sizeBytes >= this.#runBytes) {

@@ -12,7 +12,7 @@ export class TableLevels {
   readonly #levels: PlacedTable[][] = [[]]
   readonly #byNumber = new Map<number, PlacedTable>()
 
-  /** @returns the tables that it has removed, also those that move to another level. */
+  /** @returns the tables that the edit removes, also those that move to another level. */
   apply({ deleted, added }: ManifestEdit): PlacedTable[] {
     const removed = deleted.flatMap(({ number }) => this.#byNumber.get(number) ?? [])
     for (const table of removed) {

@@ -18,7 +18,7 @@ import {
 
 /** One write of a key. */
 export interface Version {
-  /** LevelDB numbers all writes of a database. */
+  /** The number of the write. LevelDB numbers all writes of a database. */
   readonly sequence: number
   /** Undefined for a deletion. */
   readonly value: Buffer | undefined
@@ -68,7 +68,7 @@ export class TableIndex {
   readonly #keys: Buffer
   /** Where each key begins, and where the last one ends. */
   readonly #keyStarts: Uint32Array
-  /** The same for the blocks in the file. */
+  /** Where each block begins in the file, and where the last one ends. */
   readonly #blockStarts: Uint32Array
   readonly #sharedBytes: number
   /** The filters · the offset of each u32 · the offset of these offsets u32 · a shift u8. */
@@ -152,7 +152,10 @@ export class TableIndex {
   }
 }
 
-/** Outside Node's pool of small buffers, which it would keep in memory. */
+/**
+ * Copies bytes to a buffer outside Node's pool of small buffers, which the copy would keep in
+ * memory.
+ */
 function copyOf(bytes: Buffer): Buffer {
   return Buffer.alloc(bytes.length, bytes)
 }
@@ -181,7 +184,7 @@ export function* readVersion(
   return { sequence, value: Buffer.from(reader.raw(reader.remaining)) }
 }
 
-/** The entry that `seek` has found: its key, where the suffix of that begins, and its value. */
+/** The entry that `seek` has found: its key, where the suffix of the key begins, and its value. */
 let entryKey = Buffer.allocUnsafeSlow(1_024)
 let entryKeyEnd = 0
 const reader = new ByteReader(entryKey)

@@ -36,7 +36,7 @@ const tags = {
 export interface PlacedTable extends LiveTable {
   readonly level: number
   readonly number: number
-  /** Its first and its last key. */
+  /** The first and the last key of the table. */
   readonly smallest: Buffer
   readonly largest: Buffer
 }
@@ -45,13 +45,16 @@ export interface PlacedTable extends LiveTable {
 export interface ManifestEdit {
   readonly deleted: { readonly level: number; readonly number: number }[]
   readonly added: PlacedTable[]
-  /** Older write-ahead logs are obsolete. */
+  /** The number of the oldest write-ahead log in use. Older logs are obsolete. */
   logNumber?: number
   /** LevelDB's sequence number of the newest write so far. */
   lastSequence?: number
 }
 
-/** After the key of a row in a table: its type u8, and the sequence number of the write u56. */
+/**
+ * The size of what follows the key of a row in a table: its type u8, and the sequence number of the
+ * write u56.
+ */
 export const keySuffixBytes = 8
 
 /**

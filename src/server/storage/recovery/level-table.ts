@@ -18,7 +18,7 @@ const uncompressed = 0
 export const compressedBlock = Buffer.alloc(4)
 /** Consecutive blocks are read together up to this size. */
 const readBytes = 64 * 1024
-/** In the suffix of a key. The other type is a deletion. */
+/** The type in the suffix of a key that has a value. The other type is a deletion. */
 export const valueType = 1
 
 /** A part of a table's file. */

@@ -19,7 +19,7 @@ export interface LevelPlace {
   readonly log: Log
 }
 
-/** Time limit for checking tables before a start, newest first; the scrub checks the others. */
+/** Timeout for checking tables before a start, newest first; the scrub checks the others. */
 const tableCheckMs = 2_000
 const tablesAtOnce = 8
 /** LevelDB itself reads few blocks twice: see `PointReads`. */

@@ -127,7 +127,7 @@ export class Generator {
     const words = programArguments()
     const env = { ...process.env, [variable]: '1' }
     const options = { execArgv: words.slice(0, -1), env, serialization: 'advanced' } as const
-    // Linux shares the processor equally among sessions, and each node has its own.
+    // Linux shares the CPU equally among sessions, and each node has its own.
     this.#child = fork(words.at(-1)!, ['bench', 'connections'], { ...options, detached: true })
     this.#child.on('message', (reply: Reply) => this.#waiting.get(reply.id)?.(reply))
     this.#child.on('error', () => {})

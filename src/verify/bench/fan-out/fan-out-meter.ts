@@ -33,7 +33,7 @@ export interface FanOutOptions extends BenchOptions {
 type Publisher = (body: Buffer, n: number) => Promise<unknown>
 
 /**
- * Measures messages to a large audience: the processor time per delivery, and the latency of
+ * Measures messages to a large audience: the CPU time per delivery, and the latency of
  * conversations of two in the same cluster. The listeners report what they receive.
  */
 export class FanOutMeter {
@@ -73,7 +73,7 @@ export class FanOutMeter {
     this.#probe = new OnlineUsers(own, new ConversationGraph(probeShape), options.transport)
   }
 
-  /** The processor time includes that of the probe, of heartbeats and of all other roles. */
+  /** The CPU time includes that of the probe, of heartbeats and of all other roles. */
   async measure(
     name: string,
     listeners: number,

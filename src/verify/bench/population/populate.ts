@@ -49,7 +49,7 @@ export class StoredPopulation {
     const directory = own.cluster.dataDirectory
     const before = this.createdIn(directory)
     const client = logicClientOf(own, appendTimeoutMs)
-    // With the same ids, a repetition after an interruption appends nothing.
+    // With the same ids, a retry after an interruption appends nothing.
     const message = { deviceId: 'first', clientMsgId: 1, body: Buffer.alloc(64) }
     const inProgress = new Set<number>()
     let next = before

@@ -30,7 +30,7 @@ type OwnClusterOptions = Pick<
 
 /**
  * Nodes have a lower priority than the drill, whose measurements would otherwise include its own
- * wait for a processor. On a machine that is busy with other work, this would starve the nodes.
+ * wait for a CPU. On a machine that is busy with other work, this would starve the nodes.
  */
 const nodeNiceness = 5
 const othersBusyShare = 0.5

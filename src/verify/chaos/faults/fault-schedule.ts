@@ -57,7 +57,7 @@ export interface FaultScheduleOptions {
   readonly signal: AbortSignal
   /** A fault or operation began or ended, as text. */
   readonly onEvent: (event: string) => void
-  /** Each fault waits for it. Undefined: it need not wait. */
+  /** Each fault waits for the result of this function. Undefined means that it need not wait. */
   readonly beforeFault?: (signal: AbortSignal) => Promise<void> | undefined
 }
 

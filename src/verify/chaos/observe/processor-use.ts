@@ -3,14 +3,14 @@ import { counted } from '@ringset/core/base/counted.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { type Processors, processorTimes } from '../../traffic/calibration.ts'
 
-/** Use of the processors of the machine on which the drill runs. */
+/** Use of the CPUs of the machine on which the drill runs. */
 export interface ProcessorUse {
   readonly count: number
   /** Share of time in which they were used by any process, 0 to 1. */
   readonly busyShare: number
   /**
    * Share of the runnable time in which the main threads of the drill and its nodes waited for a
-   * processor, 0 to 1. Null if the system does not report it, and for nodes on other machines.
+   * CPU, 0 to 1. Null if the system does not report it, and for nodes on other machines.
    */
   readonly waitShare: number | null
 }
@@ -19,11 +19,11 @@ export interface ProcessorMeterOptions {
   /** Process ids of the nodes on this machine. */
   nodes(): readonly number[]
   processors?(): Processors
-  /** Default: `performance.now`. */
+  /** The clock. Default: `performance.now`. */
   nowMs?(): number
   /**
-   * Content of `/proc/PID/schedstat` for the main thread: nanoseconds on a processor, and
-   * nanoseconds runnable but waiting for one.
+   * Content of `/proc/PID/schedstat` for the main thread: nanoseconds on a CPU, and nanoseconds
+   * runnable but waiting for one.
    */
   read?(pid: number | 'self'): string | undefined
 }
@@ -31,7 +31,7 @@ export interface ProcessorMeterOptions {
 /** The interval of `look` that resolves a recovery, which takes a few hundred milliseconds. */
 export const lookEveryMs = 200
 
-/** From this on, the processors have no idle time. */
+/** From this on, the CPUs have no idle time. */
 const fullBusyShare = 0.97
 /**
  * Processes that wake each other reach this share on two cores with idle time, so it counts only
@@ -54,7 +54,7 @@ interface Reading {
   readonly waitedNs: number
 }
 
-/** Measures the use of the processors from its creation on. */
+/** Measures the use of the CPUs from its creation on. */
 export class ProcessorMeter {
   readonly #options: ProcessorMeterOptions
   readonly #readings: Reading[] = []

@@ -9,7 +9,10 @@ type Break = 'cut' | 'reset'
 /** Of this many pieces of data, one is delayed. */
 const piecesPerDelay = 8
 const delayMaxMs = 300
-/** Both must pass between two breaks, so that a client makes progress on any machine. */
+/**
+ * This many answers and `breakIntervalMs` must both pass between two breaks, so that a client makes
+ * progress on any machine.
+ */
 const answersPerBreak = 10
 const breakIntervalMs = 400
 const silenceMs = 1_000
@@ -19,7 +22,7 @@ const silenceMs = 1_000
  * failovers from clients, so without these faults a drill would rarely run a client's retries.
  */
 export class FaultyNetwork {
-  /** While false, the proxies only forward. */
+  /** Whether faults are injected. While false, the proxies only forward. */
   isActive = false
   readonly counts = { delay: 0, cut: 0, reset: 0 }
   readonly #faults: readonly ProgramFault[]

@@ -22,7 +22,7 @@ import { ProgramProcess } from './program-process.ts'
 import { sampleCommand } from './sample-instance.ts'
 
 interface HandlerDrillOptions {
-  /** Starts one instance. Default: the drill's own. */
+  /** The command that starts one instance. Default: the drill's own sample instance. */
   readonly command: string | undefined
   readonly perSecond: number
   readonly faults: readonly ProgramFault[]
@@ -60,7 +60,7 @@ export class HandlerDrill {
   readonly #outcomes = new Map<string, number>()
   readonly #wrong: string[] = []
   #clients: BasicClient[] = []
-  /** From the first `ready` line. */
+  /** The handler to call and its data, from the first `ready` line. */
   #handler: { readonly name: string; readonly data: object } | undefined
   #faults: Promise<void> | undefined
   #counts = { kill: 0, freeze: 0, starts: 0, requests: 0 }
@@ -103,7 +103,10 @@ export class HandlerDrill {
     await waitUntil(() => this.#isReady, { timeoutMs: startMs, intervalMs: 50, signal })
   }
 
-  /** Call it when the cluster has recovered. The history has the runs of the handlers. */
+  /**
+   * Returns the checks of the handlers. Call it when the cluster has recovered. The history has the
+   * runs of the handlers.
+   */
   async checks(): Promise<ReportCheck[]> {
     const { kill, freeze, requests } = this.#counts
     const outcomes = [...this.#outcomes].map(([code, count]) => `${count} ${code}`).join(', ')

@@ -14,7 +14,10 @@ export class OutputPipe {
   readonly #path: string
   readonly #onData: (data: Buffer) => void
   readonly #reader: number
-  /** Also keeps the pipe open while the program has not opened it. */
+  /**
+   * The descriptor through which the drill fills the pipe. It also keeps the pipe open while the
+   * program has not opened it.
+   */
   readonly #filler: number
   readonly #buffer = Buffer.alloc(pipeBytes)
   readonly #timer: NodeJS.Timeout

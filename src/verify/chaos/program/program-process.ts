@@ -42,7 +42,7 @@ export class ProgramProcess {
   exit: ProgramExit | undefined
   /** The end of its standard error. */
   readonly lastErrors: string[] = []
-  /** The last line of its standard error that names an uncaught error. */
+  /** The last line of the program's standard error that names an uncaught error. */
   uncaught: string | undefined
   readonly #exited: Promise<void>
   readonly #child: ChildProcess
@@ -90,12 +90,12 @@ export class ProgramProcess {
     this.#pipe.block()
   }
 
-  /** Stops it with SIGSTOP, or lets it continue. */
+  /** Stops the program with SIGSTOP, or lets it continue. */
   freeze(isFrozen: boolean): void {
     this.#signal(isFrozen ? 'SIGSTOP' : 'SIGCONT')
   }
 
-  /** Ends it with SIGKILL. A line that it has written in part is dropped. */
+  /** Ends the program with SIGKILL. A line that it has written in part is dropped. */
   async crash(): Promise<void> {
     this.#ended ??= this.#release().then(() => true)
     await this.#ended

@@ -50,7 +50,7 @@ const usersPerSet = 2
 const stepMs = 200
 /** With the fault `overlap`, a user gets this many `send` lines at once. */
 const overlappingSends = 3
-/** From `ready` until the output is blocked, and from then until the kill. */
+/** The time from `ready` until the output is blocked, and the time from then until the kill. */
 const lifeMs = 3_000
 const blockedMs = 1_000
 const programStartMs = 15_000
@@ -72,7 +72,7 @@ export class Program {
   readonly #network: FaultyNetwork
   #env: NodeJS.ProcessEnv = {}
   #timer: NodeJS.Timeout | undefined
-  /** Raised when the load ends. */
+  /** The signal that is raised when the load ends. */
   readonly #loaded = new AbortController()
   #killing: Promise<void> | undefined
   #kills = 0
@@ -215,7 +215,10 @@ export class Program {
     if (!signal.aborted) await this.#end(programEndMs)
   }
 
-  /** Call after `finish`. @param faultsMs the beginnings of the faults of the cluster. */
+  /**
+   * Ends the program, and returns its checks. Call it after `finish`. @param faultsMs the
+   * beginnings of the faults of the cluster.
+   */
   async checks(faultsMs: readonly number[]): Promise<ReportCheck[]> {
     const [firstFaultMs] = faultsMs
     const hasEnded = await this.#end(0)
@@ -236,7 +239,10 @@ export class Program {
     return [{ ...ofExit, detail: `${ofExit.detail}. ${note}` }]
   }
 
-  /** For a drill that ends early: only the mistakes that the output of the program has shown. */
+  /**
+   * The checks for a drill that ends early: only the mistakes that the output of the program has
+   * shown.
+   */
   checksSoFar(): ReportCheck[] {
     return [unjudgedProgram, ...(this.#lines?.checkSoFar() ?? [])]
   }

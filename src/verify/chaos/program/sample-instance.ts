@@ -14,7 +14,7 @@ export function sampleCommand(name: string): string {
   return `${variable}=${quoted(name)} exec ${words.map(quoted).join(' ')}`
 }
 
-/** In the process of `sampleCommand`, this is the main function. It ends with its input. */
+/** The main function of the process of `sampleCommand`. The process ends with its input. */
 export async function serveIfSampleInstance(): Promise<void> {
   const { [variable]: name, RINGSET_ROUTERS, RINGSET_CREDENTIAL, RINGSET_INSTANCE } = process.env
   if (name === undefined) return

@@ -17,7 +17,9 @@ interface Order {
   readonly to: string
   /** The run of the program that got the first `send` line. */
   readonly run: number
-  /** `due`: a `send` line is to be written. `awaited`: it has no answer yet. */
+  /**
+   * The state of the order. `due`: a `send` line is to be written. `awaited`: it has no answer yet.
+   */
   state: 'due' | 'awaited' | 'done'
   /** Number of `send` lines. */
   requests: number
@@ -44,7 +46,7 @@ const receiptsKept = 100
  * lines when all earlier ones are answered, so a program that does not read fills no buffer.
  */
 export class UserLines {
-  /** Undefined before the first `ready`. */
+  /** The mode that the program has announced. Undefined before the first `ready`. */
   mode: 'send' | 'send receive' | undefined
   /** Whether the current run of the program has printed `ready`. */
   isReady = false
@@ -54,7 +56,7 @@ export class UserLines {
   readonly #write: (line: string) => void
   readonly #burst: number
   readonly #history: HistoryRecorder | undefined
-  /** By id, in the order of their first `send` lines. */
+  /** The orders by id, in the sequence of their first `send` lines. */
   readonly #orders = new Map<string, Order>()
   /** User → the newest orders. */
   readonly #current = new Map<string, Order[]>()
@@ -96,7 +98,9 @@ export class UserLines {
     return this.#hasRepeatedReceipt || [...this.#orders.values()].every(isOver)
   }
 
-  /** The program has been killed. Its next run gets the unanswered `send` lines again. */
+  /**
+   * Records that the program has been killed. Its next run gets the unanswered `send` lines again.
+   */
   restart(): void {
     this.#run++
     this.isReady = false
@@ -293,7 +297,7 @@ export class UserLines {
     else if (word === 'failed') {
       this.#record(order, 'info', 'send')
       order.state = 'due'
-      // The message is in its place already if only its repetition has failed.
+      // The message is in its place already if only its retry has failed.
       if (order.msgids.length === 0) order.failure = rest.join(' ') || 'no reason'
     } else {
       this.#record(order, 'ok', 'send', msgid)

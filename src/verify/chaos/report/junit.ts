@@ -7,7 +7,10 @@ export const junitFile = 'junit.xml'
 
 interface TestCase {
   readonly name: string
-  /** `error`: undecided. CI systems show a skipped test as a success. */
+  /**
+   * The result of the test case. An undecided check is an `error`, because CI systems show a
+   * skipped test as a success.
+   */
   readonly result: 'pass' | 'failure' | 'error' | 'skipped'
   readonly message: string
   readonly lines: readonly string[]

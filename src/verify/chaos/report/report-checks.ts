@@ -38,7 +38,7 @@ export interface RunFacts {
   readonly reads?: readonly ReadSample[]
   /** Messages per second. Default: that of the scenario. */
   readonly rate?: number
-  /** Default: those of the scenario. */
+  /** The number of users. Default: that of the scenario. */
   readonly users?: number
   /** The cluster was running before the drill, and may have other users. */
   readonly isAttached?: boolean
@@ -108,11 +108,11 @@ export interface RunFacts {
   readonly invalid?: string
   /** From the first message until all faults were repaired. */
   readonly processors: ProcessorUse | null
-  /** From then until the end of the final reads. */
+  /** The CPU use from the repair of all faults until the end of the final reads. */
   readonly processorsAtEnd?: ProcessorUse | null
-  /** The use in a part of the load. */
+  /** The CPU use in a part of the load. */
   processorsDuring?(fromMs: number, untilMs: number): ProcessorUse | null
-  /** False: the calibration found the processors too busy even for its smallest load. */
+  /** False if the calibration found the CPUs too busy even for its smallest load. */
   readonly hasRoom?: boolean
 }
 
@@ -255,7 +255,7 @@ function served(
   }
 }
 
-/** Each text once, with the number of its repetitions. */
+/** Lists each text once, with the number of its occurrences. */
 function distinct(texts: readonly string[]): string[] {
   const times = new Map<string, number>()
   for (const text of texts) times.set(text, (times.get(text) ?? 0) + 1)

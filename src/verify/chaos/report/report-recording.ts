@@ -9,7 +9,7 @@ import { blocksOf, linesOf } from '../observe/file-lines.ts'
 import type { ChaosReport } from './report.ts'
 import { historyFile, hopFolder, logFolder } from './report-folder.ts'
 
-/** Of each check, and of the slowest messages. */
+/** The number of messages that are followed for each check, and among the slowest messages. */
 const journeysPerList = 5
 /** These events are frequent, and say nothing that the faults and hops do not. */
 const routineEvents = ['link_open', 'link_closed', 'signed_in']
@@ -53,7 +53,7 @@ export function journeysOf(report: ChaosReport, recording: Recording): ChaosRepo
   )
 }
 
-/** Name without the extension → path. */
+/** The paths of the files in a folder, by their names without the extension. */
 function filesIn(folder: string, extension: string): Map<string, string> {
   const names = existsSync(folder)
     ? readdirSync(folder).filter(name => name.endsWith(extension))

@@ -46,7 +46,7 @@ interface RunConditions {
   /** Messages per second. */
   readonly rate: number
   readonly users: number
-  /** Processors and memory. */
+  /** CPUs and memory. */
   readonly machine: string
   readonly saturated: boolean
 }

@@ -31,7 +31,7 @@ export class GroupModel {
   #reading = 'members'
   /** The newest msgid at which the group was open to visitors. */
   #visibleTo = 0
-  /** The same before the first join of each user. */
+  /** The value of `#visibleTo` before the first join of each user, by uid. */
   readonly #visitedTo = new Map<string, number>()
 
   constructor(seen: Iterable<GroupEntry>) {

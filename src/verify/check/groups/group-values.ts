@@ -16,11 +16,14 @@ const entry = z.object({
   /** Of a reply: its root, and whether the main timeline shows it too. */
   thread: position.optional(),
   broadcast: z.boolean().optional(),
-  /** Of content that does not move the read cursor of its sender. */
+  /** Set for content that does not move the read cursor of its sender. */
   deferred: z.boolean().optional(),
   /** Of a recall: the msgid of its target. */
   recalls: position.optional(),
-  /** Of an event. `history`, `joining` and `reading`: only if the event sets them. */
+  /**
+   * The action of an event. `history`, `joining` and `reading` are present only if the event sets
+   * them.
+   */
   action: name.optional(),
   uids: z.array(name).optional(),
   owner: z.string().max(1_024).optional(),

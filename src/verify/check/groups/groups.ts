@@ -115,8 +115,8 @@ export class Groups {
 }
 
 /**
- * A device has got each message. A passive one may have got summaries instead, and an unfinished
- * one may lack those after its newest.
+ * Checks that a device has got each message. A passive device may have got summaries instead, and
+ * an unfinished one may lack those after its newest.
  */
 function checkDevice(
   group: Observed,

@@ -27,11 +27,13 @@ export class Side {
   cut = false
   /** Factor by which packets from here take longer than usual. */
   slowFactor = 1
-  /** The bandwidth from here; 0: unlimited. */
+  /** The bandwidth from this side; 0 means unlimited. */
   bytesPerSecond = 0
-  /** When the packets from here have passed the limit of the bandwidth. */
+  /** When the packets from this side have passed the limit of the bandwidth. */
   freeAtMs = 0
-  /** Defined once the connection has had a limit. Only then the bytes are counted. */
+  /**
+   * The window of the link, once the connection has had a limit. Only then are the bytes counted.
+   */
   window: LinkWindow | undefined
   sentBytes = 0
   /** When the newest packet from here arrives. */

@@ -25,7 +25,7 @@ const firstRedialMs = 20
 const lastRedialMs = 1_000
 const pingMs = 1_000
 const waitingMax = 1_024
-/** Of the probes of a `LinkWindow`, and of their answers. */
+/** The header of the probes of a `LinkWindow`, and of their answers. */
 const probeHeader = { sequence: 1 }
 
 /**
@@ -143,7 +143,7 @@ export class SimNetwork {
 
   // Sending
 
-  /** As `RoleEnv.windowBytes`. A link that never had a limit needs no window. */
+  /** Simulates `RoleEnv.windowBytes`. A link that never had a limit needs no window. */
   windowBytes(from: SimProcess, to: EndpointId): number {
     const home = this.#homes.get(to)
     const side = home && this.#side(from, home)
@@ -154,7 +154,7 @@ export class SimNetwork {
     return side?.window?.bytes ?? Number.POSITIVE_INFINITY
   }
 
-  /** As `PeerNetwork.queueMs`. */
+  /** Simulates `PeerNetwork.queueMs`. */
   queueMs(from: SimProcess, to: EndpointId): number {
     const home = this.#homes.get(to)
     const side = home && this.#side(from, home)

@@ -334,7 +334,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     }
   }
 
-  /** As `RoleEnv.windowBytes`. */
+  /** Simulates `RoleEnv.windowBytes`. */
   windowBytes(to: EndpointId): number {
     return this.world.network.windowBytes(this, to)
   }

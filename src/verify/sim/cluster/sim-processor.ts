@@ -2,15 +2,18 @@ import type { Prng } from '@ringset/core/base/prng.ts'
 import { RecurringLag } from '@ringset/core/base/retry/recurring-lag.ts'
 import type { Kernel } from '../kernel.ts'
 
-/** The processor time of an event, such as a packet or a tick. */
+/** The CPU time of an event, such as a packet or a tick. */
 const eventMs = 0.1
-/** The mean processor time that a process needs before it reacts. */
+/** The mean CPU time that a process needs before it reacts. */
 const reactionMs = 4
 /** A share of the turns also collect garbage or compile code, for this mean time. */
 const longTurns = { share: 0.03, meanMs: 40 }
-/** It stays below the timeout of the simulated links, which the real ones extend by the lag. */
+/**
+ * The longest wait of an event. It stays below the timeout of the simulated links, which the real
+ * links extend by the lag.
+ */
 const waitMaxMs = 2_500
-/** The time for which a process keeps the processor. */
+/** The time for which a process keeps the CPU. */
 const sliceMs = 3
 
 /**
@@ -18,7 +21,7 @@ const sliceMs = 3
  * events wait for a time that grows with the work of the last slice.
  */
 export class SimProcessor {
-  /** 1: events take no time. */
+  /** The share of one core that the process gets. At 1, events take no time. */
   share = 1
   readonly #kernel: Kernel
   readonly #random: Prng
@@ -28,7 +31,7 @@ export class SimProcessor {
   #runsUntilMs = 0
   #isWaiting = false
 
-  /** @param onFree the process has the processor again. */
+  /** @param onFree the process has the CPU again. */
   constructor(kernel: Kernel, random: Prng, onFree: () => void) {
     this.#kernel = kernel
     this.#random = random
@@ -52,7 +55,7 @@ export class SimProcessor {
     return this.#lag.lagMs(this.#kernel.nowMs())
   }
 
-  /** A new process has seen no delay. */
+  /** Forgets the lag, because a new process has seen no delay. */
   restarted(): void {
     this.#lag = new RecurringLag()
   }

@@ -13,7 +13,7 @@ import { atArbiter } from './slot-operations.ts'
 /**
  * Performs the next step of replacing a replica by a new one, as `ringset router` and `ringset
  * arbiter` do: add it to the routing table, to its group as a learner, then as a voter; then remove
- * another one from the group and the table. Steps that fail are repeated.
+ * another one from the group and the table. Steps that fail are retried.
  */
 export function addReplica(world: World, random: Prng): void {
   const { topology, memberWatch } = world

@@ -36,7 +36,7 @@ export class SetRollback {
   readonly #world: World
   readonly #random: Prng
   readonly #nodes: readonly SimProcess[]
-  /** Restores the snapshots; empty until they are taken. */
+  /** The functions that restore the snapshots; empty until the snapshots are taken. */
   #restores: (() => void)[] = []
   /** Session → the newest msgid in the snapshots, and after the rollback in any copy. */
   readonly #kept = new Map<string, number>()
@@ -128,7 +128,10 @@ export class SetRollback {
     kernel.runUntil(kernel.nowMs() + lostMs)
   }
 
-  /** Each message that the isolated set has acknowledged must be in the history of its session. */
+  /**
+   * Checks that each message that the isolated set has acknowledged is in the history of its
+   * session.
+   */
   check(): void {
     const view = this.#view()
     for (const { session, message } of this.#diverged) {

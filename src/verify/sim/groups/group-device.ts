@@ -48,7 +48,9 @@ export interface GroupPlan {
   readonly uids: readonly string[]
   /** Creates all groups, and stays a member. */
   readonly founder: string
-  /** Is not among `uids`, and has a device only in a world with `guests`. */
+  /**
+   * The uid of the guest, who is not among `uids`, and has a device only in a world with `guests`.
+   */
   readonly guest: string
   /** User and session → the highest read cursor that was requested, and that was acknowledged. */
   readonly cursors: Map<string, { asked: number; stored: number }>

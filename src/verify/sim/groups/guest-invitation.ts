@@ -12,7 +12,7 @@ import type { GroupContext, GroupPlan } from './group-device.ts'
 const attemptMs = 1_000
 
 /**
- * Makes a user a guest of the first group, as the server API does. Each step is repeated at random
+ * Makes a user a guest of the first group, as the server API does. Each step is retried at random
  * nodes while the workload runs.
  * @param onGuest is called at most once, when the user has become a guest.
  */

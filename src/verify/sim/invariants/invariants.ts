@@ -95,7 +95,10 @@ export class Invariants {
     this.judged++
   }
 
-  /** All replicas of a group have gone back in time, so it uses its terms and indexes again. */
+  /**
+   * Forgets a group whose replicas have all gone back in time, because it uses its terms and
+   * indexes again.
+   */
   forget(group: string): void {
     for (const key of this.#leaders.keys())
       if (key.startsWith(`${group} `)) this.#leaders.delete(key)

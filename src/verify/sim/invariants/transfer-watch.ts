@@ -14,10 +14,10 @@ const repeatedBytesFree = 4_096
 
 /**
  * Checks that slowness stretches transfers, but does not repeat or cancel them (ADR 249). Only for
- * worlds with `scarce`: after a crash or a cut, repetitions are necessary.
+ * worlds with `scarce`: after a crash or a cut, retries are necessary.
  */
 export class TransferWatch {
-  /** The bytes of the items that were sent for the first time, and of their repetitions. */
+  /** The bytes of the items that were sent for the first time, and of their retries. */
   readonly bytes: Record<Transfer, { first: number; repeated: number }> = {
     snapshots: { first: 0, repeated: 0 },
     logs: { first: 0, repeated: 0 },
@@ -29,7 +29,7 @@ export class TransferWatch {
   raft(group: string, message: RaftMessage): void {
     const follower = `${group} ${message.to}`
     if (message.type === 'snapshot' && message.data.length > 0) {
-      // The number of the stream is no part of the key, so that a new start counts as a repetition.
+      // The number of the stream is no part of the key, so that a new start counts as a retry.
       this.#count('snapshots', `${follower} ${message.chunk}`, message.data.length)
     } else if (message.type === 'append') {
       for (const { index, term, data } of message.entries) {
@@ -58,7 +58,7 @@ export class TransferWatch {
     }
   }
 
-  /** Call it at the end of the run. */
+  /** Fails if a transfer has sent too many bytes again. Call it at the end of the run. */
   check(): void {
     for (const [transfer, { first, repeated }] of Object.entries(this.bytes)) {
       if (repeated <= repeatedShareMax * first + repeatedBytesFree) continue

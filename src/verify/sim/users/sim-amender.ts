@@ -72,7 +72,7 @@ interface Running {
 /**
  * Users who edit, recall, react and block, and a model of what each of them must then read. They
  * send their requests to logics, as a gateway does. Each conversation has one request at a time,
- * which is repeated until it succeeds.
+ * which is retried until it succeeds.
  */
 export class SimAmender implements Role {
   working = true

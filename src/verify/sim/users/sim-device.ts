@@ -141,7 +141,7 @@ export class SimDevice implements ClientEnd {
     return this.#unfinished
   }
 
-  /** Undefined while the application does not run. */
+  /** The client of the device. Undefined while the application does not run. */
   get core(): ClientCore | undefined {
     return this.#core
   }

@@ -86,7 +86,7 @@ export class SimHandlers {
   /** Whether a request has been answered that began after the faults. */
   #isServed = false
 
-  /** @param firstIndex of its processes. */
+  /** @param firstIndex the index of the first of its processes. */
   constructor(world: Context, firstIndex: number) {
     this.#world = world
     this.#random = new Prng(world.seed, 'handlers')

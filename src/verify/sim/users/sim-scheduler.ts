@@ -22,7 +22,7 @@ interface Round {
   readonly session: string
   readonly owner: string
   readonly permit: number
-  /** The msgids that its attempts were answered with. */
+  /** The msgids that the attempts of the round were answered with. */
   readonly acknowledged: Set<number>
 }
 
@@ -37,7 +37,7 @@ export class SimScheduler extends RouteRole {
   isBusy = false
   readonly #world: SimContext
   readonly #env: RoleEnv
-  /** By session: the newest msgid after the last round. */
+  /** The newest msgid after the last round, by session. */
   readonly #latest = new Map<string, number>()
   #retries: (() => void)[] = []
   #nextAtMs = 0
@@ -77,7 +77,7 @@ export class SimScheduler extends RouteRole {
     })
   }
 
-  /** @param mayWait it may begin later, so that other requests overtake it. */
+  /** @param mayWait the attempt may begin later, so that other requests overtake it. */
   #attempt(round: Round, done: () => void, mayWait = false): void {
     if (mayWait && this.#env.random.below(4) > 0) {
       this.#retries.push(() => this.#attempt(round, done))
@@ -133,7 +133,7 @@ export class SimScheduler extends RouteRole {
     })
   }
 
-  /** Repeats a request until it succeeds. */
+  /** Retries a request until it succeeds. */
   #insist<K extends RequestKind>(
     key: string,
     kind: K,

@@ -37,7 +37,7 @@ interface Feature {
 /** A user gives up after this time. */
 const timeoutMs = 10_000
 const fileBytes = 16 * 1_024
-/** The check of a password takes a third of a second of processor time. */
+/** The check of a password takes a third of a second of CPU time. */
 const passwordRateShare = 0.25
 /** Results that are read again at the end. A longer drill keeps the newest ones. */
 const keptMax = 300

@@ -30,7 +30,7 @@ import { UnsentWork } from './unsent/unsent-work.ts'
 
 /** Users whose presence is watched: those of the newest conversations. */
 const maxWatched = 100
-/** The limit of the cluster, which also includes the people of open dialogs. */
+/** The limit of the cluster for watched users, which also includes the people of open dialogs. */
 const maxWatchedInAll = 200
 
 /** Everything that the page shows for a signed-in user. */
@@ -71,7 +71,7 @@ export class Chat {
   )
   /** The people of each open dialog that shows who is online. */
   readonly shownPeople = signal<readonly (readonly string[])[]>([])
-  /** By session: when this page has learned of the user's last message, for slow mode. */
+  /** When this page has learned of the user's last message in each session, for slow mode. */
   readonly wroteAtMs = signal<ReadonlyMap<string, number>>(new Map())
   /** Where the user has left conversations and threads, unless that was their end. */
   readonly positions = new Map<string, ScrollPosition>()

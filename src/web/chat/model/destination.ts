@@ -56,7 +56,9 @@ export function parsePath(address: string): Destination | undefined {
   }
 }
 
-/** Undefined for an invalid name. A room gets a key of the same form. */
+/**
+ * The session of a destination; undefined for an invalid name. A room gets a key of the same form.
+ */
 export function sessionOf(uid: string, { kind, name }: Destination): string | undefined {
   try {
     if (kind === 'user') return p2pSession(uid, name)

@@ -12,7 +12,7 @@ import { inSections, sectionOf } from './sections.ts'
 
 /** The list shows this number of conversations, and as many more on each request. */
 const shownStep = 50
-/** In sections, it also shows this number of starred conversations and groups. */
+/** In sections, the list also shows this number of starred conversations and groups. */
 const namedMax = 500
 
 export type Folder = 'chats' | 'requests' | 'archived'

@@ -38,7 +38,7 @@ export interface Unreached {
   /** The uids of those among them who are not members. */
   readonly outsiders: readonly string[]
   readonly isOfEdit: boolean
-  /** Of the message. */
+  /** The text of the message. */
   readonly text: string
 }
 

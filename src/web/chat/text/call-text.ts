@@ -3,7 +3,10 @@ import { t } from '../language/language.ts'
 
 type Shown = Pick<Message, 'content'> & { readonly isNotice?: boolean }
 
-/** Of a notice about a call: `started`, `answered`, `ended`, `missed`, or `leg.` and a step. */
+/**
+ * The step that a notice about a call reports: `started`, `answered`, `ended`, `missed`, or `leg.`
+ * and a step.
+ */
 export function callStepOf({ isNotice, content }: Shown): string | undefined {
   return isNotice ? /^ringset\.call\.(.+)/.exec(content.customType ?? '')?.[1] : undefined
 }

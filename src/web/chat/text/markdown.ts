@@ -12,9 +12,9 @@ interface Link {
   readonly kind: 'link'
   readonly text: string
   readonly href: string
-  /** Set if the text does not show it. */
+  /** The host of the link, if the text does not show it. */
   readonly host?: string | undefined
-  /** As it is written. Set if the text is not the address. */
+  /** The address as it is written, if the text is not the address. */
   readonly address?: string
 }
 

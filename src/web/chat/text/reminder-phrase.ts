@@ -10,7 +10,7 @@ const isChinese = (text: string): boolean => /[\p{sc=Han}]/u.test(text)
 
 /** What follows `/remind`. */
 export interface ReminderPhrase {
-  /** Undefined if the phrase has no single time. */
+  /** The time that the phrase names. Undefined if it has no single time. */
   readonly atMs: number | undefined
   readonly text: string
 }

@@ -42,7 +42,7 @@ function actionOf(event: KeyboardEvent, props: SectionProps): (() => void) | und
   return () => showView({ kind: 'search', words: '' })
 }
 
-/** It cannot be undone, so the user sees its extent first. */
+/** Marks everything as read. This cannot be undone, so the user sees its extent first. */
 export function markAllRead({ client, catchUp, conversations, notices }: Chat): void {
   const stops = catchUp.stops.peek()
   if (stops.length === 0 && conversations.isComplete.peek()) {

@@ -89,7 +89,7 @@ export async function read<Name extends keyof Reads>(
   })
 }
 
-/** Is not repeated: after UNREACHABLE, the audit log shows whether it has arrived. */
+/** Is not retried: after UNREACHABLE, the audit log shows whether it has arrived. */
 export function write<Name extends keyof Writes>(
   call: Name,
   body: Writes[Name][0]

@@ -14,11 +14,11 @@ export interface ChartProps {
   readonly atMs: readonly number[]
   readonly series: readonly Series[]
   readonly format: (value: number) => string
-  /** For the legend, if it has room for more digits than the axis. */
+  /** Formats a value for the legend, if that has room for more digits than the axis. */
   readonly formatExactly?: (value: number) => string
-  /** Each point is a day in UTC. */
+  /** Whether each point is a day in UTC. */
   readonly isDaily?: boolean
-  /** The values are numbers of bytes. */
+  /** Whether the values are numbers of bytes. */
   readonly isSize?: boolean
   /** The period that is shown. */
   readonly fromMs: number

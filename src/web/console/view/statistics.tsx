@@ -19,7 +19,7 @@ type Figure = Exclude<keyof Statistics['days'][number], 'date' | 'isPartial'>
 interface Panel extends Pick<ChartProps, 'format' | 'leastMax' | 'formatExactly' | 'isSize'> {
   readonly title: string
   readonly note: string
-  /** Figure → label. */
+  /** The label of each figure that has a line. */
   readonly lines: Partial<Record<Figure, string>>
 }
 

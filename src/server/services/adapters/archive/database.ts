@@ -6,7 +6,7 @@ export interface DatabaseOptions {
   readonly url?: string | undefined
   readonly urlFile?: string | undefined
   readonly schema: string
-  /** Time limit of a statement, and of the wait for a connection. */
+  /** Timeout of a statement, and of the wait for a connection. */
   readonly timeoutMs: number
   /** Default: `connectionsMax`. */
   readonly connections?: number

@@ -28,7 +28,7 @@ import {
 const { edit, recall, reaction, unreaction } = messageKinds
 const rewrittenRows = 200
 
-/** Adds the messages that are new, and applies them to earlier ones. A repetition has no effect. */
+/** Adds the messages that are new, and applies them to earlier ones. A retry has no effect. */
 export async function storeMessages(sql: Sql, rows: readonly Decoded[]): Promise<void> {
   await putRows(
     sql,

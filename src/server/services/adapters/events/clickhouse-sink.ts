@@ -66,7 +66,7 @@ export class ClickHouseSink implements Sink {
     }
   }
 
-  /** Asks first, because the user may lack the right to create tables. */
+  /** Asks first, because the user may lack the permission to create tables. */
   async #ensureTable(table: string, columns: string): Promise<void> {
     const exists = await this.#query(`EXISTS TABLE ${table}`, /^[01]$/)
     if (exists === '0') await this.#query(`CREATE TABLE IF NOT EXISTS ${table} ${columns}`, /^$/)

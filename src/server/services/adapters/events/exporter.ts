@@ -65,7 +65,7 @@ export class Exporter {
     for (const lane of this.#errors.keys()) void this.#runLane(lane)
   }
 
-  /** A batch in progress is not confirmed, so the next exporter repeats it. */
+  /** A batch in progress is not confirmed, so the next exporter retries it. */
   stop(): void {
     this.#stop.abort()
   }

@@ -80,7 +80,7 @@ export class JournalReader {
     }
   }
 
-  /** Repeats a request to the sets until the answers cover all slots. */
+  /** Retries a request to the sets until the answers cover all slots. */
   async #inOwners<Answer extends { readonly slots: readonly number[] }>(
     positions: readonly SlotPosition[],
     ask: (setId: string, positions: SlotPosition[]) => Promise<Answer>

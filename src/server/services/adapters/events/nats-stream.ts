@@ -1,6 +1,6 @@
 import type { StreamInfo } from '@nats-io/jetstream'
 
-/** An exporter repeats a batch within this time, unless NATS is down for longer. */
+/** An exporter retries a batch within this time, unless NATS is down for longer. */
 const duplicateWindowMinMs = 60_000
 
 /** Why a stream cannot take any event, or would confirm and drop it. */

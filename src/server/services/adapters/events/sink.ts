@@ -19,7 +19,7 @@ export interface Delivery {
   readonly outcomes: readonly EventOutcome[]
 }
 
-/** The driver for one kind of receiver. Its calls settle within the time limit of the sink. */
+/** The driver for one kind of receiver. Its calls settle within the timeout of the sink. */
 export interface Sink {
   /**
    * Resolves when the receiver has stored the events that concern it, with their number. The events

@@ -22,7 +22,10 @@ const checkMs = { up: 5_000, down: 1_000, timeout: 2_000 } as const
 
 /** Runs requests by signed POSTs to one HTTP endpoint (ADR 335). It follows no redirect. */
 export class HttpHandler {
-  /** False while no connection can be opened, or the secrets cannot be read. */
+  /**
+   * Whether the endpoint can get requests. False while no connection can be opened, or the secrets
+   * cannot be read.
+   */
   isUp = false
   readonly #endpoint: HandlerEndpoint
   readonly #client: HttpClient
@@ -52,7 +55,10 @@ export class HttpHandler {
     )
   }
 
-  /** Never rejects. Like any handler, it may run beyond the deadline of its request. */
+  /**
+   * Sends a request to the endpoint, and never rejects. Like any handler, the endpoint may run
+   * beyond the deadline of its request.
+   */
   async run(request: Handle): Promise<RunResult> {
     if (!this.isUp) return plainResult('busy', 'full')
     const body = bodyOf(request)
@@ -109,7 +115,7 @@ export class HttpHandler {
   }
 }
 
-/** Equal for all attempts of one request, also through other gateways. */
+/** The id of a request, equal for all its attempts, also through other gateways. */
 function idOf({ uid, name, mode, id }: Handle): string {
   const identity = JSON.stringify([uid, name, mode === 'keyed', id])
   return createHash('sha256').update(identity).digest('base64url')

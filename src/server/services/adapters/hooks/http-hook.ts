@@ -11,7 +11,7 @@ const answerBytes = 2 * 1024 * 1024
 /** Above each `hook.timeoutMs`, which ends a call by its signal. */
 const timeoutMs = 5_000
 
-/** Asks a hook by a signed POST. It neither repeats a request nor follows a redirect. */
+/** Asks a hook by a signed POST. It neither retries a request nor follows a redirect. */
 export class HttpHook {
   readonly #url: URL
   readonly #client = new HttpClient()

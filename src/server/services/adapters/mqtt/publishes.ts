@@ -122,7 +122,7 @@ export class Publishes {
   }
 
   /**
-   * Only MQTT 5 can refuse a message, and only with QoS 1. A client does not repeat a refused
+   * Only MQTT 5 can refuse a message, and only with QoS 1. A client does not retry a refused
    * message, so a temporary error or an unknown outcome also ends the connection.
    */
   #acknowledge(): void {

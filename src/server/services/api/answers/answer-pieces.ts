@@ -17,7 +17,7 @@ export interface AnswerFormat {
 interface Part {
   readonly field: DescField
   readonly value: unknown
-  /** Its place among the parts of its field, and among all parts. */
+  /** The place of this part among the parts of its field, and among all parts. */
   readonly isFirst: boolean
   readonly isLast: boolean
   readonly opens: boolean

@@ -24,7 +24,7 @@ interface OfGuest {
 
 const withGroups = ({ uid, groups }: OfGuest): string[] => [uid, ...groups]
 
-/** For the audit log, which also describes requests that are refused. */
+/** The expiry as text for the audit log, which also describes requests that are refused. */
 function untilText(untilMs: number): string {
   if (untilMs === 0) return 'without an expiry'
   return `until ${new Date(untilMs).toJSON() ?? 'an invalid time'}`

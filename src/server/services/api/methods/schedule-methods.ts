@@ -3,7 +3,10 @@ import { checkUid, namesOfSession } from '@ringset/core/protocol/session.ts'
 import { Schedule, type Visibility } from '../../features/schedule/schedule.ts'
 import { type Call, type Methods, namesAt, oneOf, ownsSession, sessionAt } from '../method.ts'
 
-/** Each retry of a call with an `Idempotency-Key` has the same id, at any server. */
+/**
+ * The id of a new item. Each retry of a call with an `Idempotency-Key` has the same id, at any
+ * server.
+ */
 function newId({ idempotency }: Call): string {
   const seed = idempotency?.contentId ?? randomBytes(16)
   return createHash('sha256').update(seed).digest('hex').slice(0, 24)

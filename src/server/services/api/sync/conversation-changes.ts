@@ -39,7 +39,7 @@ export class ConversationChanges {
   readonly #changed = new Set<string>()
   /** The conversations of the messages of the present answer. */
   readonly #inAnswer = new Set<string>()
-  /** By `MSGID SESSION`: the msgid up to which an `update` of this answer has all changes. */
+  /** The msgid up to which an `update` of this answer has all changes, by `MSGID SESSION`. */
   readonly #versions = new Map<string, number>()
   readonly #remembered = new Map<string, Remembered>()
   #isOutdated = false
@@ -160,7 +160,7 @@ export class ConversationChanges {
     }
   }
 
-  /** No event if the client has this state. */
+  /** The events for the state of a conversation; none if the client has this state. */
   #eventsOf(session: string, listed: Listed | undefined): SyncEvent[] {
     const known = this.#remembered.get(session)
     const peerDeliveredTo = Math.max(

@@ -40,7 +40,7 @@ export class DeviceStates {
   #watch: readonly string[] | undefined
   readonly #online = new Set<string>()
   #isPresenceDue = false
-  /** By `UID SESSION`. */
+  /** The events about typing, by `UID SESSION`. */
   readonly #typing = new Map<string, SyncEvent>()
   #answers = 0
 

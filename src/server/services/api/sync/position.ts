@@ -14,7 +14,7 @@ export interface Position {
   readonly cursors: ReadonlyMap<string, number>
   /** The state that the cursors continue; undefined in the positions of version 2.0.0. */
   readonly basis: Basis | undefined
-  /** Undefined unless the call had `include`. */
+  /** The position in the events of `include`. Undefined unless the call had `include`. */
   readonly states?: StatesPosition | undefined
 }
 

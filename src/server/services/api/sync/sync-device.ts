@@ -97,7 +97,7 @@ export class SyncDevice {
   readonly #issuer: number
   readonly #inbox: Inbox
   readonly #core: ClientCore
-  /** Undefined unless the client has asked for further events. */
+  /** The source of the events of `include`. Undefined unless the client has asked for them. */
   readonly #states: DeviceStates | undefined
   #wishes: Wishes
   #isTakenOver = false

@@ -53,8 +53,8 @@ export interface SyncCall {
   /** The token or the key of the call. */
   readonly secret: string
   /**
-   * A call with a key has this. `issue` makes a connect token, and `verify` rejects when the key
-   * has ended.
+   * The functions of the API key, if the call has one. `issue` makes a connect token, and `verify`
+   * rejects when the key has ended.
    */
   readonly key?: { issue(): string; verify(): Promise<unknown> }
   readonly connection: SyncConnection

@@ -11,7 +11,7 @@ import { eventAt, type SyncEvent } from './events.ts'
 const profileInterval = { minMs: 15_000, perUserMs: 1_500 } as const
 
 interface Watched {
-  /** Undefined before the first successful read. */
+  /** The profile as it was last read. Undefined before the first successful read. */
   read?: { readonly profile: Profile | undefined; readonly checksum: number }
   /** The checksum of the profile that the client has. */
   given?: number | undefined

@@ -150,7 +150,7 @@ function addManagement(
 }
 
 function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
-  // Like Slack, it ignores the media type: `curl -d` sends JSON as a form.
+  // Like Slack, this route ignores the media type: `curl -d` sends JSON as a form.
   routes.app.removeAllContentTypeParsers()
   routes.app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
   routes.add(

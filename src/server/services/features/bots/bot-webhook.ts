@@ -33,7 +33,7 @@ const retryMs = { min: 500, max: 10_000 } as const
 const concurrency = 8
 const eventBytes = 96 * 1024
 const commandCharacters = 4_000
-/** The receiver refuses this event, and a repetition would not help. */
+/** The receiver refuses this event, and a retry would not help. */
 const skippingStatuses = [400, 413, 422]
 
 const blankSync = { share: 0, cursors: [], fromNewest: false, position: undefined, skip: 0 }

@@ -95,7 +95,7 @@ export class Bots {
     await this.update(uid, change).catch(ignoring('ACCOUNT_NOT_FOUND'))
   }
 
-  /** The record is deleted last, so that a failed call can be repeated. */
+  /** The record is deleted last, so that a failed call can be retried. */
   async delete(uid: string): Promise<void> {
     const { asBackend, directory, records } = this.#context
     await this.update(uid, { newKey: true, webhookUrl: '', isTrusted: false })

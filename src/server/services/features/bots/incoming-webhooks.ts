@@ -55,7 +55,10 @@ export class IncomingWebhooks {
     )
   }
 
-  /** Like the other calls of admins, it rejects with FORBIDDEN and OUTSIDE_TENANT. */
+  /**
+   * Lists the incoming webhooks of a group. Like the other calls of admins, it rejects with
+   * FORBIDDEN and OUTSIDE_TENANT.
+   */
   async list(admin: string, group: string) {
     await this.#requireAdmin(admin, group)
     const { items } = await this.#webhooks.list(group)
@@ -187,7 +190,7 @@ export class IncomingWebhooks {
   }
 
   /**
-   * The member with whose rights the webhook posts: its creator, or the admin who has taken it
+   * The member with whose permissions the webhook posts: its creator, or the admin who has taken it
    * over. Undefined while it is suspended. It stores what has changed (ADR 207).
    */
   async #managerOf({ owner: group, key, value, version }: Item<StoredWebhook>) {

@@ -102,8 +102,8 @@ export class Streams {
   }
 
   /**
-   * Adds a piece; a repetition has no effect. Returns the message after the last piece. Rejects
-   * with IDEMPOTENCY_KEY_REUSED, STREAM_ENDED, BAD_REQUEST, BODY_TOO_LARGE, and the refusals of a
+   * Adds a piece; a retry has no effect. Returns the message after the last piece. Rejects with
+   * IDEMPOTENCY_KEY_REUSED, STREAM_ENDED, BAD_REQUEST, BODY_TOO_LARGE, and the refusals of a
    * message.
    * @param onSignal gets the number of members to whom the piece is sent.
    */

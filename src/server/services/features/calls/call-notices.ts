@@ -86,7 +86,7 @@ export function noticesOf(call: StoredCall): Notice[] {
   return [...notices, { ...last, uncounted: notices.length > 0 }]
 }
 
-/** For the notices that follow the erasure of the user. */
+/** The call without its telephone numbers, for the notices that follow the erasure of the user. */
 export function withoutNumbers(call: StoredCall): StoredCall {
   const number = '[erased]'
   if (!isDialOut(call)) return { ...call, number }

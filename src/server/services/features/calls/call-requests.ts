@@ -3,7 +3,7 @@ import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import { mediaState } from '@ringset/core/protocol/records/call-records.ts'
 import { z } from 'zod'
 
-/** E.164. */
+/** A telephone number in the format E.164. */
 export const phoneNumber = /^\+[1-9]\d{6,14}$/
 
 const place = z.string().max(hardLimits.sessionBytes).describe('A session, or `room/NAME`.')

@@ -30,7 +30,7 @@ const isSettled = (call: StoredCall): boolean =>
 
 /**
  * Stores the call of each place, and carries out the effects of its changes: messages, and the end
- * of media connections. The record is also a task, which repeats these after a crash.
+ * of media connections. The record is also a task, which retries these after a crash.
  */
 export class CallStore {
   readonly access: CallAccess
@@ -217,7 +217,7 @@ export class CallStore {
       call.kind === 'phone' &&
       this.nowMs() - call.startedAtMs > this.#context.config.calls.phone.maxDurationMs
     if (isTooLong) await this.apply(place, { type: 'end', id, reason: 'stopped' })
-    // These may wait for a server that is down. The next run repeats them.
+    // These may wait for a server that is down. The next run retries them.
     void Promise.allSettled([
       this.#removeSignedOut(place, call, hasEnded),
       this.#silenceIfRefused(place, call),

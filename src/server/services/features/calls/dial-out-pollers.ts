@@ -112,7 +112,9 @@ export class DialOutPollers {
     return new Map(answered.map((leg, i) => [leg, mixed ? { isMixed: mixed[i] } : { end: 'lost' }]))
   }
 
-  /** Only this uses the link of a leg after the dialing. */
+  /**
+   * Asks the media server about a leg. Only this method uses the link of a leg after the dialing.
+   */
   async #ask(
     call: DialOut,
     leg: number,
@@ -127,7 +129,10 @@ export class DialOutPollers {
     return { isPickedUp, ...(end && { end }) }
   }
 
-  /** Another call has replaced the record, possibly while this one was still being dialed. */
+  /**
+   * Hangs up a call whose record another call has replaced, possibly while this one was still being
+   * dialed.
+   */
   async #hangUp(call: DialOut): Promise<void> {
     const unrevoked = call.dialOut.telephones.map((_, leg) => `${leg}`)
     await this.#store
@@ -148,5 +153,5 @@ export class DialOutPollers {
   }
 }
 
-/** Its timer does not keep a stopped node running. */
+/** Waits with a timer that does not keep a stopped node running. */
 const idle = (delayMs: number) => new Promise(resolve => void setTimeout(resolve, delayMs).unref())

@@ -115,7 +115,7 @@ function endOf(telephone: Telephone, report: LegReport, atMs: number): EndReason
   return atMs - telephone.answeredAtMs >= mixingMs ? 'failed' : undefined
 }
 
-/** The second answer is that of the call. */
+/** Records that a leg has answered. The call counts as answered when its second leg answers. */
 function answerLeg(call: DialOut, leg: number, atMs: number): DialOut {
   const isSecond = call.dialOut.telephones.some(({ answeredAtMs }) => answeredAtMs !== undefined)
   return {

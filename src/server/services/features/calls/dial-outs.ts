@@ -22,7 +22,10 @@ export interface DialRequest {
   readonly numbers: readonly string[]
   readonly ringMs: number
   readonly limitMs: number
-  /** `id` is the same in each retry, and `contentId` also depends on the request. */
+  /**
+   * The ids of the request. `id` is the same in each retry, and `contentId` also depends on the
+   * request.
+   */
   readonly idempotency: { readonly id: string; readonly contentId: string }
 }
 
@@ -65,7 +68,7 @@ export class DialOuts {
     return { id, place: place.id, limitAtMs }
   }
 
-  /** The calls continue: their tasks take them over. */
+  /** Stops the polling. The calls continue: their tasks take them over. */
   close(): void {
     this.#pollers.close()
   }

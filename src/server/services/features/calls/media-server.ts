@@ -65,13 +65,13 @@ export interface MediaServer {
   /** Completes `dialIntoMixer`. */
   mix(link: MediaLink, handle: number, answer: string): Promise<void>
   /**
-   * For links of one room: whether the mixer is connected to each telephone. Undefined if the mixer
+   * Whether the mixer is connected to each telephone, for links of one room. Undefined if the mixer
    * does not exist. This is no use of the links, so it does not postpone their end.
    */
   areMixed(links: readonly MediaLink[]): Promise<boolean[] | undefined>
   /** A link ends a minute after the last call for it. */
   keep(link: MediaLink): Promise<void>
-  /** These three ignore what does not exist. */
+  /** `close`, `closeRoom` and `closeMixer` ignore what does not exist. */
   close(link: MediaLink): Promise<void>
   closeRoom(room: string): Promise<void>
   closeMixer(room: string): Promise<void>

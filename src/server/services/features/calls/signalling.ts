@@ -20,7 +20,7 @@ import { turnCredentials } from './turn-credentials.ts'
 /** For each user, at each entry point. */
 export const signallingLimits = { startsPerMinute: 12, chunksPerMinute: 600 } as const
 
-/** The requests of devices about calls. All can be repeated. */
+/** The requests of devices about calls. All can be retried. */
 export class Signalling {
   readonly #store: CallStore
   readonly #activeCalls: ActiveCalls

@@ -46,7 +46,7 @@ export class FileQuota {
     })
   }
 
-  /** A repetition has no effect. */
+  /** Releases the quota that a file uses. A retry has no effect. */
   async release(uid: string, id: string): Promise<void> {
     await compareAndSet(async () => {
       const [own, usage] = await Promise.all([this.ownFiles.get(uid, id), this.#usage.get(uid)])

@@ -58,7 +58,7 @@ export interface Upload {
 const uploadLimits = { uploads: 256, uploadsPerUser: 8 } as const
 /** The upload of a file must begin within this time. */
 const reservationMs = 120_000
-/** An upload has certainly ended this long after its time limit. */
+/** An upload has certainly ended this long after its timeout. */
 const uploadMarginMs = 120_000
 
 /**
@@ -227,7 +227,7 @@ export class Files {
     return answer?.messages[0]?.header?.files?.includes(id) === true
   }
 
-  /** Only to spare a useless upload: the home checks the right to post with the message. */
+  /** Only to spare a useless upload: the home checks the permission to post with the message. */
   async #checkMember(uid: string, session: string): Promise<void> {
     const parts = parseSession(session)
     if (parts.type === 'p2p' && parts.members.includes(uid)) return

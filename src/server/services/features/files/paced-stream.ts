@@ -3,7 +3,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 
 export interface Pace {
   readonly minBytesPerSecond: number
-  /** Time limit of the whole upload or download. */
+  /** Timeout of the whole upload or download. */
   readonly totalMs?: number
   /** Called at the start, and then at least once in each window while it lives. */
   onProgress(): void

@@ -12,13 +12,13 @@ type S3Settings = ClusterConfig['files']['s3']
 const silenceMs = 60_000
 /** More than a piece of a file for a backup. */
 const answerBytesMax = 2 * 1024 * 1024
-/** Pauses before the repetitions of a request without content. */
+/** Pauses before the retries of a request without content. */
 const backoff = { retries: 3, minTimeout: 70, factor: 4, randomize: true } as const
 const temporary = { retryAfterMs: 500 }
 
 /**
  * Files in a bucket of an S3-compatible store. Devices download from it directly. The content of an
- * upload is not kept, so after a temporary failure `retryAfterMs` asks its sender to repeat it.
+ * upload is not kept, so after a temporary failure `retryAfterMs` asks its sender to retry it.
  */
 export class S3Store implements RawStore {
   readonly location: string

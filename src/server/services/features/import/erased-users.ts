@@ -5,7 +5,7 @@ import type { ServiceContext } from '../../foundation/context/context.ts'
 import { taskRetryMs } from '../../foundation/records/records.ts'
 import { requestsAtOnce } from './origin.ts'
 
-/** They fit into the value of a record, also if JSON escapes each character. */
+/** This many uids fit into the value of a record, also if JSON escapes each character. */
 const uidsPerTask = 30
 
 /** Knows which of some users are erased, also if an erasure begins while the import writes. */

@@ -154,7 +154,7 @@ class Preparation {
       part === 0 ? [name, other, unique] : [other, `${other}-${part}`, `${unique}-${part}`]
     for (const chosen of names) {
       if (!isUid(prefix + chosen) || directory.prefixOf(prefix + chosen) !== prefix) continue
-      // With the key, the repetition of a creation also reports a change.
+      // With the key, the retry of a creation also reports a change.
       const group = asBackend().group(prefix + chosen, { key: partKey(this.#origin, part) })
       const settings = {
         title: chosen === request.name ? title : `${title} (${source})`,

@@ -168,7 +168,7 @@ class Batch {
       changes
     })
     this.#latest = answer.latest
-    // The answer may be that of a repeated packet.
+    // The answer may be that of a retried packet.
     if (!answer.isApplied && (await this.#part.progress()).version !== id) return conflict
     for (const [at, msgid] of [...step.index, ...step.roots]) this.#msgids.set(at, msgid)
     this.losses.push(...step.losses)

@@ -25,7 +25,7 @@ export interface Requester {
 export class PageFetcher {
   readonly #parser: ParserThread
   readonly #http: PublicHttpClient
-  /** For guests, who must not read the pages of `linkPreviews.allowedNetworks`. */
+  /** The HTTP client for guests, who must not read the pages of `linkPreviews.allowedNetworks`. */
   readonly #publicHttp: PublicHttpClient
   /** The user of each running fetch. */
   readonly #running: string[] = []

@@ -150,7 +150,10 @@ export class ScheduleTasks {
     await this.#notify(item, unsentContent(item))
   }
 
-  /** By default the pause grows with the delay, so that an item that waits long costs little. */
+  /**
+   * Postpones an item. By default the pause grows with the delay, so that an item that waits long
+   * costs little.
+   */
   async #pause(item: StoredItem, pauseMs?: number): Promise<void> {
     const nowMs = this.#context.clock.wallMs()
     const backoffMs = Math.min(Math.max((nowMs - item.value.atMs) / 4, taskRetryMs), pauseMaxMs)

@@ -121,7 +121,10 @@ export class Schedule {
     })
   }
 
-  /** If it resolves, the item is never sent. Rejects with SCHEDULED_NOT_FOUND and ALREADY_SENT. */
+  /**
+   * Cancels an item. If this resolves, the item is never sent. Rejects with SCHEDULED_NOT_FOUND and
+   * ALREADY_SENT.
+   */
   cancel(uid: string, id: string, isVisible = everything): Promise<void> {
     return compareAndSet(async () => {
       const item = await this.#unsent(uid, id, isVisible)

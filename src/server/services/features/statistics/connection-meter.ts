@@ -8,11 +8,11 @@ const intervalMs = 5 * timeUnits.min
 /** The connections of one set on one day. */
 export interface DayConnections {
   peak: number
-  /** By the number of the interval in the day: the last measurement in it. */
+  /** The last measurement in each interval, by the number of the interval in the day. */
   readonly intervals: Map<number, number>
 }
 
-/** By partition; the key undefined has those of all partitions together. */
+/** The connections by partition. The key undefined has those of all partitions together. */
 type ByPartition = Map<string | undefined, DayConnections>
 
 /**

@@ -20,7 +20,7 @@ export interface DayKey {
   readonly prefix: string
 }
 
-/** `2027-03-31`. @param day a result of `dayOf`. */
+/** The date of a day, such as `2027-03-31`. @param day a result of `dayOf`. */
 export const dateOf = (day: number): string => new Date(day * timeUnits.d).toJSON().slice(0, 10)
 
 /** The beginning of the keys of one day. Later days have higher keys. */

@@ -57,7 +57,7 @@ export class FileCensus {
     this.#countedSplits = result?.value ?? -1
   }
 
-  /** Does the next part of the work. After a rejection, the next step repeats the failed page. */
+  /** Does the next part of the work. After a rejection, the next step retries the failed page. */
   async step(table: RoutingTable): Promise<void> {
     const sets = this.#records.requireSets()
     const [layout, splits] = [sets.layout, splitsOf(table)]

@@ -61,7 +61,7 @@ export class StatisticsRecorder {
   #hadSlots = false
   #isBusy = false
   #hasCensusWork = false
-  /** By the key of a record: the input of its last save. */
+  /** The input of the last save of each record, by the key of the record. */
   #saved = new Map<string, string>()
   readonly #sizes = new Map<string, { atMs: number; layout: number; sizeBytes: number }>()
 
@@ -71,7 +71,10 @@ export class StatisticsRecorder {
     this.#savedAtMs = ports.records.wallMs()
   }
 
-  /** Call it every second. If it rejects, the next save makes up for the failed one. */
+  /**
+   * Measures and saves the figures when that is due. Call it every second. If it rejects, the next
+   * save makes up for the failed one.
+   */
   async check(): Promise<void> {
     const { figures, records, setId } = this.#ports
     const term = this.#ports.ledTerm()
@@ -97,7 +100,10 @@ export class StatisticsRecorder {
     }
   }
 
-  /** After a rejection, the census rests until the next save. */
+  /**
+   * Does the next step of the census of files. After a rejection, the census rests until the next
+   * save.
+   */
   async #continueCensus(table: RoutingTable): Promise<void> {
     this.#hasCensusWork = false
     const view = this.#ports.table()

@@ -32,12 +32,18 @@ export interface StatisticsQuery {
   /** The day that has not ended yet. */
   readonly today: number
   readonly setId?: string | undefined
-  /** With `prefix`, a former tenant with this id and another prefix is left out. */
+  /**
+   * Limits the statistics to one tenant. With `prefix`, a former tenant with this id and another
+   * prefix is left out.
+   */
   readonly tenant?: { readonly id: string; readonly prefix?: string } | undefined
 }
 
 export interface Statistics {
-  /** Ascending, without gaps. The days before the first recorded one are omitted. */
+  /**
+   * The statistics of each day, ascending and without gaps. The days before the first recorded one
+   * are omitted.
+   */
   readonly days: DayStatistics[]
   /** The sets with records in these days, also removed ones. */
   readonly sets: string[]
@@ -109,7 +115,7 @@ async function* find<T>(
   }
 }
 
-/** Two records of one set and day. Each has the counts from the beginning of the day. */
+/** Merges two records of one set and day. Each has the counts from the beginning of the day. */
 function joined(a: SetDay, b: SetDay): SetDay {
   const length = Math.max(a.connections.length, b.connections.length)
   return {
@@ -179,7 +185,10 @@ const unknownFigures = {
   fileBytes: undefined
 } satisfies Partial<DayStatistics>
 
-/** RFC 4180, with the names of the JSON fields as the header. An unknown figure is empty. */
+/**
+ * The statistics as CSV (RFC 4180), with the names of the JSON fields as the header. An unknown
+ * figure is empty.
+ */
 export function csvOf(days: readonly DayStatistics[]): string {
   const columns = ['date', ...Object.keys(unknownFigures), 'isPartial'] as (keyof DayStatistics)[]
   const rows = [columns, ...days.map(day => columns.map(name => day[name] ?? ''))]

@@ -1,4 +1,4 @@
-/* What the routes for the administrators of the chat page have in common. */
+/** The code that the routes for the administrators of the chat page share. */
 
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { ApiCalls, ApiOperator } from '@ringset/net/rpc/api-calls.ts'
@@ -23,7 +23,9 @@ export const personalLink = z.object({
 
 export const consoleIsOff = () => new RingsetError('FORBIDDEN', '`console.enabled` is off')
 
-/** A sign-in of the chat page lasts for weeks, so it gets fewer rights than one of the console. */
+/**
+ * A sign-in of the chat page lasts for weeks, so it gets fewer permissions than one of the console.
+ */
 export function apiOf({ config, api }: TeamOptions, { uid }: Caller): Promise<ApiCalls> {
   if (!config.console.enabled) throw consoleIsOff()
   return api({ name: uid, uid, via: 'console', isPerson: true, isOnChatPage: true })

@@ -19,7 +19,7 @@ export function defaultGroups({
   records
 }: ServiceContext): (uid: string) => Promise<void> {
   const tasks = records.collection(teamRecords.defaultGroup)
-  // With the key, a repetition does not add a user who has left.
+  // With the key, a retry does not add a user who has left.
   const add = async (uid: string, name: string, id: string): Promise<'done' | 'postponed'> => {
     try {
       await asBackend()

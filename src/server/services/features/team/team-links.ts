@@ -119,7 +119,7 @@ export class TeamLinks {
     return { id, link: usable(link, code) }
   }
 
-  /** Also finds a link that has reached its limit. */
+  /** Finds a link by its code, also if the link has reached its limit. */
   async #find(code: string): Promise<{ id: string; link: StoredTeamLink }> {
     const id = code.split('.')[0]!
     const link = isId(id) ? (await this.#links.get(this.#ownerOf(id), id))?.value : undefined
@@ -154,8 +154,8 @@ export class TeamLinks {
 
   /**
    * Creates an account, and resolves with the code of its personal link. The use is counted first,
-   * so a crash can waste one but not exceed the limit. A repetition with the same `attempt` gets
-   * the same personal link while that is unused. Rejects with ACCOUNT_EXISTS.
+   * so a crash can waste one but not exceed the limit. A retry with the same `attempt` gets the
+   * same personal link while that is unused. Rejects with ACCOUNT_EXISTS.
    * @param check may refuse the uid before anything changes.
    */
   async join({ code, user, name, attempt }: Joining, check: (uid: string) => Promise<void>) {

@@ -70,7 +70,7 @@ describe('built-in accounts', () => {
     expect(
       JSON.stringify([...test.store.stored.values()].map(record => `${record.value}`))
     ).not.toMatch(new RegExp(`${password}|${code}`))
-    // The right to issue tokens does not include the role.
+    // The permission to issue tokens does not include the role.
     test.wallMs += 10
     expect((await get(`${base}/v1/me`, test.bearer(uid))).body.role).toBe('none')
   })

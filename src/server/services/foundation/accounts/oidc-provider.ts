@@ -171,7 +171,7 @@ export class OidcProvider {
 
   /**
    * A provider lists its methods of authentication, but not the one for which this client is
-   * registered. So a refused request is repeated with the other one.
+   * registered. So a refused request is retried with the other one.
    */
   readonly #authenticated: Authenticated = async (client, grant) => {
     const methods = client.serverMetadata().token_endpoint_auth_methods_supported ?? []

@@ -14,8 +14,9 @@ const refusalsPerSecond = 20
 const refusalPauseMaxMs = 5_000
 
 /**
- * `seats`: the calls that wait for reads at once, because the size of an answer is known only when
- * it arrives. One call continues in each turn, because the work of a step is known only afterwards.
+ * The pacing of a user's calls. `seats` is the number of calls that wait for reads at once, because
+ * the size of an answer is known only when it arrives. One call continues in each turn, because the
+ * work of a step is known only afterwards.
  */
 export const userPacing = {
   turnCost: 32 * 1024,
@@ -49,11 +50,14 @@ function schedule(run: () => void, afterMs: number): void {
 
 /** The limiters that the server API, the entry points and MQTT of one node share (ADR 310). */
 export class Budgets {
-  /** For further limiters of the node. */
+  /** The environment for further limiters of the node. */
   readonly env: LimiterEnv
-  /** What a user asks for. */
+  /** The limiter for the work that a user asks for. */
   readonly work: Limiter
-  /** What others send to a user. It is apart, so that they cannot use up `work` (ADR 310). */
+  /**
+   * The limiter for what others send to a user. It is separate, so that they cannot use up `work`
+   * (ADR 310).
+   */
   readonly delivery: Limiter
   readonly keyWork: Limiter
   readonly #sent: SentBytes
@@ -126,7 +130,7 @@ export class Budgets {
     }
   }
 
-  /** Call it before a refusal for a limit is sent. */
+  /** Delays a user who gets many refusals. Call it before a refusal for a limit is sent. */
   async delayRefusal(uid: string): Promise<void> {
     const account = this.#refusals.of(uid)
     const { debtMs } = account

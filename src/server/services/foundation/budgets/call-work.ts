@@ -27,26 +27,26 @@ export class CallWork implements Waiter {
   readonly rank = ++lastNumber
   /** The cost of a step is known only afterwards. */
   readonly cost = 0
-  /** All of its work so far. */
+  /** All work of the call so far. */
   spentBytes = 0
-  /** The answers of sets that it has got, and the answer that it has made. */
+  /** The answers of sets that the call has got, and the answer that it has made. */
   heldBytes = 0
-  /** Its requests to sets, and those of them that store a message. */
+  /** The call's requests to sets, and those of them that store a message. */
   requests = 0
   messages = 0
-  /** What it has changed so far: see `afterEffect`. */
+  /** What the call has changed so far: see `afterEffect`. */
   effect: Effect | undefined
   readonly #limiter: Limiter
   readonly #caller: string
   readonly #steps = new Queue<Step>()
-  /** While it has reads in progress, it has one seat of the account. */
+  /** The number of reads in progress. While the call has any, it has one seat of the account. */
   #reads = 0
   #isRefusable = true
   #refusalTimer: NodeJS.Timeout | undefined
   #error: RingsetError | undefined
   #isRunning = false
 
-  /** Until `accept` or its first request to a set, it is refused if a step waits too long. */
+  /** A call is refused if a step waits too long, until `accept` or its first request to a set. */
   constructor(limiter: Limiter, caller: string) {
     this.#limiter = limiter
     this.#caller = caller
@@ -56,7 +56,9 @@ export class CallWork implements Waiter {
     return this.#limiter.of(this.#caller)
   }
 
-  /** From now on, the limit only delays the call. This must precede its first effect. */
+  /**
+   * Accepts the call: from now on, the limit only delays it. This must precede its first effect.
+   */
   accept(): void {
     this.#isRefusable = false
     clearTimeout(this.#refusalTimer)
@@ -195,7 +197,7 @@ export class CallWork implements Waiter {
   }
 }
 
-/** Undefined outside the calls of users and keys. */
+/** The work of the present call. Undefined outside the calls of users and keys. */
 export function currentWork(): CallWork | undefined {
   const work = current.getStore()
   return work?.isRunning ? work : undefined

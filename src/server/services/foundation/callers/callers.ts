@@ -116,7 +116,7 @@ export class Callers {
     return this.#tokens.check(uid, signInId)
   }
 
-  /** For an authenticated caller. A promotion counts within a second. */
+  /** Whether an authenticated caller is a guest. A promotion takes effect within a second. */
   isGuest({ uid }: Caller): Promise<boolean> {
     return this.#tokens.isGuest(uid)
   }
@@ -157,8 +157,8 @@ export class Callers {
   }
 
   /**
-   * The highest role of an authenticated caller. A token of a back end has none:
-   * the right to issue tokens must not include the control of the cluster.
+   * The highest role of an authenticated caller. A token of a back end has none: the permission to
+   * issue tokens must not include the control of the cluster.
    */
   roleOf(caller: Caller): Promise<UserRole> {
     const { uid, signInId } = caller

@@ -9,7 +9,7 @@ import { RecentAnswers } from './recent-answers.ts'
 export interface UserAccess {
   /** 0 for a user who is not banned. */
   readonly bannedSinceMs: number
-  /** Undefined for a user who is no guest. */
+  /** The state of a guest's access. Undefined for a user who is not a guest. */
   readonly guest?: 'active' | 'expired' | undefined
   /** Tokens that were issued earlier are revoked. */
   readonly notBeforeMs: number
@@ -58,7 +58,7 @@ export class ConnectTokens {
     return refusalOf(await this.#accessOf(uid), signInId)
   }
 
-  /** It uses the same answer as `refusalOf`. */
+  /** Whether a user is a guest. It uses the same answer of the user's set as `refusalOf`. */
   async isGuest(uid: string): Promise<boolean> {
     return (await this.#accessOf(uid)).guest !== undefined
   }

@@ -22,9 +22,11 @@ export interface ServiceContext extends Instruments {
   table(): TableView
   /** Whether this node is in a drained zone. It should then give up the leases that it has. */
   isDrained(): boolean
-  /** Calls with the rights of a user. Bans, blocks, quotas, tenants, guests and the hook apply. */
+  /**
+   * Calls with the permissions of a user. Bans, blocks, quotas, tenants, guests and the hook apply.
+   */
   asUser(uid: string): UserCalls
-  /** Calls with all rights. Use them only for what an operator or the cluster itself does. */
+  /** Calls with all permissions. Use them only for what an operator or the cluster itself does. */
   asBackend(): NodeBackend
   /** Without an answer, and without retries. */
   signal(payload: PayloadOf<'SIGNAL'>): void

@@ -13,7 +13,7 @@ export type SendRequest = <K extends RequestKind>(
 
 export type PageRange = Pick<PayloadOf<'HISTORY_READ'>, 'uid' | 'session' | 'from' | 'limit'>
 
-/** Time limit of a call of a service, with all its retries. */
+/** Timeout of a call of a service, with all its retries. */
 export const callDeadlineMs = 10_000
 
 /** The calls of `LogicClient`, on the links of a node. */

@@ -20,10 +20,16 @@ const attemptsMax = 3
 /** Detects a machine that has failed without closing its connections. */
 const keepAliveMs = 30_000
 
-/** `client`: the frames of the client protocol. `polling`: the requests of many clients. */
+/**
+ * What a forwarded connection carries. `client`: the frames of the client protocol. `polling`: the
+ * requests of many clients.
+ */
 export type ForwardedProtocol = 'mqtt' | 'client' | 'polling'
 
-/** These and a tab precede the id of the gateway. That of MQTT is alone, as in version 1.1.0. */
+/**
+ * The protocols whose name and a tab precede the id of the gateway. For MQTT the id stands alone,
+ * as in version 1.1.0.
+ */
 const namedProtocols = ['client', 'polling'] as const
 
 export interface ForwarderOptions {
@@ -115,7 +121,10 @@ export class Forwarder {
     return socket
   }
 
-  /** Among equals, those on this node come first, and the others in random order. */
+  /**
+   * The gateways of a user's set that serve a protocol, in the order of preference. Among equals,
+   * those on this node come first, and the others in random order.
+   */
   #gatewaysOf(uid: string, protocol: ForwardedProtocol): TransferEntry[] {
     const { table, nodeId, standbys } = this.#options
     const view = table()

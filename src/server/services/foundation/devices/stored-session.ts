@@ -46,7 +46,7 @@ export class SessionStore {
   readonly sessions: Collection<SessionValue>
   readonly chunks: Collection<ValueOfCollection<typeof mqttRecords.cursors>>
   readonly wallMs: () => number
-  /** By uid: the end of the newest call of `keepLimit`. */
+  /** The end of the newest call of `keepLimit`, by uid. */
   readonly #counting = new Map<string, Promise<void>>()
 
   constructor(records: Records, wallMs: () => number) {

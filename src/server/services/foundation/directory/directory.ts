@@ -48,7 +48,7 @@ export interface DirectoryOptions {
   tenants(): readonly Tenant[] | undefined
   /** False if the viewer is a guest who must not see this user. */
   isVisible?(viewer: string, uid: string): Promise<boolean>
-  /** Those of the routing table, if it has any. */
+  /** The tenant splits of the routing table, if it has any. */
   splits?(): readonly TenantSplit[] | undefined
 }
 

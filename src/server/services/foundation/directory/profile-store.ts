@@ -113,7 +113,7 @@ export class ProfileStore {
   }
 
   /**
-   * Replaces a profile by the result of `edit`, which is repeated after a concurrent change.
+   * Replaces a profile by the result of `edit`, which is retried after a concurrent change.
    * Undefined deletes it. A new profile has no handle. Rejects with HANDLE_TAKEN.
    * @param picture the bytes, if the result may have a new picture.
    */

@@ -27,7 +27,10 @@ import { payloadOf } from './push-payload.ts'
 
 /** An event as receivers get it: see docs/build/events.md. */
 export interface PublicEvent {
-  /** The same in each delivery: the slot, a number that rises within it, and the branch. */
+  /**
+   * The id of the event, the same in each delivery: the slot, a number that rises within it, and
+   * the branch.
+   */
   readonly id: string
   readonly type: EventType
   readonly timestamp: string

@@ -5,7 +5,7 @@ import { createBrotliDecompress, createUnzip } from 'node:zlib'
 import { getBOMEncoding, legacyHookDecode, normalizeEncoding } from '@exodus/bytes/encoding.js'
 import { Tokenizer } from 'htmlparser2'
 
-/** Of a page after its decompression. */
+/** The size limit of a page after its decompression. */
 const pageBytesMax = 1_048_576
 
 const headTags = ['base', 'link', 'meta', 'noscript', 'script', 'style', 'title']

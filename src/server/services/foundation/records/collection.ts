@@ -153,7 +153,7 @@ export class Collection<T> {
 
   /**
    * Reads a record, and writes the result of `change` unless the record has changed in between;
-   * then it repeats both. A result of undefined deletes the record. An unchanged value is not
+   * then it retries both. A result of undefined deletes the record. An unchanged value is not
    * written. `change` may throw.
    * @param dueAtMs by default, the record keeps its time.
    */

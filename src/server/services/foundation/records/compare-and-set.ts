@@ -9,7 +9,7 @@ const attemptsMax = 16
 const backoff = { minTimeout: 1, maxTimeout: 200, randomize: true } as const
 
 /**
- * Repeats a read and a conditional write until no other write comes between them. Rejects with
+ * Retries a read and a conditional write until no other write comes between them. Rejects with
  * OVERLOADED after too many conflicts, and with the errors of `attempt`.
  */
 export function compareAndSet<R>(attempt: () => Promise<R | typeof conflict>): Promise<R> {

@@ -208,7 +208,7 @@ export class Records {
     const { owner, key, value, isTask } = record
     let { version } = record
     if (isTask) {
-      // Postponing the task keeps other entry points from running it, and repeats it after a crash.
+      // Postponing the task keeps other entry points from running it, and retries it after a crash.
       const content = { value, isTask, dueAtMs: this.#port.wallMs() + taskRetryMs }
       const claim = { owner, id: randomInt(1, 2 ** 48), changes: [{ key, version, content }] }
       if (!(await this.#port.call(owner, 'RECORDS_WRITE', claim)).isApplied) return

@@ -50,7 +50,7 @@ export interface SignInClaim extends Caller {
   readonly generation?: Generation
   /** Replaces `entry.tokenMs`. */
   readonly tokenMs?: number
-  /** Undefined also if the set of the user has not answered. */
+  /** Whether the user is a guest. Undefined also if the set of the user has not answered. */
   readonly isGuest?: boolean | undefined
 }
 
@@ -142,8 +142,8 @@ export class Devices {
   }
 
   /**
-   * For the retry of a request that has begun a sign-in. Undefined if the sign-in has ended, or if
-   * its first renewal secret has been replaced.
+   * Finds a sign-in for the retry of the request that has begun it. Undefined if the sign-in has
+   * ended, or if its first renewal secret has been replaced.
    */
   async unusedSignIn(uid: string, signInId: number): Promise<SignInClaim | undefined> {
     if (refusalOf(await this.#options.accessOf(uid), signInId) !== undefined) return undefined
@@ -319,7 +319,10 @@ export class Devices {
     }
   }
 
-  /** It counts after the write, so that the last of concurrent sign-ins sees all of them. */
+  /**
+   * Ends the sign-ins above the limit of a user. It counts after the write, so that the last of
+   * concurrent sign-ins sees all of them.
+   */
   async #endExcess(uid: string, newId: number, access: UserAccess): Promise<void> {
     const lastUse = ([id, { lastUsedAtMs }]: [number, StoredSignIn]): number =>
       access.routeSignIns?.includes(id) ? Number.MAX_SAFE_INTEGER : lastUsedAtMs

@@ -56,7 +56,7 @@ export class Deactivations {
   }
 
   /**
-   * A repetition also passes on the groups that have got an active member since.
+   * Deactivates a user. A retry also passes on the groups that have got an active member since.
    * @param isExpiry the access of a guest has ended. A deactivation by an operator has precedence.
    */
   async deactivate(uid: string, isExpiry?: true): Promise<Outcome & { changed: boolean }> {
@@ -77,7 +77,7 @@ export class Deactivations {
   }
 
   /**
-   * Only this call ends the ban. A late task could end a later ban.
+   * Reactivates a user. Only this call ends the ban. A late task could end a later ban.
    * @param isExpiry only a deactivation by the expiry of a guest ends.
    */
   async reactivate(uid: string, isExpiry?: true): Promise<Outcome & { changed: boolean }> {

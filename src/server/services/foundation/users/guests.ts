@@ -13,7 +13,7 @@ import { readAvailable } from '../records/sets.ts'
 import { Deactivations } from './deactivations.ts'
 import { conversationsOf, isTaken } from './known-users.ts'
 
-/** Guests in one page of `list`. */
+/** The number of guests in one page of `list`. */
 const pageGuests = 50
 
 /** A guest as administrators see it. */
@@ -22,7 +22,7 @@ export interface GuestView {
   readonly name: string
   readonly state: 'active' | 'invited' | 'expired' | 'deactivated'
   readonly sinceMs: number
-  /** Wall clock; 0 for no expiry. */
+  /** When the access of the guest expires, by the wall clock; 0 for no expiry. */
   readonly untilMs: number
   readonly invitedBy: string
   readonly groups: string[]
@@ -86,7 +86,10 @@ export class Guests {
     }
   }
 
-  /** A later time also ends the deactivation by an expiry. Rejects with ACCOUNT_NOT_FOUND. */
+  /**
+   * Sets the expiry of a guest. A later time also ends the deactivation by an expiry. Rejects with
+   * ACCOUNT_NOT_FOUND.
+   */
   setExpiry(uid: string, untilMs: number): Promise<void> {
     return compareAndSet<void>(async () => {
       const { value, version } = await this.#require(uid)
@@ -162,7 +165,10 @@ export class Guests {
     return untilMs !== 0 && untilMs <= this.#context.records.wallMs()
   }
 
-  /** False after a concurrent change. While another set is down, the task does the rest. */
+  /**
+   * Writes changes of a guest together with a task; false after a concurrent change. While another
+   * set is down, the task does the rest.
+   */
   async #change(uid: string, changes: readonly RecordChange[]): Promise<boolean> {
     const { records } = this.#context
     const version = randomInt(1, 2 ** 48)
@@ -172,7 +178,10 @@ export class Guests {
     return true
   }
 
-  /** @param version of the task. The timer of the expiry replaces the task if it is unchanged. */
+  /**
+   * @param version the version of the task. The timer of the expiry replaces the task if it is
+   *   unchanged.
+   */
   #reconcile(uid: string, version: number): Promise<void> {
     return compareAndSet<void>(async () => {
       const stored = await this.#guests.get(uid, uid)

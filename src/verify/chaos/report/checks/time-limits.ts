@@ -106,7 +106,7 @@ interface TimedRecovery {
   readonly ms: number
 }
 
-/** Judges a missed limit by the use of the processors during the late recoveries themselves. */
+/** Judges a missed limit by the use of the CPUs during the late recoveries themselves. */
 function causeOfDelay(
   { faults, processorsDuring }: RunFacts,
   all: readonly TimedRecovery[],

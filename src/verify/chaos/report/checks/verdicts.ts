@@ -4,11 +4,16 @@ export type Verdict = 'pass' | 'fail' | 'inconclusive'
 
 /** The results of a drill (ADR 265). */
 export interface Verdicts {
-  /** The worse one of `safety` and `time`. `interrupted`: no check had failed until then. */
+  /** The worse verdict of `safety` and `time`. `interrupted`: no check had failed until then. */
   readonly verdict: Verdict | 'interrupted'
-  /** `fail`: a wrong result was observed. The speed of the machine cannot cause that. */
+  /**
+   * The verdict on safety. `fail`: a wrong result was observed. The speed of the machine cannot
+   * cause that.
+   */
   readonly safety: Verdict
-  /** `inconclusive` also if limits were missed on a saturated machine. */
+  /**
+   * The verdict on time. It is also `inconclusive` if limits were missed on a saturated machine.
+   */
   readonly time: Verdict
 }
 

@@ -99,7 +99,9 @@ function checksTable(report: ChaosReport): Markup {
   return table(['result', 'check', 'observed'], rows)
 }
 
-/** Empty if the text names no message that was followed. */
+/**
+ * A link to the message that a text names. Empty if the text names no message that was followed.
+ */
 function linkTo(text: string, { journeys }: ChaosReport): Markup | string {
   const i = journeys.findIndex(journey => journey.of === text)
   return i < 0 ? '' : html` <a href="#message-${i + 1}">Follow this message</a>`

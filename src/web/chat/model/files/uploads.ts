@@ -110,7 +110,7 @@ export class Uploads {
     this.attached.value = [...this.attached.peek(), ...added]
   }
 
-  /** Also repeats an upload that has failed. */
+  /** Also retries an upload that has failed. */
   async begin(upload: Upload): Promise<void> {
     clearTimeout(upload.retryTimer)
     upload.retryTimer = undefined
@@ -135,7 +135,7 @@ export class Uploads {
     return await uploader.upload(this.#client, upload)
   }
 
-  /** Repeats the uploads that an outage has ended. */
+  /** Retries the uploads that an outage has ended. */
   resume(): void {
     for (const upload of this.#all()) if (upload.retryTimer) void this.begin(upload)
   }

@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals'
 import type { Conversation, Team } from '@ringset/sdk/client'
 
-/** The limit of one request. */
+/** The limit of the groups in one request. */
 const groupsAtOnce = 100
 /** The cluster marks a group some seconds after a back end has added a guest. */
 const recheckMs = 5_000

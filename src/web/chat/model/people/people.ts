@@ -15,7 +15,10 @@ const retryMs = 5_000
 /** Profiles in memory, and those that the browser keeps for a start without a network. */
 const knownMax = 20_000
 const storedMax = 200
-/** Less than that of the stored conversations, which need the names. */
+/**
+ * The delay before the profiles are stored. It is less than that of the stored conversations, which
+ * need the names.
+ */
 const saveDelayMs = 200
 const storeKey = 'people'
 const teamKey = 'team'
@@ -35,7 +38,10 @@ export class People {
   readonly directory: Directory
   /** Undefined until the entry point has answered. */
   readonly own = signal<OwnProfile | undefined>(undefined)
-  /** The users know each other. It is stored, so that the list has its form from the start. */
+  /**
+   * Whether the users know each other. The value is stored, so that the list has its form from the
+   * start.
+   */
   readonly isTeam = signal(false)
   readonly #store: DraftStore | undefined
   readonly #known = new Map<string, Person>()
@@ -97,7 +103,7 @@ export class People {
     this.#setOwn(await this.directory.update(change))
   }
 
-  /** Never rejects. After a failure it is repeated in the background. */
+  /** Never rejects. After a failure it is retried in the background. */
   async load(uid: string): Promise<void> {
     if (this.#isStopped) return
     const person = this.#personOf(uid)

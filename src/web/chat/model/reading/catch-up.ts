@@ -11,7 +11,10 @@ import { placeKey } from '../draft.ts'
 /** The steps that `previous` can go back. */
 const trailMax = 100
 
-/** In the order in which they are read. `quiet`: the level of the conversation excludes them. */
+/**
+ * The kinds of unread places, in the order in which they are read. A place is `quiet` if the level
+ * of its conversation excludes it.
+ */
 const kinds = ['direct', 'mention', 'thread', 'rest', 'quiet'] as const
 type Kind = (typeof kinds)[number]
 
@@ -22,7 +25,7 @@ export interface Stop {
   readonly kind: Kind
   readonly conversation: Conversation
   readonly place: Destination
-  /** The time of its newest message. */
+  /** The time of the newest message of the place. */
   readonly atMs: number
 }
 
@@ -115,7 +118,10 @@ export class CatchUp {
     this.#trail.value = []
   }
 
-  /** After a pause, a place with a further message has its turn again. */
+  /**
+   * Whether a place has had its turn. After a pause, a place with a further message has its turn
+   * again.
+   */
   #isVisited({ key, atMs }: Stop): boolean {
     const visitedMs = this.#visited.value.get(key)
     return visitedMs !== undefined && (this.isActive.value || atMs <= visitedMs)

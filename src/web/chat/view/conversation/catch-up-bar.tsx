@@ -28,7 +28,7 @@ function nameOfStop({ conversation, place }: Stop): string {
   return place.thread ? t.list.threadIn(title) : title
 }
 
-/** Below the messages of the place that catching up has opened. */
+/** The bar below the messages of the place that catching up has opened. */
 export function CatchUpBar({ chat, open }: ConversationProps) {
   const { isActive, upcoming, others } = chat.catchUp
   if (!isActive.value || open !== (chat.thread.value ?? chat.open.value)) return null

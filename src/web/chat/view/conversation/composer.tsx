@@ -30,7 +30,7 @@ interface ComposerProps {
   readonly onSend: () => unknown
   /** Asks for the time at which the draft is sent. */
   readonly onSendLater?: (() => void) | undefined
-  /** The text replaces that of a message, so it is never a command. */
+  /** Whether the text replaces that of a message. Such a text is never a command. */
   readonly isEdit?: boolean
   /** The users who can be mentioned. */
   readonly names?: readonly string[] | undefined

@@ -122,9 +122,9 @@ function ConversationHeader({ chat, open }: ConversationProps) {
 interface HeaderProps {
   readonly avatar: ComponentChildren
   readonly title: ComponentChildren
-  /** It follows the title, and stays visible when that is shortened. */
+  /** A mark that follows the title, and stays visible when the title is shortened. */
   readonly mark?: ComponentChildren
-  /** It precedes the status. */
+  /** A label that precedes the status. */
   readonly label?: string | undefined
   readonly status: string
   readonly isTyping?: boolean

@@ -33,7 +33,10 @@ export function takeFormatKey(event: KeyboardEvent): boolean {
   return true
 }
 
-/** For the mouse and the finger. With a keyboard, the keys and the signs do the same. */
+/**
+ * The buttons that format text, for the mouse and the finger. With a keyboard, the keys and the
+ * signs do the same.
+ */
 export function FormatButtons({
   field
 }: {

@@ -44,7 +44,8 @@ export function FactorSteps({
   const addsApp = useSignal(false)
   const problem = useSignal('')
   const isBusy = useSignal(false)
-  // After a lost answer, the next click continues with these, and uses no further code.
+  // After a lost answer, the next click continues with this proved state and its sign-in, and uses
+  // no further code.
   const proved = useRef<FactorState | undefined>(undefined)
   const signIn = useRef<BegunSignIn | undefined>(undefined)
   const run = async (call: () => Promise<FactorState>): Promise<void> => {

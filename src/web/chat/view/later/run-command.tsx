@@ -15,7 +15,7 @@ const remindPattern = /^\s*\/(?:remind(?![a-z])|提醒)/i
 interface Typed {
   readonly chat: Chat
   readonly draft: Draft
-  /** Undefined in a room, which has no bots. */
+  /** The session of the conversation. Undefined in a room, which has no bots. */
   readonly session?: string | undefined
 }
 

@@ -125,7 +125,7 @@ async function addAndNotify(
   live.send({ text, files, mentions: [...outsiders] }).catch(() => {})
 }
 
-/** In slow mode: its pause, or the time until the user may send again. */
+/** Shows the pause of slow mode, or the time until the user may send again. */
 export function SlowModeNote({
   pause,
   waitMs

@@ -125,7 +125,7 @@ function PasswordForm({ own, notices, uid, minLength, onChange }: PasswordFormPr
       <h3>{t.signIn.password}</h3>
       <form class="fields" onSubmit={submit}>
         <p class="hint">{t.accounts.signsInAs(uid)}</p>
-        {/* For password managers. */}
+        {/* This hidden field is for password managers. */}
         <input name="user" autocomplete="username" defaultValue={uid} hidden readOnly />
         <div class="field">
           <label for="current-password">{t.accounts.currentPassword}</label>

@@ -150,7 +150,9 @@ function OwnLists({ chat }: { readonly chat: Chat }) {
   )
 }
 
-/** Their room is reserved, so that nothing moves when they appear. */
+/**
+ * The buttons for unread messages. Their space is reserved, so that nothing moves when they appear.
+ */
 function UnreadActions({ chat }: { readonly chat: Chat }) {
   const hasUnread = chat.catchUp.stops.value.length > 0
   return (

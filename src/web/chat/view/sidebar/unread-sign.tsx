@@ -8,7 +8,10 @@ import { addressOf, goTo } from '../page-state.ts'
 
 const listOf = (): HTMLElement => document.querySelector('.sidebar nav')!
 
-/** By address. The list lacks some conversations, such as archived ones. */
+/**
+ * The lines of the list, by their link addresses. The list lacks some conversations, such as
+ * archived ones.
+ */
 function linesOf(): Map<string | null, HTMLElement> {
   return new Map([...listOf().querySelectorAll('a')].map(line => [line.getAttribute('href'), line]))
 }

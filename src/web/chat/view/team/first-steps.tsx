@@ -58,7 +58,7 @@ export function FirstSteps({ chat }: { readonly chat: Chat }) {
   const { loaded, items } = chat.conversations
   const own = chat.people.own.value
   const isNewUser = loaded.value && items.value.length <= fewConversations
-  // An interrupted attempt may have created `general`. The next load repeats a failed one.
+  // An interrupted attempt may have created `general`. The next load retries a failed one.
   const mayBeNewTeam = own?.mayInvite && !own.teamName && loaded.value && items.value.length <= 1
   useEffect(() => {
     if (mayBeNewTeam)

@@ -47,7 +47,7 @@ export function setUpTeam(chat: Chat): Promise<void> {
 const invitations = signal(0)
 
 interface StepsProps extends Props {
-  /** Naming the team, inviting people and creating a group. */
+  /** The steps: naming the team, inviting people and creating a group. */
   readonly steps: readonly { readonly label: string; run(): unknown }[]
 }
 

@@ -12,7 +12,7 @@ import { hashOf } from '../../sign-in/guesses/known-sources.ts'
 import { newTotpSecret } from './codes.ts'
 
 const ticketMs = 900_000
-/** The sign-in with a ticket can be repeated for this time. */
+/** The sign-in with a ticket can be retried for this time. */
 const repeatMs = 120_000
 const endedAtOnce = 16
 
@@ -58,7 +58,10 @@ export class Tickets {
     if (!(await this.#tickets.put(owner, key, next, { version, dueAtMs }))) expired()
   }
 
-  /** False if the ticket has ended or changed. With `attempt`, it stays for a retry. */
+  /**
+   * Ends a ticket; false if it has already ended or changed. With `attempt`, the ticket stays for a
+   * retry.
+   */
   async end(
     { owner, key, value, version, dueAtMs }: Ticket,
     signInId: number,

@@ -5,7 +5,7 @@ import { LRUCache } from 'lru-cache'
 /** The groups to which a request belongs, the widest first. */
 export type QueuePath = readonly string[]
 
-/** A request waits this long. Its client then repeats it, with the same priority. */
+/** A request waits this long. Its client then retries it, with the same priority. */
 export const waitMaxMs = 7_000
 const waitingMax = 256
 /** Groups whose last turn is remembered; the oldest turn is forgotten. */
