@@ -19,7 +19,7 @@ export const commandTable: readonly CommandEntry[] = [
   },
   {
     name: 'down',
-    summary: 'stop the cluster',
+    summary: 'shut the cluster down gracefully',
     load: async () => (await import('./commands/cluster/down.ts')).configureDown
   },
   {
@@ -147,7 +147,7 @@ export const commandTable: readonly CommandEntry[] = [
   },
   {
     name: 'grey',
-    summary: 'route some users to another version of the logic service',
+    summary: 'canary release: route some users to another version',
     load: async () => (await import('./commands/routing/grey.ts')).configureGrey
   },
   {

@@ -85,7 +85,7 @@ describe('ringset set recover', () => {
     const text = recoveryLines({ ...plan, fence, awaited: ['s3'] }, []).join('\n')
     expect(text).toContain('Set s2 is fenced')
     expect(text).toMatch(/at least 40 acknowledged messages\. Lost: 10, .* other sets: 30\./)
-    expect(text).toContain('accepted up to 7 messages after it went back')
+    expect(text).toContain('accepted up to 7 messages after it was rolled back')
     expect(text).toContain('Set s3 has no leader')
   })
 

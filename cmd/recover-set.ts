@@ -94,7 +94,7 @@ export function recoveryLines(plan: RecoveryPlan, nodes: readonly string[]): str
 /** The loss is counted up to the last position that a witness knows, so it is a lower bound. */
 function countedLoss(fence: NonNullable<RecoveryPlan['fence']>): string[] {
   const { messages, uncopied, accepted } = fence
-  const forked = `The set accepted up to ${counted(accepted, 'message')} after it went back, possibly with numbers that it had used before. Devices that were connected to it since the older copy get a reset.`
+  const forked = `The set accepted up to ${counted(accepted, 'message')} after it was rolled back, possibly with numbers that it had used before. Devices that were connected to it since the older copy get a reset.`
   return [
     `The set lacks at least ${counted(messages, 'acknowledged message')}. Lost: ${uncopied}, in conversations without a member in another set. Taken from the copies in other sets: ${messages - uncopied}.`,
     ...(accepted > 0 ? [forked] : []),
@@ -113,7 +113,7 @@ function lossTexts({ lost, fence, survivor, others }: RecoveryPlan): string[] {
       : []),
     ...(fence ? countedLoss(fence) : []),
     `Acknowledged messages that neither replica ${survivor.replica} nor another set has are lost. Their senders do not send them again.`,
-    'Senders repeat unacknowledged messages. These may appear twice.',
+    'Senders retry unacknowledged messages. These may appear twice.',
     'The message numbers of conversations, and other sequence numbers, have a gap.'
   ]
   if (survivor.state === 'quarantined' && !empty) {

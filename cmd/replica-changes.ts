@@ -51,14 +51,14 @@ export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): 
   })
   const about = 'remove a replica permanently; a leader first hands leadership over'
   const remove = subcommand('remove', about, '1')
-  remove.option('--accept-risk', 'in a deployment: consent if this weakens a promise')
+  remove.option('--accept-risk', 'in a deployment: consent if this weakens a guarantee')
   remove.action(async () => {
     const { set, replica, options } = given(remove)
     if (!options.acceptRisk) {
       const sample = await withControl(options, control => control.sample())
       const [weakened] = weakenedByRemoval(sample, set, replica)
       if (weakened)
-        throw new RingsetError('PROMISE_WEAKENED', `this weakens a promise: ${weakened}`)
+        throw new RingsetError('PROMISE_WEAKENED', `this weakens a guarantee: ${weakened}`)
     }
     return changeReplicas(options, group => group.remove(set, replica), reportRemoved)
   })

@@ -1,6 +1,6 @@
 name: node-pressure
 topic: processes
-proves: A node with a fifth of a processor, or with little free memory, slows down only its own set, and no message is lost.
+proves: A node with a fifth of a CPU, or with little free memory, slows down only its own set, and no message is lost.
 seconds: 30
 faults:
   - { do: cpuPressure, target: leader of any, at: 2, seconds: 6 }

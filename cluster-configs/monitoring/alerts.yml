@@ -31,14 +31,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Requests of the users of {{ $labels.set }} fail, or take over 2 s.
-          description: Check the processors, the disks and the network of its nodes.
+          description: Check the CPUs, the disks and the network of its nodes.
 
       - alert: RingsetRepeatedElections
         expr: max by (cluster, group) (ringset_raft_recent_elections) >= 10
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }} had {{ $value }} elections in five minutes."
-          description: Check the processors, the disks and the network of its nodes.
+          description: Check the CPUs, the disks and the network of its nodes.
 
       - alert: RingsetReplicaBehind
         expr: |
@@ -109,7 +109,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.node }} lacks processor time, and reacts up to {{ $value | humanizeDuration }} late."
+          summary: "{{ $labels.node }} lacks CPU time, and reacts up to {{ $value | humanizeDuration }} late."
           description: Run ringset doctor, which tells a quota, other programs and the host apart.
 
       - alert: RingsetSlowLink
@@ -167,7 +167,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The processors of the machine of {{ $labels.node }} are above their watermark.
+          summary: The CPUs of the machine of {{ $labels.node }} are above their watermark.
           description: Move other programs away, or add a machine.
 
       - alert: RingsetClockDifference
@@ -323,7 +323,7 @@ groups:
         for: 15m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.cluster }} does not keep the promise {{ $labels.promise }}."
+          summary: "{{ $labels.cluster }} does not meet the guarantee {{ $labels.promise }}."
           description: Run `ringset doctor`, which has the remedy.
 
   # The console has no counterpart of these rules, which concern Prometheus itself.

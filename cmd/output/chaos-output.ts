@@ -156,7 +156,7 @@ export function printReport(report: ChaosReport, isVerbose: boolean): void {
     )
   }
   for (const { action, text } of operations) print(clean(`${action}: ${text}`))
-  if (processors !== null) print(`processors: ${useText(processors)}`)
+  if (processors !== null) print(`CPUs: ${useText(processors)}`)
   const { sent, acked, delivered, lost, duplicated, ack, delivery } = messages
   const isLossKnown = report.checks.some(({ name, ok }) => name === 'loss' && ok !== 'unknown')
   print(

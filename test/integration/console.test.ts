@@ -148,7 +148,7 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     await page.getByRole('row', { name: /got ACK/ }).waitFor()
     await expectAccessible()
     const pages = [
-      ['Metrics', page.getByRole('img', { name: /Messages per second.* s1: / })],
+      ['Metrics', page.getByRole('img', { name: /Throughput: messages per second.* s1: / })],
       ['Statistics', page.getByRole('row', { name: /not measured for six days/ })],
       ['Alerts', page.getByRole('row', { name: /fail nodes node a1/ })],
       ['Integrations', page.getByText('There is no key')],

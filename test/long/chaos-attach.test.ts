@@ -55,7 +55,7 @@ describe('a drill on a running cluster', () => {
     expect(code).toBe(2)
     expect(stderr).toContain('error USAGE')
     expect(stderr).toContain('kill leader of s1')
-    expect(stderr).toContain('repeat the command with --accept-outages')
+    expect(stderr).toContain('rerun the command with --accept-outages')
     const words = ['chaos', 'run', file('lost.yaml'), '--attach', '--accept-outages']
     const lost = await ringset.run(...words)
     expect([lost.code, lost.stderr]).toEqual([1, expect.stringContaining('error CONFIG_INVALID')])

@@ -11,7 +11,7 @@ import { type LoopFigures, measureIdleLoop, measureSnapshotStall } from './snaps
 function tell(what: string, { maxMs, p99Ms, busyMs }: LoopFigures): void {
   const [late, p99, busy] = [maxMs, p99Ms, busyMs].map(ms => `${ms.toFixed(1)} ms`)
   console.log(
-    `${what}: event loop late by at most ${late}, p99 ${p99}; busiest turn ${busy} of processor`
+    `${what}: event loop late by at most ${late}, p99 ${p99}; busiest turn ${busy} of CPU time`
   )
 }
 

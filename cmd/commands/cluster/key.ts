@@ -27,7 +27,11 @@ export function configureKey(command: Command): void {
     .requiredOption('--scope <scopes>', 'what it may do, separated by commas, or `all`', scopes)
     .option('--tenant <id>', 'restrict it to the users, groups and rooms of a tenant')
     .option('--expires <time>', 'lifetime, such as 90d or 12h (default: unlimited)', durationMs)
-    .option('--rate <n>', 'calls per second (default: api.callsPerSecond)', wholeNumber(1, 1e6))
+    .option(
+      '--rate <n>',
+      'rate limit per second (default: api.callsPerSecond)',
+      wholeNumber(1, 1e6)
+    )
     .addHelpText(
       'after',
       `\nScopes:\n${scopeLines.join('\n')}\n  handlers:NAME   the same, only for NAME and NAME.*`

@@ -26,7 +26,7 @@ export function configureImport(command: Command): void {
   withExample(command, 'ringset import slack export.zip')
   const slack = command
     .command('slack <file>')
-    .description('show the plan for an export of Slack, and import it; a repetition continues')
+    .description('show the plan for an export of Slack, and import it; a retry continues')
     .option('--yes', 'do not ask')
     .option('--no-files', 'link to the files at Slack instead of copying them')
     .option('--users <file>', 'lines with a name or id of Slack, a space, and its uid')
@@ -43,7 +43,7 @@ async function run(path: string, options: ImportOptions): Promise<void> {
   const { files, json, prefix = '', report = `${basename(path)}.report.txt` } = options
   const uids = readUids(options.users)
   const losses: Record<string, number> = {}
-  const line = new ProgressLine('after Ctrl-C, repeat the command')
+  const line = new ProgressLine('after Ctrl-C, retry the command')
   let shownMs = 0
   const { plan, counts, dropped } = await withApi(options, api =>
     importSlack({

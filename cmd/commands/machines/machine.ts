@@ -127,13 +127,13 @@ export function change(words: string, hosts: Request, options: ChangeOptions): P
 
 function planLines({ steps, done, notes, weakened = [] }: Change): string[] {
   const lines = steps.map(({ text }, i) => `${i + 1}. ${text}${i < done ? ' (done)' : ''}`)
-  const risks = weakened.map(text => paint(`This weakens a promise: ${text}.`, 'yellow'))
+  const risks = weakened.map(text => paint(`This weakens a guarantee: ${text}.`, 'yellow'))
   return [
     ...lines,
     '',
     ...risks,
     ...notes,
-    'After an interruption or an error, repeat the command.',
+    'After an interruption or an error, retry the command.',
     ''
   ]
 }

@@ -99,7 +99,7 @@ export function withSsh(command: Command): Command {
 }
 
 export function withRisk(command: Command): Command {
-  return command.option('--accept-risk', 'consent to a change that weakens a promise')
+  return command.option('--accept-risk', 'consent to a change that weakens a guarantee')
 }
 
 export function withProgramChoice(command: Command): Command {

@@ -114,7 +114,7 @@ async function carry(
       note(`\`doctor\` fails until you correct these settings: ${plan.idleSettings.join(', ')}`)
     }
     if (report.isComplete) return
-    note('the work is not complete; repeat the command to continue')
+    note('the work is not complete; retry the command to continue')
     process.exitCode = exitCodes.refused
   })
 }
@@ -220,11 +220,11 @@ async function runList(options: ClusterOptions): Promise<void> {
   for (const line of tableLines(['tenant', 'prefix', 'state', 'sets', 'slots'], rows)) print(line)
   for (const { tenant, state, misplaced, away } of tenants) {
     const isOpen = state === 'adding' || state === 'removing' || misplaced > 0
-    if (isOpen) note(`the last command for ${tenant} is not complete; repeat it to continue`)
+    if (isOpen) note(`the last command for ${tenant} is not complete; retry it to continue`)
     else if (away > 0) {
       const command = state === 'removed' ? `remove ${tenant}` : `move ${tenant} --anywhere`
       const slots = `${tenant} has ${counted(away, 'slot')} outside the sets of the original slots`
-      note(`${slots}; if \`ringset tenant ${command}\` was interrupted, repeat it`)
+      note(`${slots}; if \`ringset tenant ${command}\` was interrupted, retry it`)
     }
   }
 }

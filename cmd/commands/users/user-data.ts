@@ -74,7 +74,7 @@ async function printExport(
     await write('\n]')
   }
   await write(`,\n"isPartial":${isPartial}}\n`)
-  if (isPartial) notePartial('the export lacks its rooms; repeat it when the set is back')
+  if (isPartial) notePartial('the export lacks its rooms; retry it when the set is back')
 }
 
 function notePartial(effect: string): void {

@@ -137,7 +137,7 @@ function forMachines({ machines, resources }: ClusterLoad, settings: ScaleSettin
     name => 100 * resources[name].sustained > watermarks[`${name}Percent`]
   )
   if (name === undefined) return undefined
-  const finding = `A machine uses ${Math.round(100 * resources[name].sustained)} % of its ${name === 'cpu' ? 'processors' : name}; its watermark is ${watermarks[`${name}Percent`]} %.`
+  const finding = `A machine uses ${Math.round(100 * resources[name].sustained)} % of its ${name === 'cpu' ? 'CPU time' : name}; its watermark is ${watermarks[`${name}Percent`]} %.`
   const advice: Advice = { text: 'Add a machine.', step: { do: 'add-machine' } }
   return limited(finding, 'machine', machines < autoscale.maxMachines, advice)
 }

@@ -24,7 +24,7 @@ export interface AlertRule {
   cases(observation: Observation, config: ClusterConfig): (readonly [string, string])[]
 }
 
-const checkResources = 'Check the processors, the disks and the network of its nodes.'
+const checkResources = 'Check the CPUs, the disks and the network of its nodes.'
 const minuteMs = 60_000
 const hourMs = 60 * minuteMs
 
@@ -136,7 +136,7 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   SlowAcknowledgements: rule(
     'warning',
     5,
-    'Look at the disks and the processors. Add a set if load is the cause.',
+    'Look at the disks and the CPUs. Add a set if load is the cause.',
     perNode(
       'needs over half a second for more than 1 % of its messages',
       (_, figures) => (ackQuantileMs(figures, 0.99) ?? 0) > 500
@@ -186,7 +186,7 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
     'warning',
     10,
     'Move other programs away, or add a machine.',
-    watermark('cpu', 'processors')
+    watermark('cpu', 'CPUs')
   ),
   ClockDifference: rule('warning', 5, 'Check NTP.', ({ sample }) =>
     sample.nodes

@@ -141,7 +141,11 @@ function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
   }
   const broken = promises.find(({ check, level }) => level === 'fail' && check !== 'configuration')
   if (broken !== undefined) {
-    return verdict('exposed', 'Data is at risk: a promise is not kept', withoutSecrets(broken.text))
+    return verdict(
+      'exposed',
+      'Data is at risk: a guarantee is not met',
+      withoutSecrets(broken.text)
+    )
   }
   if (problems.length > 0) {
     const count = problems.length === 1 ? 'one problem needs' : `${problems.length} problems need`

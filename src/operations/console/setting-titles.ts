@@ -21,7 +21,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     rules: 'Rules for the choice of gateways'
   },
   console: { enabled: 'Web console' },
-  api: { callsPerSecond: 'Calls per second of an API key' },
+  api: { callsPerSecond: 'Rate limit of an API key, per second' },
   directory: {
     teamName: 'Team name',
     search: 'Search for people and open groups',
@@ -72,7 +72,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     types: 'Allowed file types',
     reserveBytes: 'Disk reserve for uploads',
     minBytesPerSecond: 'Slowest transfer, per second',
-    uploadMs: 'Time limit of an upload',
+    uploadMs: 'Timeout of an upload',
     unsentMs: 'Lifetime of unsent uploads',
     addressMs: 'Lifetime of a download link'
   },
@@ -114,7 +114,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     deduplicationMs: 'Lifetime of message ids'
   },
   watermarks: {
-    cpuPercent: 'Alert for processor use',
+    cpuPercent: 'Alert for CPU use',
     memoryPercent: 'Alert for memory use',
     diskPercent: 'Alert for disk use',
     messagesPerSecond: 'Busy set: messages per second',

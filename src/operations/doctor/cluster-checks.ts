@@ -141,7 +141,7 @@ export function attentionOf(sample: ClusterSample, promises = promiseChecks(samp
 function resources(sample: ClusterSample): Finding[] {
   const isComplete = sample.nodes.every(({ status }) => status !== undefined)
   const nodes = isComplete ? 'a node' : 'the nodes that respond'
-  return orOk(shortageChecks(sample), 'resources', `no disk, processor or link slows ${nodes} down`)
+  return orOk(shortageChecks(sample), 'resources', `no disk, CPU or link slows ${nodes} down`)
 }
 
 /** @param living as in `Surroundings`. */
@@ -173,7 +173,7 @@ export function nodeChecks({ nodes: all }: ClusterSample, living: ReadonlySet<st
       return [fail('nodes', text, `${log}; ${supervised ? onMachine : remedy}`)]
     }
     if (status.state === 'running') return []
-    return [warn('nodes', `node ${id} is ${status.state}`, 'wait and repeat the check')]
+    return [warn('nodes', `node ${id} is ${status.state}`, 'wait and rerun the check')]
   })
   return orOk(found, 'nodes', `${all.length} are running`)
 }
@@ -196,7 +196,7 @@ function leaders(sample: ClusterSample): Finding[] {
     const lost = name === arbitersName ? '; if their data is lost: ringset arbiter recover' : ''
     const remedy =
       down.length === 0
-        ? `wait a moment and repeat the check${lost}`
+        ? `wait a moment and rerun the check${lost}`
         : `start ${down.join(', ')}${lost}`
     return [fail('leaders', `${name}: no leader`, remedy)]
   })
@@ -288,7 +288,7 @@ function tables(
       warn(
         'tables',
         text,
-        'repeat the check; if the problem persists, search its log for `link_failed`'
+        'rerun the check; if the problem persists, search its log for `link_failed`'
       )
     )
   }
@@ -430,7 +430,7 @@ function eventLoops({ nodes: all }: ClusterSample): Finding {
       : []
   })
   if (late.length === 0) return ok('event-loops', `p99 delay at most ${loopLateMs} ms`)
-  const remedy = 'give the processes more processor time, or reduce their load'
+  const remedy = 'give the processes more CPU time, or reduce their load'
   return warn('event-loops', `high p99 delay: ${late.join(', ')}`, remedy)
 }
 

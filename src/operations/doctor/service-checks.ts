@@ -81,7 +81,7 @@ export function unstableGroups({ nodes }: ClusterSample): Case[] {
 
 /** No finding in a healthy cluster. */
 export function serviceChecks(sample: ClusterSample): Finding[] {
-  const remedy = 'check the processors, the disks and the network of its nodes with `ringset top`'
+  const remedy = 'check the CPUs, the disks and the network of its nodes with `ringset top`'
   return [
     ...impairedSets(sample).map(([set, text]) => fail('service', `set ${set}: ${text}`, remedy)),
     ...unstableGroups(sample).map(([name, text]) => warn('elections', `${name}: ${text}`, remedy))

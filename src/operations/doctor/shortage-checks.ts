@@ -9,7 +9,7 @@ import { type Finding, fail, ok, orOk, warn } from './finding.ts'
 export const shortageRemedies = {
   disk: 'check the disk with `iostat -x` and the kernel log, and move other programs off it, or use a faster one',
   processor:
-    'give the node more processor time: raise its quota, move other programs away, or use a larger machine',
+    'give the node more CPU time: raise its quota, move other programs away, or use a larger machine',
   link: 'transfers continue at this rate; if it is unexpected, check the network between the two machines'
 } as const
 

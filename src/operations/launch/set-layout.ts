@@ -50,7 +50,7 @@ export async function newSetLayout(
   folder: DataFolder
 ): Promise<SetLayout> {
   const refuse = (reason: string): never => {
-    const text = `${reason}: first add set ${id} and its nodes to ${folder.configFile}, then repeat the command`
+    const text = `${reason}: first add set ${id} and its nodes to ${folder.configFile}, then retry the command`
     throw new RingsetError('USAGE', text)
   }
   const far = config.nodes.find(({ host }) => host !== loopback && host !== 'localhost')

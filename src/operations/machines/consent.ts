@@ -120,7 +120,7 @@ export function mustConsent(
   site: Omit<Consenting, 'directory'>,
   weakened: readonly string[]
 ): void {
-  const texts = weakened.map(text => `this weakens a promise: ${text}`)
+  const texts = weakened.map(text => `this weakens a guarantee: ${text}`)
   if (texts.length > 0 && !site.acceptsRisk)
     throw new RingsetError('PROMISE_WEAKENED', texts.join('\n'))
   for (const text of texts) site.onWarning(text)

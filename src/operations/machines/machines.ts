@@ -63,7 +63,7 @@ function unfinishedChange(directory: string, request: Request): Change | undefin
   if (JSON.stringify(repeated) === JSON.stringify(open.request)) return open
   throw new RingsetError(
     'USAGE',
-    `another change is unfinished: repeat \`${continuationOf(open.command)}\`, or add --abandon`
+    `another change is unfinished: retry \`${continuationOf(open.command)}\`, or add --abandon`
   )
 }
 

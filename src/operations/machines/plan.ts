@@ -281,10 +281,10 @@ async function notesOf(
   const notes: string[] = []
   for (const host of remove) {
     notes.push(
-      `${name} must no longer lead to ${host}. Its data stays on its disk: switch it off, keep any backups that are there, and erase it.`
+      `${name} must no longer resolve to ${host}. Its data stays on its disk: switch it off, keep any backups that are there, and erase it.`
     )
   }
-  if (add.length > 0) notes.push(`At the end, let ${name} lead to ${add.join(', ')} too.`)
+  if (add.length > 0) notes.push(`At the end, let ${name} resolve to ${add.join(', ')} too.`)
   for (const host of [...add, ...remove]) {
     if ((await addressesOf(host)).length > 0) continue
     notes.push(`The address of ${host} is not known here: correct \`proxies\` in cluster.yaml.`)

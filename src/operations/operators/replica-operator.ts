@@ -158,7 +158,7 @@ export class ReplicaOperator {
   async #place(place: RequestOf<'placeReplica'>): Promise<void> {
     await this.#atLeader(arbiterGroup, node => node.calls.placeReplica(place)).catch(error => {
       if (!isCode(error, 'NO_LEADER') && !isCode(error, 'TIMEOUT')) throw error
-      const text = `the arbiters did not add the change to the routing table: ${error.message}; repeat the command when they have a leader`
+      const text = `the arbiters did not add the change to the routing table: ${error.message}; retry the command when they have a leader`
       throw new RingsetError(error.code, text)
     })
   }

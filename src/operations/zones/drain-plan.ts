@@ -138,5 +138,5 @@ function processorObstacle(
   )
   const percent = Math.round((100 * total) / remaining.size)
   if (percent <= 100 * usableShare) return []
-  return [`the remaining machines would need about ${percent} % of their processors`]
+  return [`the remaining machines would need about ${percent} % of their CPU time`]
 }

@@ -131,7 +131,7 @@ export const scenarios: readonly Scenario[] = [
     }
   },
   {
-    name: 'all servers stop in an orderly way, and start again',
+    name: 'all servers shut down gracefully, and start again',
     layout: 'one server',
     async run(play) {
       await begin(play)

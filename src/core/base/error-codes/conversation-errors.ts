@@ -55,7 +55,7 @@ export const conversationErrors = {
   ADD_REFUSED: refusal(
     339,
     'The privacy settings of a user do not allow the caller to add that user to groups.',
-    'Repeat the change without that user, and send the user an invitation.'
+    'Retry the change without that user, and send the user an invitation.'
   ),
   TOO_MANY_NEW_CONVERSATIONS: refusal(
     340,

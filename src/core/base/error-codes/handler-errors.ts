@@ -24,7 +24,7 @@ export const handlerErrors = {
     'unknown',
     true,
     'The connection to the handler was lost, and the result of the request is unknown.',
-    'Give requests a key. They are then repeated, if necessary at another instance.'
+    'Give requests a key. They are then retried, if necessary at another instance.'
   ),
   HANDLER_CRASHED: entry(
     954,

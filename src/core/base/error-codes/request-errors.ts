@@ -26,7 +26,7 @@ export const requestErrors = {
     'unknown',
     false,
     'The caller or the process stopped before a response arrived.',
-    'Repeat it if it is still needed. If it was a message, use the same key or id.'
+    'Retry it if it is still needed. If it was a message, use the same key or id.'
   ),
   OVERLOADED: temporaryRefusal(
     5,
@@ -177,7 +177,7 @@ export const requestErrors = {
   DUPLICATE_EXPIRED: refusal(
     84,
     'The message id is older than the deduplication window of its device, or a later message of its stream is stored. The message was either stored or abandoned before.',
-    'Increase clientMsgId with each message, also across restarts. Do not repeat a message that has left the window: `order.window` messages, or 64 without an order.'
+    'Increase clientMsgId with each message, also across restarts. Do not retry a message that has left the window: `order.window` messages, or 64 without an order.'
   ),
   MESSAGE_ID_REUSED: refusal(
     85,
@@ -224,7 +224,7 @@ export const requestErrors = {
   CLIENT_CLOSED: refusal(
     95,
     'The SDK client was closed before it sent the request.',
-    'Create a new client and repeat the call.'
+    'Create a new client and retry the call.'
   ),
   NOT_CONNECTED: refusal(
     166,

@@ -298,9 +298,9 @@ function movesFault(table: RoutingTable): string | undefined {
 }
 
 function greyFault({ grey }: RoutingTable): string | undefined {
-  if (grey.length > tableLimits.greyRules) return 'too many rules of grey releases'
+  if (grey.length > tableLimits.greyRules) return 'too many rules of canary releases'
   if (!ascending(grey, rule => rule.version)) return 'rules are not sorted by version'
-  return grey.every(validGreyRule) ? undefined : 'a rule of a grey release is malformed'
+  return grey.every(validGreyRule) ? undefined : 'a rule of a canary release is malformed'
 }
 
 function stableVersionsFault({ stableVersions, level }: RoutingTable): string | undefined {

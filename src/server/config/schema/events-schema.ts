@@ -66,7 +66,7 @@ const sink = z.strictObject({
   }),
   timeoutMs: milliseconds({
     range: { initial: 15_000, min: 100, max: 120_000 },
-    about: 'Time limit of one request to the receiver.',
+    about: 'Timeout of one request to the receiver.',
     tradeOff: 'Shorter notices a failure earlier, but a slow receiver gets events repeatedly.'
   })
 })

@@ -97,7 +97,7 @@ export const files = z.strictObject({
   }),
   uploadMs: milliseconds({
     range: { initial: hourMs, min: 1_000, max: 24 * hourMs },
-    about: 'Time limit of one upload.',
+    about: 'Timeout of one upload.',
     tradeOff: 'After a crash of an entry point, its unfinished uploads remain this long.',
     isSettable: true
   }),

@@ -48,7 +48,7 @@ export const hook = z.strictObject({
     about:
       'Limit of the calls of the hook that one logic has in progress. One user may have a quarter of them.',
     tradeOff:
-      'Divided by the time of a call, it limits the messages per second. Further messages are delayed.',
+      'Divided by the time of a call, it limits the throughput of messages. Further messages are delayed.',
     isSettable: true
   })
 })

@@ -81,7 +81,7 @@ export const sms = z.strictObject({
   partsPerDay: count({
     range: { initial: 100, min: 0, max: 1_000_000 },
     about:
-      'The budget of each API key, and that of all operators, for a day in UTC. A long text has several parts.',
+      'The quota of each API key, and that of all operators, for a day in UTC. A long text has several parts.',
     tradeOff: 'It limits the cost of a stolen key.',
     isSettable: true
   })

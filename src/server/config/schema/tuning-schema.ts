@@ -51,14 +51,14 @@ export const limits = z.strictObject({
   sendBytesPerSecondPerUser: bytes({
     range: { initial: 64 * kib, min: 0, max: 1024 * mib },
     about:
-      'Bytes per second that one gateway receives from one user, over all connections, and again the HTTP ports of a node. Each packet has an additional cost, 128 bytes for a message. Above the limit, the requests of the user are read more slowly. 0 turns the limit off.',
+      'Rate limit: bytes per second that one gateway receives from one user, over all connections, and again the HTTP ports of a node. Each packet has an additional cost, 128 bytes for a message. Above the limit, the requests of the user are read more slowly. 0 turns the limit off.',
     tradeOff: 'Less protects the other users of the set from one very active user.',
     isSettable: true
   }),
   readBytesPerSecondPerUser: bytes({
     range: { initial: 2 * mib, min: 0, max: 1024 * mib },
     about:
-      'Work per second for the requests of one user at one gateway, and again at the other ports of a node. It counts the bytes of answers, and the values and rows that are read for them. New messages do not count. Requests to handlers, and events by HTTP and MQTT, each have this amount again. 0 turns the limit off.',
+      'Rate limit: work per second for the requests of one user at one gateway, and again at the other ports of a node. It counts the bytes of answers, and the values and rows that are read for them. New messages do not count. Requests to handlers, and events by HTTP and MQTT, each have this amount again. 0 turns the limit off.',
     tradeOff: 'Less protects the other users of the set, but a new device catches up more slowly.',
     isSettable: true
   }),
@@ -115,7 +115,7 @@ export const limits = z.strictObject({
   connectionsPerSecondPerAddress: count({
     range: { initial: 100, min: 1, max: 100_000 },
     about:
-      'Limit of new client connections from one address per second and gateway. Those of two seconds may arrive at once.',
+      'Rate limit of new client connections from one address per second and gateway. Those of two seconds may arrive at once.',
     tradeOff:
       'Less protects the gateway from the cost of handshakes, but after an outage the devices behind a shared address need more time to reconnect.',
     isSettable: true
@@ -251,13 +251,13 @@ const watermarkOf = (resource: string, initial: number) =>
   })
 
 export const watermarks = z.strictObject({
-  cpuPercent: watermarkOf('the processor time of a machine', 85),
+  cpuPercent: watermarkOf('the CPU time of a machine', 85),
   memoryPercent: watermarkOf('the memory of a machine', 90),
   diskPercent: watermarkOf('the disk of the data folder', 85),
   messagesPerSecond: count({
     range: { initial: 1_000, min: 1, max: 1_000_000 },
     about:
-      'Messages that one set stores each second, with copies from other sets, above which [autoscale](../operate/autoscale.md) relieves it.',
+      'Throughput of one set, in stored messages per second with copies from other sets, above which [autoscale](../operate/autoscale.md) relieves it.',
     tradeOff: 'Use about half of what `ringset bench messages` reaches on your machines.'
   }),
   connections: count({

@@ -38,7 +38,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   setGrey: ({ version }) => `Give version ${version} to some users`,
   setStableVersions: ({ versions: [first] }) =>
     first?.version ? `Make ${first.version} the stable version of handlers` : 'Forget handlers',
-  undoGrey: ({ version }) => `End the grey release of ${version || 'all versions'}`,
+  undoGrey: ({ version }) => `End the canary release of ${version || 'all versions'}`,
   changeSettings: ({ set, unset, restoreVersion }) =>
     restoreVersion === undefined
       ? `Change ${[...Object.keys(set), ...unset].join(', ')}`

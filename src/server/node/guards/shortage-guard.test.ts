@@ -19,7 +19,7 @@ it.each<[Partial<ResourceReading>, RegExp | undefined]>([
   [{}, undefined],
   [{ writes: { pendingMs: 0, recentMs: 1_200 } }, /slow disk: a synced write takes 1.2 s/],
   [{ writes: { pendingMs: 12_000, recentMs: 4 } }, /disk that hangs: .* after 12.0 s/],
-  [processor({ waiting: 0.9 }), /waits for a processor 90 % of the time, .* 600 ms late/],
+  [processor({ waiting: 0.9 }), /waits for a CPU 90 % of the time, .* 600 ms late/],
   [processor({ waiting: 0.9, throttled: 0.8 }), /throttled by its CPU quota in 80 %/],
   [processor({ stolen: 0.6 }), /the host takes 60 %/],
   [processor({ running: 0.95 }), /is busy/],
@@ -54,7 +54,7 @@ it('logs a shortage when it begins, becomes a hang and ends', () => {
 it.each([
   ['0::/system.slice/ringset.service\n', '/sys/fs/cgroup/system.slice/ringset.service/cpu.stat'],
   ['3:cpuset:/\n2:cpu,cpuacct:/docker/1f\n0::/\n', '/sys/fs/cgroup/cpu/cpu.stat']
-])('reads the shares of the processor time from the kernel: %j', (groups, statistics) => {
+])('reads the shares of the CPU time from the kernel: %j', (groups, statistics) => {
   let step = 1
   const files = (): Record<string, string> => ({
     '/proc/self/schedstat': `${step * 1e9} ${step * 7e9} 5`,

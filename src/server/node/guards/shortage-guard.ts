@@ -53,8 +53,8 @@ function processorShortage({ processor, lagMs, uptimeMs }: ResourceReading): Sho
     throttled >= starvedShare / 2 &&
       `is throttled by its CPU quota in ${percent(throttled)} of the periods`,
     stolen >= starvedShare / 2 &&
-      `is starved: the host takes ${percent(stolen)} of the processor time of its machine`,
-    waiting > running && `is starved: it waits for a processor ${percent(waiting)} of the time`,
+      `is starved: the host takes ${percent(stolen)} of the CPU time of its machine`,
+    waiting > running && `is starved: it waits for a CPU ${percent(waiting)} of the time`,
     running >= starvedShare && `is busy: it runs ${percent(running)} of the time`
   ].filter(text => text !== false)
   const text = `${cause ?? 'stalls repeatedly'}, and reacts up to ${duration(lagMs)} late`

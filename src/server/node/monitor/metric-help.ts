@@ -11,13 +11,13 @@ export const metricHelp: Readonly<Record<string, string>> = {
   settings_version: 'Version of the cluster-wide settings that is in force on the node.',
   settings_refused_version: 'The newest version of the settings if the node refuses it; else 0.',
   process_start_time_ms: 'Start of the process, since 1970.',
-  process_cpu_ms_total: 'Processor time of the process.',
+  process_cpu_ms_total: 'CPU time of the process.',
   process_resident_memory_bytes: 'Resident memory of the process.',
   process_heap_used_bytes: 'Used JavaScript heap of the process.',
   event_loop_late_ms: 'Delay of the ticks of the process.',
 
-  host_processors: 'Processors that the process may use.',
-  host_cpu_ms_total: 'Time of all processors of the machine, by mode: busy or idle.',
+  host_processors: 'CPUs that the process may use.',
+  host_cpu_ms_total: 'Time of all CPUs of the machine, by mode: busy or idle.',
   host_memory_bytes: 'Memory of the machine, or the memory limit of the container.',
   host_memory_available_bytes: 'Memory that is free or can be reclaimed.',
   host_watermark_ratio: 'Share of a resource (cpu, memory, disk) above which an alert fires.',
@@ -135,7 +135,7 @@ export const metricHelp: Readonly<Record<string, string>> = {
 
   slow_disk_write_ms: 'While the disk is slow: the duration of a synced write.',
   hung_disk_write_ms: 'While the disk hangs: the age of the write in progress.',
-  starved_process_lag_ms: 'While the process lacks processor time: its recurring delay.',
+  starved_process_lag_ms: 'While the process lacks CPU time: its recurring delay.',
   slow_link_bytes_per_second: 'While packets wait for a slow link to `peer`: what it carries.',
 
   storage_batch_ms: 'Duration of a write to the database, including fsync.',
@@ -163,7 +163,7 @@ export const metricHelp: Readonly<Record<string, string>> = {
   public_certificate_expires_ms: 'Expiry of the certificate at `entry.publicUrl`, since 1970.',
   start_duration_ms: 'Time from the start of the process until the node ran.',
   monitored_nodes: 'Nodes with a monitoring port in the present configuration file of this node.',
-  promise_broken: '1 if this node finds that the deployment does not keep this promise.',
+  promise_broken: '1 if this node finds that the deployment does not meet this guarantee.',
   backup_scheduled: '1 if the configuration has a repository for backups.',
   backup_failed: '1 if a scheduled backup has failed since the last complete one.',
   backup_last_success_timestamp_seconds: 'Time of the newest complete backup, since 1970.'

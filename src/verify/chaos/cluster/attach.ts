@@ -142,7 +142,7 @@ function mustConsent(options: RunningClusterOptions, cluster: DrillCluster): voi
   if (missing.length === 0) return
   const where = attach.connect ?? dataFolder(attach.data).root
   const name = `cluster ${cluster.config.cluster.name} (${where})`
-  const text = `${consentText(scenario, seconds, name, options.rate)} Nothing was changed. To continue, repeat the command with ${missing.join(' ')}.`
+  const text = `${consentText(scenario, seconds, name, options.rate)} Nothing was changed. To continue, rerun the command with ${missing.join(' ')}.`
   throw new RingsetError('USAGE', text)
 }
 

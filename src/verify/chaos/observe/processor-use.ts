@@ -140,7 +140,7 @@ export function isSaturated(use: ProcessorUse | null): boolean {
 export function machineText(): string {
   const processors = cpus()
   const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`
-  return `${processors.length} × ${processors[0]?.model.trim() || 'processor'}, ${memory}`
+  return `${processors.length} × ${processors[0]?.model.trim() || 'CPU'}, ${memory}`
 }
 
 /** `2 cores, 88 % busy, runnable processes waited 12 % of the time`. */

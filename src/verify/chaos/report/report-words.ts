@@ -73,7 +73,7 @@ export function headline(report: ChaosReport): string {
     ? 'the machine was too busy to judge the times'
     : 'some times could not be judged'
   const ends = {
-    pass: 'and all time limits were kept',
+    pass: 'and all deadlines were met',
     fail: `but ${effect}`,
     inconclusive: `but ${undecided}`
   }
@@ -157,7 +157,7 @@ function machineText({ processors, checks }: ChaosReport): string {
     return 'The machine was saturated during the late recoveries, so the build may not be the cause of the delays.'
   }
   const use = processors === null ? 'unknown' : useText(processors)
-  return `The machine was saturated (processors: ${use}), so the build may not be the cause of the delays.`
+  return `The machine was saturated (CPUs: ${use}), so the build may not be the cause of the delays.`
 }
 
 /** What the reader should do next. Empty if the verdict says it. */

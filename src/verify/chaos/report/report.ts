@@ -270,6 +270,6 @@ const needsOldMessages = ['loss', 'groups', 'settled', 'service', 'features', ..
 function afterExpiry(check: ReportCheck): ReportCheck {
   if (check.ok !== false || !needsOldMessages.includes(check.name)) return check
   const detail =
-    'test messages may have expired: repeat the drill with a higher limit in `retention`'
+    'test messages may have expired: rerun the drill with a higher limit in `retention`'
   return { ...check, ok: 'unknown', detail }
 }

@@ -46,7 +46,7 @@ export class KeptData {
       texts.push(`${counted(free.length, 'user')} of ${count} can connect although banned earlier`)
     }
     if (twice.length > 0) {
-      texts.push(`${twice.length} of ${count} messages were stored again when they were repeated`)
+      texts.push(`${twice.length} of ${count} messages were stored again when they were retried`)
     }
     return texts
   }

@@ -23,9 +23,9 @@ function panelsOf({ columns }: History, { sets }: Overview): Panel[] {
   const acks = Object.fromEntries(ids.sort().map(id => [`acks/${id}`, id]))
   const rate = { format: compact, leastMax: 4 }
   return [
-    { title: 'Messages per second', lines: acks, ...rate },
+    { title: 'Throughput: messages per second', lines: acks, ...rate },
     {
-      title: 'Time to the acknowledgement',
+      title: 'Latency of the acknowledgement',
       lines: { p50: 'median', p99: '99th percentile' },
       format: duration,
       leastMax: 4
@@ -42,7 +42,7 @@ function panelsOf({ columns }: History, { sets }: Overview): Panel[] {
       ...rate
     },
     {
-      title: 'Processor cores of all nodes',
+      title: 'CPU cores of all nodes',
       lines: { cores: 'in use' },
       format: compact,
       leastMax: 0.2
@@ -151,13 +151,13 @@ function Capacity({ now: { nodes, watermarks } }: { readonly now: Overview }) {
   return (
     <Card
       title="Capacity"
-      note="Processors, memory and disk of each node's machine. The mark is the watermark."
+      note="CPUs, memory and disk of each node's machine. The mark is the watermark."
     >
       <Table
         label="capacity"
         columns={[
           'Node',
-          'Processors',
+          'CPUs',
           'Memory',
           'Disk',
           'Connections',

@@ -37,14 +37,14 @@ export const apiErrors = {
     'unknown',
     true,
     'A call with this Idempotency-Key is still in progress.',
-    'Repeat the call after a moment to get its answer.'
+    'Retry the call after a moment to get its answer.'
   ),
   SYNC_INTERRUPTED: entry(
     598,
     'not-done',
     true,
     'Another call of this device, the limit of devices, or an operator has ended the wait.',
-    'Repeat the call. If it happens often, give each program its own device name.'
+    'Retry the call. If it happens often, give each program its own device name.'
   ),
   STREAM_ENDED: refusal(
     830,
@@ -66,7 +66,7 @@ export const apiErrors = {
     'unknown',
     false,
     'The import has stopped before its end.',
-    'Remove the cause and repeat the command, which continues where it has stopped.'
+    'Remove the cause and retry the command, which continues where it has stopped.'
   ),
   CONVERSATION_IN_USE: refusal(
     838,

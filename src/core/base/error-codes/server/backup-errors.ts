@@ -15,7 +15,7 @@ export const backupErrors = {
   BACKUP_INTERRUPTED: temporaryRefusal(
     377,
     'The backup was interrupted by a change of a leader, a restart or a timeout.',
-    'Repeat the command. `ringset doctor` shows problems of the cluster.'
+    'Retry the command. `ringset doctor` shows problems of the cluster.'
   ),
   BACKUP_INCOMPLETE: refusal(
     378,

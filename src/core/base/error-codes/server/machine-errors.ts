@@ -17,7 +17,7 @@ export const machineErrors = {
     'unknown',
     true,
     'The supervisor did not restart the node.',
-    'Read the log of the node at its supervisor, which must start a process again after exit code 75. Start the node, then repeat the command.'
+    'Read the log of the node at its supervisor, which must start a process again after exit code 75. Start the node, then retry the command.'
   ),
   ARBITERS_ALIVE: refusal(
     393,
@@ -39,7 +39,7 @@ export const machineErrors = {
     'unknown',
     true,
     'A command has failed on a machine of the deployment.',
-    'The machine must accept `ssh`, as root or with `sudo` without a password; `--ssh` names another command. Correct the cause, then repeat the command: it continues.'
+    'The machine must accept `ssh`, as root or with `sudo` without a password; `--ssh` names another command. Correct the cause, then retry the command: it continues.'
   ),
   DEPLOYMENT_DIFFERS: refusal(
     398,
@@ -49,12 +49,12 @@ export const machineErrors = {
   COPY_UNCONFIRMED: refusal(
     762,
     'The machines have different copies of the deployment, or theirs has other keys or code than the folder.',
-    'Nothing was changed. If you have made these changes, repeat the command with `--accept` and the id of that copy. Otherwise accept the copy that you know, and replace the machines that have another one.'
+    'Nothing was changed. If you have made these changes, rerun the command with `--accept` and the id of that copy. Otherwise accept the copy that you know, and replace the machines that have another one.'
   ),
   PROMISE_WEAKENED: refusal(
     763,
     'After this change, the deployment would survive fewer losses.',
-    'Nothing was changed. If you want that, repeat the command with `--accept-risk`. See docs/operate/promises.md.'
+    'Nothing was changed. If you want that, rerun the command with `--accept-risk`. See docs/operate/promises.md.'
   ),
   BACKUP_NEEDED: refusal(
     767,
@@ -79,11 +79,11 @@ export const machineErrors = {
   MACHINE_UNFIT: refusal(
     399,
     'A machine lacks something that the installation needs.',
-    'Correct this, then repeat the command.'
+    'Correct this, then retry the command.'
   ),
   ACME_FAILED: temporaryRefusal(
     397,
     'The certificate authority has issued no public certificate.',
-    'All addresses of the public name, also those of IPv6, must lead to running machines of the cluster, with port 80 open. The machines try again each hour, and at `ringset deploy install`.'
+    'All addresses of the public name, also those of IPv6, must belong to running machines of the cluster, with port 80 open. The machines try again each hour, and at `ringset deploy install`.'
   )
 } as const satisfies Record<string, ErrorCodeEntry>

@@ -102,7 +102,7 @@ export const operationErrors = {
   PREFIX_REUSED: refusal(
     925,
     'Users, groups or invitations of a removed tenant have this prefix, and would join the new tenant.',
-    'Nothing was changed. Choose another prefix, or repeat the command with `--yes`.'
+    'Nothing was changed. Choose another prefix, or rerun the command with `--yes`.'
   ),
   SINK_BEHIND: refusal(
     926,
@@ -167,7 +167,7 @@ export const operationErrors = {
   LOSS_NOT_ACCEPTED: refusal(
     165,
     'The command may lose acknowledged messages and needs explicit consent.',
-    'Read the output of the command, switch off the machines that it names as not responding, and repeat it with `--accept-loss`.'
+    'Read the output of the command, switch off the machines that it names as not responding, and rerun it with `--accept-loss`.'
   ),
   HISTORY_INVALID: refusal(
     120,
@@ -212,17 +212,17 @@ export const operationErrors = {
   REPLICA_DOWN: temporaryRefusal(
     134,
     'The replica has not responded recently.',
-    'Start its node, wait until `ringset status` shows the replica as ok, and repeat the command.'
+    'Start its node, wait until `ringset status` shows the replica as ok, and retry the command.'
   ),
   REPLICA_QUARANTINED: temporaryRefusal(
     135,
     'The replica may have lost data on its disk. It does not vote or count towards a majority until it has caught up.',
-    'Wait until `ringset status` shows the replica as ok, and repeat the command.'
+    'Wait until `ringset status` shows the replica as ok, and retry the command.'
   ),
   REPLICA_BEHIND: temporaryRefusal(
     136,
     'The replica is too far behind the log of the leader.',
-    'Wait until `ringset status` shows the replica as ok, and repeat the command.'
+    'Wait until `ringset status` shows the replica as ok, and retry the command.'
   ),
   REPLICA_LEADS: temporaryRefusal(
     137,
@@ -232,7 +232,7 @@ export const operationErrors = {
   CHANGE_PENDING: temporaryRefusal(
     138,
     'Another change of the members or the leader of the group is in progress.',
-    'Wait a moment and repeat the command. The change in progress needs a majority to complete.'
+    'Wait a moment and retry the command. The change in progress needs a majority to complete.'
   ),
   QUORUM_AT_RISK: temporaryRefusal(
     139,
@@ -274,7 +274,7 @@ export const operationErrors = {
     'unknown',
     true,
     'The hand-over of leadership timed out.',
-    '`ringset status` shows the leader. Repeat the command, or name another replica.'
+    '`ringset status` shows the leader. Retry the command, or name another replica.'
   ),
   TRANSFER_UNKNOWN: refusal(
     150,
@@ -294,7 +294,7 @@ export const operationErrors = {
   SIGN_IN_TOO_OLD: refusal(
     660,
     'This action needs a sign-in of the last 15 minutes.',
-    'Sign in again, and repeat it.'
+    'Sign in again, and retry it.'
   ),
   CONSOLE_SECRET_WRONG: refusal(
     661,

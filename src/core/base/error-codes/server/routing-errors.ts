@@ -34,7 +34,7 @@ export const routingErrors = {
     'unknown',
     false,
     'Another request changed the access of the user at the same time.',
-    'Check the user with `ringset user show UID`, and repeat the command if it is still needed.'
+    'Check the user with `ringset user show UID`, and retry the command if it is still needed.'
   ),
   NOT_LEADER: temporaryRefusal(
     60,
@@ -80,6 +80,6 @@ export const routingErrors = {
   QUOTA_NEEDED: refusal(
     342,
     'The message begins a conversation, which the set of its sender has not counted yet.',
-    'The logic sends QUOTA to that set, and repeats the message.'
+    'The logic sends QUOTA to that set, and retries the message.'
   )
 } as const satisfies Record<string, ErrorCodeEntry>

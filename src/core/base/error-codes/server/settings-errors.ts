@@ -15,11 +15,11 @@ export const settingsErrors = {
   DELETION_UNCONFIRMED: refusal(
     621,
     'The change would delete data.',
-    'Nothing was changed. If you want that, repeat the command with `--yes`. A duration without a unit is in milliseconds.'
+    'Nothing was changed. If you want that, rerun the command with `--yes`. A duration without a unit is in milliseconds.'
   ),
   SETTINGS_CHANGED: temporaryRefusal(
     407,
     'Another change of the settings came first.',
-    'Repeat the command.'
+    'Retry the command.'
   )
 } as const satisfies Record<string, ErrorCodeEntry>

@@ -110,7 +110,7 @@ export class RouterArchive implements ArchivePort {
   #checkReadable(): Promise<string> {
     return this.#forLeader.read(async ({ owner }) =>
       owner.id === this.#forLeader.cluster.clusterId
-        ? 'a takeover has begun; if it was interrupted, repeat it'
+        ? 'a takeover has begun; if it was interrupted, retry it'
         : ''
     )
   }

@@ -94,7 +94,7 @@ export class JournalReader {
       if (open.length === 0) return answers
       await pause(replayPauseMs)
     }
-    throw new RingsetError('TIMEOUT', `${open.length} slots are moving; repeat the command`)
+    throw new RingsetError('TIMEOUT', `${open.length} slots are moving; retry the command`)
   }
 
   #allSlots(): SlotPosition[] {

@@ -84,7 +84,7 @@ export class SmsGateway {
       const retryAfterMs = Math.ceil(endMs - this.#wallMs())
       throw new RingsetError(
         'RATE_LIMITED',
-        `the budget of ${partsPerDay} SMS parts a day is used up`,
+        `the quota of ${partsPerDay} SMS parts a day is used up`,
         { retryAfterMs }
       )
     }

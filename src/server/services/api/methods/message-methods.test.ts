@@ -11,7 +11,7 @@ it.each([
   ['listThreads', place, 'THREADS'],
   ['searchMessages', { ...place, words: 'lunch' }, 'SEARCH'],
   ['listConversations', place, 'CONVERSATIONS']
-] as const)('%s of %j reads with the rights of its caller', async (name, request, kind) => {
+] as const)('%s of %j reads with the permissions of its caller', async (name, request, kind) => {
   const actor = {
     request: (_: string, sent: string) => Promise.reject(new Error(`the actor sends ${sent}`)),
     readPage: () => Promise.reject(new Error('the actor sends HISTORY_READ'))

@@ -8,7 +8,7 @@ import { Schedule } from './schedule.ts'
 import { ScheduleTasks } from './schedule-tasks.ts'
 
 const id = z.string().regex(/^[\w-]{1,64}$/)
-const newId = id.describe('The caller chooses it. A repeated request with this id has no effect.')
+const newId = id.describe('The caller chooses it. A retry with this id has no effect.')
 const session = z.string().max(400)
 const text = z.string().max(scheduleLimits.bodyBytes).optional()
 const content = z.looseObject({ text: z.string() })

@@ -60,7 +60,7 @@ export function addOidcRoutes(
     {
       method: 'GET',
       path: callbackPath,
-      statuses: { 303: 'Leads to the page.' },
+      statuses: { 303: 'Redirects to the page.' },
       access: 'public',
       summary: 'Redirects to the page, with the query of the provider after `#oidc=`'
     },

@@ -7,7 +7,7 @@ export const attemptKey = z
   .min(22)
   .max(128)
   .optional()
-  .describe('A random secret. With the same one, the request can be repeated after a lost answer.')
+  .describe('A random secret. With the same one, the request can be retried after a lost answer.')
 
 /** A field of each request that signs a user in. */
 export const deviceKey = z

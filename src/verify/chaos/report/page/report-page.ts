@@ -72,7 +72,7 @@ function factList(report: ChaosReport): Markup {
     ['reconnected to a gateway after', halfAndMost(report.usersBackMs)],
     ['lookups returned a dead gateway for', halfAndMost(report.wrongOnlineMs)],
     ['errors of messages and back ends', failed.join(', ') || 'none'],
-    ['processors', processors === null ? 'unknown' : useText(processors)],
+    ['CPUs', processors === null ? 'unknown' : useText(processors)],
     ['history checked', `${grouped(historyLines)} lines`]
   ]
   return html`<dl>${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>`

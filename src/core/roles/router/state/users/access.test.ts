@@ -54,7 +54,7 @@ describe('the access of a user', () => {
     expect(connect(notBeforeMs)).toBe('OK')
   })
 
-  it('is not changed by a late repetition of an earlier request', () => {
+  it('is not changed by a late retry of an earlier request', () => {
     const world = start()
     world.register(leader, 'ann', route({ connId: 1 }))
     const banned = request(world, 'ban', 0).payload

@@ -21,7 +21,7 @@ final class Api {
   Future<GetKeyResponse> getKey() => _call('get-key', {
   }, GetKeyResponse.fromJson, hasEffects: false);
 
-  /// Replaces the content of a message, without a time limit.
+  /// Replaces the content of a message of any age.
   ///
   /// * [to]: The other user.
   /// * [group]: The name of a group.
@@ -48,7 +48,7 @@ final class Api {
     if (data case final value?) 'data': base64Encode(value),
   }, (_) {}, hasEffects: true);
 
-  /// Erases a message of any sender for all members, without a time limit.
+  /// Erases a message of any sender and any age for all members.
   ///
   /// * [to]: The other user.
   /// * [group]: The name of a group.

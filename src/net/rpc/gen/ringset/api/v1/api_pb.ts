@@ -63,7 +63,7 @@ export type Problem = Message$1<"ringset.api.v1.Problem"> & {
   remedy: string;
 
   /**
-   * `unknown`: the call may have taken effect. Repeat it with the same `Idempotency-Key`.
+   * `unknown`: the call may have taken effect. Retry it with the same `Idempotency-Key`.
    *
    * @generated from field: string outcome = 7;
    */
@@ -1479,7 +1479,7 @@ export type ImportMessagesRequest = Message$1<"ringset.api.v1.ImportMessagesRequ
 
   /**
    * Marks the imported messages as read, and lets people write in a new group. After an error with
-   * `retry`, repeat the call.
+   * `retry`, retry the call.
    *
    * @generated from field: bool last = 6;
    */
@@ -5709,7 +5709,7 @@ export type SentSms = Message$1<"ringset.api.v1.SentSms"> & {
   parts: number;
 
   /**
-   * What is left of today's budget.
+   * What is left of today's quota.
    *
    * @generated from field: uint32 parts_left = 2;
    */
@@ -6951,18 +6951,18 @@ export const HandlerResultSchema: GenMessage<HandlerResult> = /*@__PURE__*/
  * Times are milliseconds since 1970.
  *
  * **Clients.** Some methods also accept the connect token of a user, or the key of a bot. They then
- * act as that user, with the rights and limits of a user, and the field that names the user may be
- * omitted. `Sync` receives messages.
+ * act as that user, with the permissions and rate limits of a user, and the field that names the
+ * user may be omitted. `Sync` receives messages.
  *
  * **Names.** A user exists as soon as its uid is used. Uids and the names of groups and rooms have
  * 1 to 64 bytes, without control characters. A key with a tenant may use only names with the prefix
  * of that tenant. A conversation is named by a member and one of `to`, `group` and `session`.
  *
  * **Errors** have the form of RFC 9457. Compare `code`, never a text. If `outcome` is `unknown`, the
- * call may have taken effect. If `retry` is true, repeat it, after `Retry-After` seconds. With
+ * call may have taken effect. If `retry` is true, retry it after `Retry-After` seconds. With
  * gRPC, the trailers `ringset-code`, `ringset-outcome` and `retry-after` have these values.
  *
- * **Retries.** With the header `Idempotency-Key`, a repeated change takes effect once. The cluster
+ * **Retries.** With the header `Idempotency-Key`, a retried change takes effect once. The cluster
  * remembers the last 255 keys of a sender in a conversation, also after failures. In addition, a
  * server remembers its answers for up to a day.
  *
@@ -7003,7 +7003,7 @@ export const ServerApi: GenService<{
   },
   /**
    * Sends up to 500 messages. Each succeeds or fails separately, so examine `results`. Messages to
-   * one conversation keep their order. Each counts for the rate limit. After a failure, repeat the
+   * one conversation keep their order. Each counts for the rate limit. After a failure, retry the
    * whole call with the same `Idempotency-Key`: only the missing messages are sent. With that
    * header, at most 100 may have the same sender and conversation.
    *
@@ -7015,7 +7015,7 @@ export const ServerApi: GenService<{
     output: typeof SendMessagesResponseSchema;
   },
   /**
-   * Replaces the content of a message, without a time limit.
+   * Replaces the content of a message of any age.
    *
    * @generated from rpc ringset.api.v1.ServerApi.EditMessage
    */
@@ -7025,7 +7025,7 @@ export const ServerApi: GenService<{
     output: typeof DoneSchema;
   },
   /**
-   * Erases a message of any sender for all members, without a time limit.
+   * Erases a message of any sender and any age for all members.
    *
    * @generated from rpc ringset.api.v1.ServerApi.RecallMessage
    */
@@ -7203,7 +7203,7 @@ export const ServerApi: GenService<{
   },
   /**
    * Waits for the events of a device of a user, and returns them with a position. Presenting that
-   * position in the next call confirms them. A repeated call loses nothing, at any server. The user
+   * position in the next call confirms them. A retried call loses nothing, at any server. The user
    * is online meanwhile. See docs/build/http-client.md.
    *
    * @generated from rpc ringset.api.v1.ServerApi.Sync
@@ -7375,7 +7375,7 @@ export const ServerApi: GenService<{
   /**
    * Bans a user, and begins to erase the user's messages and settings everywhere. It cannot be
    * undone. The cluster continues by itself; call `GetErasure` until the state is `finished`.
-   * A retry can begin another erasure, even with an `Idempotency-Key`, so never repeat the call
+   * A retry can begin another erasure, even with an `Idempotency-Key`, so never retry the call
    * after `UnbanUser`.
    *
    * @generated from rpc ringset.api.v1.ServerApi.EraseUser
@@ -7512,7 +7512,7 @@ export const ServerApi: GenService<{
   },
   /**
    * Creates a bot, and returns its key. That key has no scopes: it sends, edits, recalls, reacts
-   * and reads with the rights of a user, and only as the bot. See docs/build/bots.md.
+   * and reads with the permissions of a user, and only as the bot. See docs/build/bots.md.
    *
    * @generated from rpc ringset.api.v1.ServerApi.CreateBot
    */
@@ -7563,7 +7563,7 @@ export const ServerApi: GenService<{
   },
   /**
    * Adds a piece to a message that a bot is writing. Readers see it at once. The last piece stores
-   * the whole text as one message. A piece can be repeated, at any server. In a group it counts as
+   * the whole text as one message. A piece can be retried, at any server. In a group it counts as
    * one further call for each 100 members.
    *
    * @generated from rpc ringset.api.v1.ServerApi.StreamMessage
@@ -7586,7 +7586,7 @@ export const ServerApi: GenService<{
   },
   /**
    * Finds or creates the users for people of another system. Like the next two methods, it notifies
-   * no one, and a repetition changes nothing. See docs/operate/import.md.
+   * no one, and a retry changes nothing. See docs/operate/import.md.
    *
    * @generated from rpc ringset.api.v1.ServerApi.ImportUsers
    */
@@ -7841,7 +7841,7 @@ export const ServerApi: GenService<{
     output: typeof StatisticsSchema;
   },
   /**
-   * Sends a text message to a phone, within the daily budget of the key. Success means that the
+   * Sends a text message to a phone, within the daily quota of the key. Success means that the
    * gateway has accepted it.
    *
    * @generated from rpc ringset.api.v1.ServerApi.SendSms

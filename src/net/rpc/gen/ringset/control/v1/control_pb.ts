@@ -361,7 +361,7 @@ export type StatusResponse = Message<"ringset.control.v1.StatusResponse"> & {
   limits: LimitUse[];
 
   /**
-   * The promises of the deployment, as this node judges them.
+   * The guarantees of the deployment, as this node judges them.
    *
    * @generated from field: repeated ringset.control.v1.Verdict promises = 71;
    */
@@ -411,7 +411,7 @@ export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
   messageDesc(file_ringset_control_v1_control, 4);
 
 /**
- * The state of a promise of the deployment.
+ * The state of a guarantee of the deployment.
  *
  * @generated from message ringset.control.v1.Verdict
  */
@@ -3897,7 +3897,7 @@ export type ProcessStatus = Message<"ringset.control.v1.ProcessStatus"> & {
   heapUsedBytes: bigint;
 
   /**
-   * Processor time since the start, in microseconds.
+   * CPU time since the start, in microseconds.
    *
    * @generated from field: uint64 cpu_micros = 3;
    */
@@ -4691,7 +4691,7 @@ export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResp
   messageDesc(file_ringset_control_v1_control, 121);
 
 /**
- * Requests a change of the members of a group. Repeating it is harmless.
+ * Requests a change of the members of a group. Retrying it is harmless.
  *
  * @generated from message ringset.control.v1.ChangeReplicaRequest
  */
@@ -4761,7 +4761,7 @@ export const ChangeReplicaResponseSchema: GenMessage<ChangeReplicaResponse> = /*
   messageDesc(file_ringset_control_v1_control, 123);
 
 /**
- * Requests a change of the routing table. Repeating it is harmless.
+ * Requests a change of the routing table. Retrying it is harmless.
  *
  * @generated from message ringset.control.v1.PlaceReplicaRequest
  */
@@ -4882,7 +4882,7 @@ export const RecoverArbitersResponseSchema: GenMessage<RecoverArbitersResponse> 
   messageDesc(file_ringset_control_v1_control, 127);
 
 /**
- * Requests a drain. Repeating it is harmless.
+ * Requests a drain. Retrying it is harmless.
  *
  * @generated from message ringset.control.v1.DrainTransferRequest
  */
@@ -4939,7 +4939,7 @@ export const DrainTransferResponseSchema: GenMessage<DrainTransferResponse> = /*
   messageDesc(file_ringset_control_v1_control, 129);
 
 /**
- * Requests the end of a drain. Repeating it is harmless.
+ * Requests the end of a drain. Retrying it is harmless.
  *
  * @generated from message ringset.control.v1.UndrainTransferRequest
  */
@@ -4995,7 +4995,7 @@ export const UndrainTransferResponseSchema: GenMessage<UndrainTransferResponse> 
   messageDesc(file_ringset_control_v1_control, 131);
 
 /**
- * Requests moves of slots. Repeating it is harmless.
+ * Requests moves of slots. Retrying it is harmless.
  *
  * @generated from message ringset.control.v1.MoveSlotsRequest
  */
@@ -5100,7 +5100,7 @@ export const MeasureSlotsResponseSchema: GenMessage<MeasureSlotsResponse> = /*@_
   messageDesc(file_ringset_control_v1_control, 135);
 
 /**
- * Requests that moves are aborted. Repeating it is harmless.
+ * Requests that moves are aborted. Retrying it is harmless.
  *
  * @generated from message ringset.control.v1.AbortMovesRequest
  */
@@ -5121,7 +5121,7 @@ export const AbortMovesRequestSchema: GenMessage<AbortMovesRequest> = /*@__PURE_
   messageDesc(file_ringset_control_v1_control, 136);
 
 /**
- * Requests a change of the sets. Repeating it is harmless.
+ * Requests a change of the sets. Retrying it is harmless.
  *
  * @generated from message ringset.control.v1.ChangeSetRequest
  */
@@ -5250,7 +5250,7 @@ export const AbortMovesResponseSchema: GenMessage<AbortMovesResponse> = /*@__PUR
   messageDesc(file_ringset_control_v1_control, 140);
 
 /**
- * Requests a pin. Repeating it is harmless, and restarts the move if the slot is still in another
+ * Requests a pin. Retrying it is harmless, and restarts the move if the slot is still in another
  * set.
  *
  * @generated from message ringset.control.v1.AddPinRequest
@@ -5314,7 +5314,7 @@ export const AddPinResponseSchema: GenMessage<AddPinResponse> = /*@__PURE__*/
   messageDesc(file_ringset_control_v1_control, 142);
 
 /**
- * Requests the end of a pin. Repeating it is harmless.
+ * Requests the end of a pin. Retrying it is harmless.
  *
  * @generated from message ringset.control.v1.RemovePinRequest
  */
@@ -5560,7 +5560,7 @@ export const VisitTenantResponseSchema: GenMessage<VisitTenantResponse> = /*@__P
   messageDesc(file_ringset_control_v1_control, 148);
 
 /**
- * Requests a rule of a grey release. Repeating it is harmless.
+ * Requests a rule of a canary release. Retrying it is harmless.
  *
  * @generated from message ringset.control.v1.SetGreyRequest
  */
@@ -5630,7 +5630,7 @@ export const SetGreyResponseSchema: GenMessage<SetGreyResponse> = /*@__PURE__*/
   messageDesc(file_ringset_control_v1_control, 150);
 
 /**
- * Requests the stable versions of handlers. Repeating it is harmless.
+ * Requests the stable versions of handlers. Retrying it is harmless.
  *
  * @generated from message ringset.control.v1.SetStableVersionsRequest
  */
@@ -5870,7 +5870,7 @@ export const SettingsVersionSchema: GenMessage<SettingsVersion> = /*@__PURE__*/
   messageDesc(file_ringset_control_v1_control, 159);
 
 /**
- * Requests a change of the settings. Repeating it is harmless.
+ * Requests a change of the settings. Retrying it is harmless.
  *
  * @generated from message ringset.control.v1.ChangeSettingsRequest
  */
@@ -6206,7 +6206,7 @@ export const RevokeApiKeyResponseSchema: GenMessage<RevokeApiKeyResponse> = /*@_
   messageDesc(file_ringset_control_v1_control, 169);
 
 /**
- * Requests the end of one or all rules. Repeating it is harmless.
+ * Requests the end of one or all rules. Retrying it is harmless.
  *
  * @generated from message ringset.control.v1.UndoGreyRequest
  */
@@ -6311,7 +6311,7 @@ export const SetFaultsRequestSchema: GenMessage<SetFaultsRequest> = /*@__PURE__*
   messageDesc(file_ringset_control_v1_control, 172);
 
 /**
- * Shortage of processor time and memory.
+ * Shortage of CPU time and memory.
  *
  * @generated from message ringset.control.v1.PressureFault
  */
@@ -6795,7 +6795,7 @@ export const NodeControl: GenService<{
     output: typeof ConfirmSnapshotResponseSchema;
   },
   /**
-   * Returns a chunk of a snapshot. The request for the newest chunk may be repeated.
+   * Returns a chunk of a snapshot. The request for the newest chunk may be retried.
    *
    * @generated from rpc ringset.control.v1.NodeControl.ReadSnapshot
    */
@@ -6897,7 +6897,7 @@ export const NodeControl: GenService<{
     output: typeof RecordBackupFailureResponseSchema;
   },
   /**
-   * Repeats the periodic checks behind `promises` of the status, and responds when they have ended.
+   * Runs the health checks behind `promises` of the status, and responds when they have ended.
    *
    * @generated from rpc ringset.control.v1.NodeControl.CheckPromises
    */
@@ -7098,7 +7098,7 @@ export const NodeControl: GenService<{
     output: typeof RemovePinResponseSchema;
   },
   /**
-   * Adds, places or removes a tenant, or notes that its handles are in order. Repeating it is
+   * Adds, places or removes a tenant, or notes that its handles are in order. Retrying it is
    * harmless. Needs the leader of the arbiter group.
    *
    * @generated from rpc ringset.control.v1.NodeControl.ChangeTenant
@@ -7191,7 +7191,7 @@ export const NodeControl: GenService<{
     output: typeof MeasureDeletionResponseSchema;
   },
   /**
-   * Adds a key of the server API. Repeating it is harmless. Needs the leader of the arbiter group.
+   * Adds a key of the server API. Retrying it is harmless. Needs the leader of the arbiter group.
    *
    * @generated from rpc ringset.control.v1.NodeControl.AddApiKey
    */
