@@ -44,7 +44,7 @@ class Client:
         self.device = device
 
     def call(self, method, request, key=None, timeout=20):
-        """Repeats the same request until it succeeds or is refused."""
+        """Retries the same request until it succeeds or is refused."""
         headers = {"Authorization": f"Bearer {self.token}"}
         if key:
             headers["Idempotency-Key"] = key
