@@ -2,7 +2,7 @@ import { timeUnits } from '@ringset/core/base/units/units.ts'
 import { dayOf } from '@ringset/core/protocol/statistics/set-figures.ts'
 import { consoleSecret, createToken } from '@ringset/net/clients/token.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import axe from 'axe-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { dateOf } from '../../src/server/services/features/statistics/day-records.ts'
@@ -43,13 +43,16 @@ beforeAll(async () => {
   const cluster = { name: 'local', faultControl: true, slotCount: 64 }
   test = await TestCluster.start({ ...config, cluster, nodes })
   cli = new CommandLine(test.directory, test.directory, 180_000)
-  control = test.cluster.control
+  // Unlike the control of the test cluster, this one also finds the nodes that `set add` starts.
+  const { host, controlPort } = test.cluster.config.nodes[0]!
+  control = await ClusterControl.discover(`${host}:${controlPort}`, test.credential)
   renewal = setInterval(() => void sendOffset().catch(() => {}), 20_000)
 })
 
 afterAll(async () => {
   clearInterval(renewal)
   cli?.close()
+  control?.close()
   await test?.close()
 })
 
