@@ -1,5 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { version } from '@ringset/core/base/version.ts'
+import { RingsetError, version } from '@ringset/core/base'
 import { Command, Help } from 'commander'
 import { commandTable } from './command-table.ts'
 import { resolveHandles } from './handles.ts'

@@ -1,11 +1,10 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
+import { counted, RingsetError } from '@ringset/core/base'
 import {
   isBeyond,
   type LogEnd,
+  type PlannedMove,
   type RecoveryPlan
-} from '@ringset/operations/operators/set-recovery.ts'
+} from '@ringset/operations/operators'
 import { leaveCluster, nodesToStop, type SetScene } from './leave-set.ts'
 import type { JsonOptions } from './options.ts'
 import { note, print, printJson, tableLines } from './output/terminal.ts'

@@ -1,12 +1,12 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { weakenedByRemoval } from '@ringset/operations/doctor/promise-checks.ts'
+import { RingsetError } from '@ringset/core/base'
+import { weakenedByRemoval } from '@ringset/operations/doctor'
 import {
   arbiterGroup,
   type ChangeReport,
   type HandOverReport,
   type PlacedReplica,
   ReplicaOperator
-} from '@ringset/operations/operators/replica-operator.ts'
+} from '@ringset/operations/operators'
 import type { Command } from 'commander'
 import { type ClusterOptions, wholeNumber, withCluster } from './options.ts'
 import { note, print, printJson } from './output/terminal.ts'

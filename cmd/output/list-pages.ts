@@ -1,4 +1,4 @@
-import { pagesOf } from '@ringset/net/rpc/api-calls.ts'
+import { pagesOf } from '@ringset/net/rpc'
 import { exitCodes } from '../failure.ts'
 import { note } from './terminal.ts'
 

@@ -1,10 +1,9 @@
-import { type Attention, attentionOf } from '@ringset/operations/doctor/cluster-checks.ts'
-import { type Service, serviceOf } from '@ringset/operations/doctor/service-checks.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { type Attention, attentionOf, type Service, serviceOf } from '@ringset/operations/doctor'
 import {
+  type ClusterSample,
   type ClusterStatus,
   clusterStatus
-} from '@ringset/server/services/control/cluster-status.ts'
+} from '@ringset/server/services/control'
 
 /** The state of a cluster with the rates since the previous state. */
 export interface Picture {

@@ -1,4 +1,4 @@
-import type { ClusterStatus, SetView } from '@ringset/server/services/control/cluster-status.ts'
+import type { ClusterStatus, SetView } from '@ringset/server/services/control'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { pictureOf } from './rates.ts'

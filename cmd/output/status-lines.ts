@@ -1,18 +1,16 @@
-import { grouped } from '@ringset/core/base/counted.ts'
-import type { Attention } from '@ringset/operations/doctor/cluster-checks.ts'
-import { slotsText } from '@ringset/operations/operators/slot-list.ts'
-import type {
-  ClusterStatus,
-  GroupView,
-  NodeView,
-  SetView
-} from '@ringset/server/services/control/cluster-status.ts'
-import { pendingLevel } from '@ringset/server/services/control/cluster-status.ts'
-import type {
-  HandlerView,
-  RelayView,
-  SinkView
-} from '@ringset/server/services/control/service-views.ts'
+import { grouped } from '@ringset/core/base'
+import type { Attention } from '@ringset/operations/doctor'
+import { slotsText } from '@ringset/operations/operators'
+import {
+  type ClusterStatus,
+  type GroupView,
+  type HandlerView,
+  type NodeView,
+  pendingLevel,
+  type RelayView,
+  type SetView,
+  type SinkView
+} from '@ringset/server/services/control'
 import { withProgram } from '../invocation.ts'
 import { figureLines, runningText } from './handlers/handler-lines.ts'
 import type { Picture, SetRates } from './rates.ts'

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { Plugin } from 'rolldown'
 import { writeContents } from './contents/contents.ts'
 import { librariesOf, recordSources } from './contents/libraries.ts'
+import { directImports } from './direct-imports.ts'
 import { selfContained } from './self-contained.ts'
 
 const root = join(import.meta.dirname, '../..')
@@ -73,6 +74,7 @@ export async function buildProgram(dir: string): Promise<string[]> {
       input,
       external,
       plugins: [
+        directImports,
         plainExports,
         selfContained({ installed, unused, searching }),
         recordSources(sources, root)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { buildConsole, buildPage } from './build-page.ts'
 import { buildProgram } from './build-program.ts'
 import { buildReactNative } from './build-react-native.ts'
-import { compileModules } from './compile-modules.ts'
+import { compileModules, deleteUnusedModules } from './compile-modules.ts'
 import { writeContents } from './contents/contents.ts'
 import { installedLibraries } from './contents/libraries.ts'
 import { updateDist } from './update-dist.ts'
@@ -31,9 +31,10 @@ await updateDist({
   mayBeRunning,
   build: async folder => {
     const parts = [
-      compileModules('tsconfig.build.json', folder).then(() =>
-        buildReactNative(join(folder, 'src/sdk'))
-      ),
+      compileModules('tsconfig.build.json', folder).then(async () => {
+        await deleteUnusedModules(folder, join('src', 'sdk'))
+        return await buildReactNative(join(folder, 'src/sdk'))
+      }),
       buildProgram(join(folder, 'bin')),
       buildPage(join(folder, 'page')),
       buildConsole(join(folder, 'console'))

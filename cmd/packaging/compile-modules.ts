@@ -1,16 +1,22 @@
 import { execFile } from 'node:child_process'
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { createRequire } from 'node:module'
 import { dirname, join, relative, sep } from 'node:path'
 import { promisify } from 'node:util'
+import { withDirectImports } from './direct-imports.ts'
 
 const root = join(import.meta.dirname, '../..')
+const { resolve } = createRequire(import.meta.url)
 
-/** An import of a source file by the name of its package, or by `#` inside the package. */
-const importByName = /(\bfrom |\bimport ?\(?)(["'])(#|@ringset\/\w+\/)([\w/.-]+)\.ts\2/g
+/** An import of a source file or an entry point by the name of its package, or by `#` inside it. */
+const importByName = /(\bfrom |\bimport ?\(?)(["'])((?:#|@ringset\/)[\w/.-]+)\2/g
+const importByPath = /(?:\bfrom |\bimport ?\(?)["'](\.[\w/.-]+)\.[jt]s["']/g
 
-/** The folder of a workspace package, relative to the root. */
-function folderOf(name: string): string {
-  return { cli: 'cmd', test: 'test' }[name] ?? join('src', name)
+/** The source file of a specifier that begins with `@ringset/`, relative to the root. */
+function sourceOf(specifier: string): string {
+  if (!specifier.endsWith('.ts')) return relative(root, resolve(specifier))
+  const [, name = '', ...module] = specifier.split('/')
+  return join({ cli: 'cmd', test: 'test' }[name] ?? join('src', name), ...module)
 }
 
 /**
@@ -19,14 +25,16 @@ function folderOf(name: string): string {
  *
  * @param path of the compiled file, relative to the output folder
  */
-export function withRelativeImports(path: string, code: string): string {
+function withRelativeImports(path: string, code: string): string {
   const [top = '', name = ''] = path.split(sep)
   const ownFolder = top === 'src' ? join(top, name) : top
   // The compiler also keeps the extension of the source in the relative imports of declarations.
   const extension = path.endsWith('.d.ts') ? 'ts' : 'js'
-  return code.replace(importByName, (_, keyword, quote, prefix: string, module: string) => {
-    const folder = prefix === '#' ? ownFolder : folderOf(prefix.split('/')[1]!)
-    const target = relative(dirname(path), join(folder, module)).replaceAll(sep, '/')
+  return code.replace(importByName, (_, keyword, quote, specifier: string) => {
+    const source = specifier.startsWith('#')
+      ? join(ownFolder, specifier.slice(1))
+      : sourceOf(specifier)
+    const target = relative(dirname(path), source.replace(/\.ts$/, '')).replaceAll(sep, '/')
     return `${keyword}${quote}${target.startsWith('.') ? '' : './'}${target}.${extension}${quote}`
   })
 }
@@ -46,7 +54,28 @@ export async function compileModules(project: string, outDir: string): Promise<v
   const paths = await readdir(outDir, { recursive: true })
   for (const path of paths.filter(path => /^(src|cmd|test)\b.*\.(js|d\.ts)$/.test(path))) {
     const code = await readFile(join(outDir, path), 'utf8')
-    const changed = withRelativeImports(path, code)
+    const changed = withRelativeImports(path, withDirectImports(code))
     if (changed !== code) await writeFile(join(outDir, path), changed)
   }
+}
+
+/**
+ * Deletes the compiled modules that those in `folder` do not need. The compiler also emits the
+ * entry points, and all that they export.
+ *
+ * @param folder relative to `outDir`
+ */
+export async function deleteUnusedModules(outDir: string, folder: string): Promise<void> {
+  const moduleOf = (path: string): string => path.replace(/\.(js|js\.map|d\.ts)$/, '')
+  const paths = await readdir(join(outDir, 'src'), { recursive: true })
+  const compiled = paths.map(path => join('src', path)).filter(path => moduleOf(path) !== path)
+  const needed = new Set(compiled.filter(path => path.startsWith(folder + sep)).map(moduleOf))
+  for (const module of needed) {
+    for (const extension of ['js', 'd.ts']) {
+      const code = await readFile(join(outDir, `${module}.${extension}`), 'utf8')
+      for (const [, name = ''] of code.matchAll(importByPath))
+        needed.add(join(dirname(module), name))
+    }
+  }
+  for (const path of compiled) if (!needed.has(moduleOf(path))) await rm(join(outDir, path))
 }

@@ -1,6 +1,5 @@
 import { createServer } from 'node:net'
-import { hostPort } from '@ringset/core/base/host-port.ts'
-import { silentLog } from '@ringset/core/base/ports.ts'
+import { hostPort, silentLog } from '@ringset/core/base'
 import { describe, expect, it } from 'vitest'
 import { listenFailure, listenOn, parseAddress } from './address.ts'
 

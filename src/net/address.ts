@@ -1,7 +1,11 @@
 import type { Server } from 'node:net'
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { assert, lacksDescriptors, RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
+import {
+  assert,
+  type ErrorCode,
+  type Log,
+  lacksDescriptors,
+  RingsetError
+} from '@ringset/core/base'
 
 export interface HostPort {
   readonly host: string

@@ -1,8 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { type Log, type Metrics, noMetrics } from '@ringset/core/base/ports.ts'
+import { type Log, type Metrics, noMetrics, RingsetError } from '@ringset/core/base'
 import { Reloaded } from './reloaded.ts'
 
 /** Paths of PEM files. */

@@ -1,5 +1,4 @@
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { errorCodes, RingsetError } from '@ringset/core/base'
 import type { PeerLink } from './peers/peer-link.ts'
 
 export interface DialFailure {

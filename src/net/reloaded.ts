@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { type Log, type Metrics, noMetrics } from '@ringset/core/base/ports.ts'
+import { type Log, type Metrics, noMetrics, RingsetError } from '@ringset/core/base'
 
 /** A value that may be replaced while the process runs. */
 export interface Current<T> {

@@ -1,8 +1,5 @@
-import {
-  createTableKeeper as createWhole,
-  type TableKeeperOptions
-} from '@ringset/core/protocol/table/create-table-keeper.ts'
-import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import { createTableKeeper as createWhole, type TableKeeper } from '@ringset/core/protocol/table'
+import type { TableKeeperOptions } from '../../src/core/protocol/table/create-table-keeper.ts'
 import { siteOf, tampering } from './tampering.ts'
 
 /** Replaces the function of the same name in nodes. */

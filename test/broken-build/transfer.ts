@@ -1,4 +1,4 @@
-import { Transfer as Whole } from '@ringset/core/roles/transfer/transfer.ts'
+import { Transfer as Whole } from '@ringset/core/roles/transfer'
 import { siteOf, tampering } from './tampering.ts'
 
 /** Replaces the class of the same name in nodes. */

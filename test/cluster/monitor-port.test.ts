@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import { layoutConfig } from '@ringset/verify/bench/bench-cluster.ts'
+import { freePorts } from '@ringset/operations/launch'
+import { dataFolder } from '@ringset/server/config'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 

@@ -1,8 +1,8 @@
-import { attentionOf } from '@ringset/operations/doctor/cluster-checks.ts'
-import { planDrain } from '@ringset/operations/zones/drain-plan.ts'
-import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
-import { layoutConfig } from '@ringset/verify/bench/bench-cluster.ts'
+import { attentionOf } from '@ringset/operations/doctor'
+import { ZoneOperator } from '@ringset/operations/zones'
 import { expect, it, onTestFinished } from 'vitest'
+import { planDrain } from '../../src/operations/zones/drain-plan.ts'
+import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 

@@ -8,7 +8,7 @@ import {
   writeSync
 } from 'node:fs'
 import { join } from 'node:path'
-import type { Database } from '@ringset/server/storage/database.ts'
+import type { Database } from '@ringset/server/storage'
 import { expect } from 'vitest'
 import { createLevel } from '../../src/server/storage/level.ts'
 import { openAt } from './level-harness.ts'

@@ -1,4 +1,4 @@
-import { entryKinds } from '@ringset/core/raft/types.ts'
+import { entryKinds } from '@ringset/core/raft'
 import { afterAll, expect, it } from 'vitest'
 import { openAt, TestFolder } from './level-harness.ts'
 

@@ -1,14 +1,10 @@
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
-import type { GroupStore } from '@ringset/core/raft/replica/store.ts'
-import {
-  type Database,
-  type DatabaseOptions,
-  openDatabase
-} from '@ringset/server/storage/database.ts'
+import { noMetrics, type RingsetError, silentLog } from '@ringset/core/base'
+import type { GroupStore } from '@ringset/core/raft'
+import { type Database, openDatabase } from '@ringset/server/storage'
+import type { DatabaseOptions } from '../../src/server/storage/database.ts'
 import type { StoreHarness } from './store-contract.ts'
 import { runAsync } from './store-workload.ts'
 

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
-import type { GroupWrite } from '@ringset/core/raft/replica/store.ts'
+import type { GroupWrite } from '@ringset/core/raft'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { GroupKeys } from '../../src/server/storage/keys.ts'
 import { createLevel } from '../../src/server/storage/level.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { ChunkWriter } from '@ringset/server/storage/rows/snapshot-chunk.ts'
+import { ChunkWriter } from '@ringset/server/storage'
 import { afterAll, describe, expect, it } from 'vitest'
 import { createLevel } from '../../src/server/storage/level.ts'
 import { MetaFile, readMetaFile } from '../../src/server/storage/meta-file.ts'

@@ -1,5 +1,10 @@
-import type { GroupStore, GroupWrite, SnapshotSource } from '@ringset/core/raft/replica/store.ts'
-import type { HardState, SnapshotMeta } from '@ringset/core/raft/types.ts'
+import type {
+  GroupStore,
+  GroupWrite,
+  HardState,
+  SnapshotMeta,
+  SnapshotSource
+} from '@ringset/core/raft'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { drainSnapshot, entries, rows, type StoreHarness, writeAll } from './store-contract.ts'
 import { members } from './store-workload.ts'

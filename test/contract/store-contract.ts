@@ -1,5 +1,10 @@
-import type { GroupStore, GroupWrite, SnapshotSource } from '@ringset/core/raft/replica/store.ts'
-import type { HardState, LogEntry } from '@ringset/core/raft/types.ts'
+import type {
+  GroupStore,
+  GroupWrite,
+  HardState,
+  LogEntry,
+  SnapshotSource
+} from '@ringset/core/raft'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { members } from './store-workload.ts'
 

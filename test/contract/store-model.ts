@@ -1,5 +1,4 @@
-import type { GroupStore, GroupWrite } from '@ringset/core/raft/replica/store.ts'
-import type { HardState, LogEntry } from '@ringset/core/raft/types.ts'
+import type { GroupStore, GroupWrite, HardState, LogEntry } from '@ringset/core/raft'
 import { expect } from 'vitest'
 
 export type ModelOperation =

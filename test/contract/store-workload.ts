@@ -1,6 +1,5 @@
-import type { GroupStore } from '@ringset/core/raft/replica/store.ts'
-import type { HardState, LogEntry, Membership } from '@ringset/core/raft/types.ts'
-import type { Database } from '@ringset/server/storage/database.ts'
+import type { GroupStore, HardState, LogEntry, Membership } from '@ringset/core/raft'
+import type { Database } from '@ringset/server/storage'
 
 export function runAsync<T>(start: (done: (value: T) => void) => void): Promise<T> {
   return new Promise(resolve => start(resolve))

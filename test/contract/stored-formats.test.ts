@@ -1,26 +1,26 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import { added, list, struct, uint, variant } from '@ringset/core/base/fields.ts'
-import { decodeMessage, encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
-import { blankChange, type GroupChange } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { ByteWriter } from '@ringset/core/base'
 import {
+  blankChange,
+  decodeMessage,
+  encodeMessage,
+  type GroupChange,
   type MessageHeader,
   messageKinds,
   plainHeader
-} from '@ringset/core/protocol/packets/message-header.ts'
-import { oldestLevel } from '@ringset/core/protocol/table/feature-level.ts'
-import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
-import type { StateMachine } from '@ringset/core/raft/replica/state-machine.ts'
+} from '@ringset/core/protocol'
+import { encodeTable } from '@ringset/core/protocol/table'
+import type { StateMachine } from '@ringset/core/raft'
+import { encodeEra, eraKey, RouterMachine } from '@ringset/core/roles/router/state'
+import { describe, expect, it } from 'vitest'
+import { added, list, struct, uint, variant } from '../../src/core/base/fields.ts'
+import { oldestLevel } from '../../src/core/protocol/table/feature-level.ts'
 import {
   type ArbiterCommand,
   commandTypes,
   encodeCommands
-} from '@ringset/core/roles/arbiter/arbiter-commands.ts'
-import { ArbiterMachine } from '@ringset/core/roles/arbiter/arbiter-machine.ts'
-import { encodeEra, eraKey } from '@ringset/core/roles/router/state/eras.ts'
-import type { SlotStep } from '@ringset/core/roles/router/state/ownership.ts'
-import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
-import { describe, expect, it } from 'vitest'
+} from '../../src/core/roles/arbiter/arbiter-commands.ts'
+import { ArbiterMachine } from '../../src/core/roles/arbiter/arbiter-machine.ts'
 import { writeAppend } from '../../src/core/roles/router/state/commands/append.ts'
 import { writeImport } from '../../src/core/roles/router/state/commands/channel-commands.ts'
 import { command } from '../../src/core/roles/router/state/commands/command.ts'
@@ -31,6 +31,7 @@ import {
   writeCommand
 } from '../../src/core/roles/router/state/commands.ts'
 import { blockItems } from '../../src/core/roles/router/state/journal/journal-rows.ts'
+import type { SlotStep } from '../../src/core/roles/router/state/ownership.ts'
 import { emptyState } from '../../src/core/roles/router/state/sessions/session-state.ts'
 import { MapRows } from '../support/map-rows.ts'
 import { type CommandWriter, entryWallMs, message, route } from '../support/router-entries.ts'

@@ -4,10 +4,10 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { groupChoices } from '@ringset/core/protocol/group-settings.ts'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
-import { hasEffects } from '@ringset/server/services/api/dispatcher.ts'
+import { p2pSession } from '@ringset/core/protocol'
+import { hasEffects } from '@ringset/server/services'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { groupChoices } from '../../src/core/protocol/group-settings.ts'
 import { unansweredKinds } from '../support/access-probes.ts'
 import { Device, portsOf } from '../support/confidentiality/device.ts'
 import { Filler } from '../support/confidentiality/fill.ts'

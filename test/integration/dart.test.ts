@@ -10,7 +10,7 @@ import {
 } from 'node:fs'
 import { connect } from 'node:net'
 import { dirname, join } from 'node:path'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { freePorts } from '@ringset/operations/launch'
 import pMap from 'p-map'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { HandlerError } from '../../src/sdk/backend/backend.ts'

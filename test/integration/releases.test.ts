@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
-import { connect, SecondFactor } from '@ringset/sdk/client/node/node.ts'
+import { restoreBackup } from '@ringset/operations/backup'
+import { connect, SecondFactor } from '@ringset/sdk/client'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import {
   fileOf,

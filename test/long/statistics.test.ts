@@ -1,8 +1,8 @@
-import { timeUnits } from '@ringset/core/base/units/units.ts'
-import { dayOf } from '@ringset/core/protocol/statistics/set-figures.ts'
-import { consoleSecret, createToken } from '@ringset/net/clients/token.ts'
-import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { timeUnits } from '@ringset/core/base'
+import { dayOf } from '@ringset/core/protocol'
+import { consoleSecret, createToken } from '@ringset/net/clients'
+import type { ApiResponse } from '@ringset/net/rpc'
+import { ClusterControl } from '@ringset/server/services/control'
 import axe from 'axe-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { dateOf } from '../../src/server/services/features/statistics/day-records.ts'
@@ -84,6 +84,14 @@ async function liveThrough(day: number): Promise<void> {
   const all = clients.length
   await expect.poll(saved, patiently).toMatchObject({ messages: all, peakConnections: all })
   await Promise.all(clients.map(client => client.close()))
+  // The last report of a gateway would otherwise count for the next day, which begins at once.
+  await expect.poll(reportedConnections, patiently).toBe(0)
+}
+
+async function reportedConnections(): Promise<number> {
+  const { nodes } = await control.sample()
+  const leases = nodes.flatMap(({ status }) => status?.routers ?? []).flatMap(one => one.leases)
+  return leases.reduce((sum, { connections = 0 }) => sum + connections, 0)
 }
 
 it('real nodes have the true counts of 60 days, through a failover and `set add`', async () => {

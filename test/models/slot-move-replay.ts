@@ -1,14 +1,16 @@
-import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
-import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
-import { runsOf } from '@ringset/core/protocol/table/runs.ts'
-import type { SlotSpace } from '@ringset/core/protocol/table/slot-of.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { Ownership, type SlotStep } from '@ringset/core/roles/router/state/ownership.ts'
+import {
+  compileTable,
+  highestLevel,
+  type RoutingTable,
+  runsOf,
+  type SlotSpace
+} from '@ringset/core/protocol/table'
 import { expect } from 'vitest'
 import { moveOf, withMoves, withMovesEnded } from '../../src/core/roles/arbiter/moves.ts'
 import { judgeSet } from '../../src/core/roles/arbiter/sets.ts'
 import { withTenant } from '../../src/core/roles/arbiter/tenants/tenants.ts'
 import { firstStep, lastSteps } from '../../src/core/roles/router/moves/next-step.ts'
+import { Ownership, type SlotStep } from '../../src/core/roles/router/state/ownership.ts'
 import { RowCatalog } from '../../src/core/roles/router/state/rows/row-kind.ts'
 import { MapRows } from '../support/map-rows.ts'
 import { sampleTable } from '../support/sample-table.ts'

@@ -1,7 +1,5 @@
-import { silentLog } from '@ringset/core/base/ports.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import type { GroupStore } from '@ringset/core/raft/replica/store.ts'
-import type { RaftMessage, StandingRecord } from '@ringset/core/raft/types.ts'
+import { Prng, silentLog } from '@ringset/core/base'
+import type { GroupStore, RaftMessage, StandingRecord } from '@ringset/core/raft'
 import { expect } from 'vitest'
 import { Vouching } from '../../src/core/raft/replica/vouching.ts'
 

@@ -1,5 +1,5 @@
-import { endless } from '@ringset/core/roles/router/state/groups/member.ts'
-import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
+import { RouterMachine } from '@ringset/core/roles/router/state'
+import { endless } from '../../src/core/roles/router/state/groups/member.ts'
 import type { Mutant } from './mutant.ts'
 
 export const groupMutants: readonly Mutant[] = [

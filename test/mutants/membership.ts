@@ -1,5 +1,5 @@
-import { decodeMembership, encodeMembership } from '@ringset/core/raft/membership-codec.ts'
-import { entryKinds, type Membership } from '@ringset/core/raft/types.ts'
+import { decodeMembership, entryKinds, type Membership } from '@ringset/core/raft'
+import { encodeMembership } from '../../src/core/raft/membership-codec.ts'
 import { RaftState } from '../../src/core/raft/state.ts'
 import type { Mutant } from './mutant.ts'
 

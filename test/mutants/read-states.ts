@@ -1,4 +1,4 @@
-import { newState } from '@ringset/core/roles/router/state/sessions/sessions.ts'
+import { newState } from '../../src/core/roles/router/state/sessions/sessions.ts'
 import type { Mutant } from './mutant.ts'
 
 /** Users write and read in two sets, without faults. */

@@ -1,6 +1,5 @@
-import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
-import { slotPrefix } from '@ringset/core/roles/router/state/rows/row-keys.ts'
-import { withRollback } from '@ringset/verify/sim/swarm.ts'
+import { RouterMachine, slotPrefix } from '@ringset/core/roles/router/state'
+import { withRollback } from '../../src/verify/sim/swarm.ts'
 import type { Mutant } from './mutant.ts'
 
 const rollback = {

@@ -1,5 +1,5 @@
-import { decodeMessage, encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
-import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
+import { decodeMessage, encodeMessage } from '@ringset/core/protocol'
+import { RouterMachine } from '@ringset/core/roles/router/state'
 import type { Channels } from '../../src/core/roles/router/state/channels.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { Mutant } from './mutant.ts'

@@ -1,5 +1,5 @@
-import type { SnapshotSource } from '@ringset/core/raft/replica/store.ts'
-import { ChunkWriter, readChunk } from '@ringset/server/storage/rows/snapshot-chunk.ts'
+import type { SnapshotSource } from '@ringset/core/raft'
+import { ChunkWriter, readChunk } from '@ringset/server/storage'
 import { type Mutant, withMethods } from './mutant.ts'
 
 const powerLosses = {

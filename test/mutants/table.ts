@@ -1,16 +1,16 @@
-import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
-import { decodeTable, encodeTable, peekTable } from '@ringset/core/protocol/table/table-codec.ts'
-import { isDelta, peekDelta } from '@ringset/core/protocol/table/table-delta.ts'
-import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
-import { rowContent, storedRow } from '@ringset/core/raft/replica/row-format.ts'
 import {
-  ArbiterMachine,
-  storedTable,
-  tableFormat,
-  tableRow
-} from '@ringset/core/roles/arbiter/arbiter-machine.ts'
+  createTableKeeper,
+  decodeTable,
+  encodeTable,
+  isDelta,
+  peekTable,
+  type TableKeeper,
+  type TableView
+} from '@ringset/core/protocol/table'
+import { type ReplicaApi, rowContent, storedRow } from '@ringset/core/raft'
+import { storedTable, tableFormat, tableRow } from '@ringset/core/roles/arbiter'
+import { peekDelta } from '../../src/core/protocol/table/table-delta.ts'
+import { ArbiterMachine } from '../../src/core/roles/arbiter/arbiter-machine.ts'
 import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'

@@ -1,4 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/core/base'
+import type { MessageItem } from '@ringset/sdk/client/core'
 import type {
   BasicClient,
   ClientEvents,
@@ -6,9 +7,8 @@ import type {
   Conversation,
   ConversationSnapshot,
   GroupEvent,
-  Message,
-  MessageItem
-} from '@ringset/sdk/client/sdk.ts'
+  Message
+} from '../../src/sdk/client/sdk.ts'
 
 interface Host extends Pick<BasicClient, 'uid' | 'status'> {
   /** New messages fail. */

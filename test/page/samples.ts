@@ -1,6 +1,5 @@
-import { defaultGroupSettings } from '@ringset/core/protocol/group-settings.ts'
-import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
-import type { ConversationSettings, GroupInfo } from '@ringset/sdk/client/sdk.ts'
+import { defaultGroupSettings, groupSession, p2pSession } from '@ringset/core/protocol'
+import type { ConversationSettings, GroupInfo } from '../../src/sdk/client/sdk.ts'
 import type { FakeConversation } from './fake-conversation.ts'
 
 const ago = (hours: number) => ({ atMs: Date.now() - hours * 3_600_000 })

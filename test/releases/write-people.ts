@@ -9,7 +9,7 @@ import {
   Push,
   Schedule,
   SecondFactor
-} from '@ringset/sdk/client/node/node.ts'
+} from '@ringset/sdk/client'
 import { isoCBOR } from '@simplewebauthn/server/helpers'
 import { TOTP } from 'otpauth'
 import { post } from '../support/entry-harness.ts'

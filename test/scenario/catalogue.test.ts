@@ -1,6 +1,6 @@
-import { type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'
-import type { FaultKind, Swarm } from '@ringset/verify/sim/swarm.ts'
+import { type SimVerdict, type Swarm, simulate } from '@ringset/verify/sim'
 import { describe, expect, it } from 'vitest'
+import type { FaultKind } from '../../src/verify/sim/swarm.ts'
 import { isLongRun, sample } from '../support/sample.ts'
 
 /**

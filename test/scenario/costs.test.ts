@@ -1,4 +1,4 @@
-import type { GroupWrite } from '@ringset/core/raft/replica/store.ts'
+import type { GroupWrite } from '@ringset/core/raft'
 import { expect, it } from 'vitest'
 import type { Variant } from '../../src/verify/sim/tampering.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'

@@ -1,5 +1,4 @@
-import type { SimVerdict } from '@ringset/verify/sim/simulate.ts'
-import type { Swarm } from '@ringset/verify/sim/swarm.ts'
+import type { SimVerdict, Swarm } from '@ringset/verify/sim'
 import { describe, expect, it } from 'vitest'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'
 import type { World } from '../../src/verify/sim/world.ts'

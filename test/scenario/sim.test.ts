@@ -1,5 +1,4 @@
-import { Marks } from '@ringset/verify/sim/marks.ts'
-import { simulate } from '@ringset/verify/sim/simulate.ts'
+import { Marks, simulate } from '@ringset/verify/sim'
 import { describe, expect, it } from 'vitest'
 import type { World } from '../../src/verify/sim/world.ts'
 import { mutantNamed, mutants } from '../mutants/registry.ts'

@@ -1,16 +1,16 @@
-import { crc32 } from '@ringset/core/base/crc32.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import { decodeMembership } from '@ringset/core/raft/membership-codec.ts'
-import type { AppendAck, RaftConfig, Ready } from '@ringset/core/raft/raft-api.ts'
+import { crc32, Prng } from '@ringset/core/base'
 import {
+  decodeMembership,
   entryKinds,
   type LogEntry,
   type Membership,
+  type RaftConfig,
   type RaftMessage,
   type ReplicaId
-} from '@ringset/core/raft/types.ts'
+} from '@ringset/core/raft'
 import { decodeRaftMessage, encodeRaftMessage } from '../../src/core/raft/codec.ts'
 import { Raft } from '../../src/core/raft/raft.ts'
+import type { AppendAck, Ready } from '../../src/core/raft/raft-api.ts'
 import { type DiskWrite, type MachineState, MemoryDisk } from './raft-disk.ts'
 import { Invariants } from './raft-invariants.ts'
 import { printMessage, printReady } from './raft-print.ts'

@@ -1,4 +1,4 @@
-import type { ReplicaId } from '@ringset/core/raft/types.ts'
+import type { ReplicaId } from '@ringset/core/raft'
 
 /** One line of a script: `verb word … key=value key=(1,2)`. */
 export interface Command {

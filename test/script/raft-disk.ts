@@ -1,5 +1,5 @@
-import type { LogReader } from '@ringset/core/raft/raft-api.ts'
-import type { HardState, LogEntry, Membership, SnapshotMeta } from '@ringset/core/raft/types.ts'
+import type { HardState, LogEntry, Membership, SnapshotMeta } from '@ringset/core/raft'
+import type { LogReader } from '../../src/core/raft/raft-api.ts'
 
 export interface DiskWrite {
   readonly hardState?: HardState

@@ -1,5 +1,4 @@
-import { jointVote } from '@ringset/core/raft/quorum.ts'
-import type { LogEntry, RaftMessage, ReplicaId } from '@ringset/core/raft/types.ts'
+import { jointVote, type LogEntry, type RaftMessage, type ReplicaId } from '@ringset/core/raft'
 import type { Node } from './raft-cluster.ts'
 
 function demand(condition: boolean, text: string): asserts condition {

@@ -1,11 +1,12 @@
-import { decodeMembership } from '@ringset/core/raft/membership-codec.ts'
-import type { RaftStatus, Ready } from '@ringset/core/raft/raft-api.ts'
 import {
+  decodeMembership,
   entryKinds,
   type LogEntry,
   type Membership,
-  type RaftMessage
-} from '@ringset/core/raft/types.ts'
+  type RaftMessage,
+  type RaftStatus
+} from '@ringset/core/raft'
+import type { Ready } from '../../src/core/raft/raft-api.ts'
 
 /** How things look in the golden traces. */
 export function printEntry(entry: LogEntry): string {

@@ -1,5 +1,4 @@
-import type { RaftConfig } from '@ringset/core/raft/raft-api.ts'
-import type { RaftMessage, ReplicaId } from '@ringset/core/raft/types.ts'
+import type { RaftConfig, RaftMessage, ReplicaId } from '@ringset/core/raft'
 import { Cluster, defaultConfig, type Node } from './raft-cluster.ts'
 import { type Command, ids, parse } from './raft-command.ts'
 import { printEntries, printEntry, printMessage, printReady, printStatus } from './raft-print.ts'

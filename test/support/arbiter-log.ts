@@ -1,11 +1,10 @@
-import { ownersOf, slotEpochsOf } from '@ringset/core/protocol/table/runs.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { encodeTable, ownersOf, type RoutingTable } from '@ringset/core/protocol/table'
+import { slotEpochsOf } from '../../src/core/protocol/table/runs.ts'
 import {
   type ArbiterCommand,
   encodeCommands
-} from '@ringset/core/roles/arbiter/arbiter-commands.ts'
-import { ArbiterMachine, type ArbiterResult } from '@ringset/core/roles/arbiter/arbiter-machine.ts'
+} from '../../src/core/roles/arbiter/arbiter-commands.ts'
+import { ArbiterMachine, type ArbiterResult } from '../../src/core/roles/arbiter/arbiter-machine.ts'
 import { MapRows } from './map-rows.ts'
 
 /** The state machine of the arbiter with its own log, which begins with a table. */

@@ -1,7 +1,7 @@
-import { Prng } from '@ringset/core/base/prng.ts'
-import type { LogReader, RaftConfig } from '@ringset/core/raft/raft-api.ts'
-import type { LogEntry, RaftMessage, ReplicaId } from '@ringset/core/raft/types.ts'
+import { Prng } from '@ringset/core/base'
+import type { LogEntry, RaftConfig, RaftMessage, ReplicaId } from '@ringset/core/raft'
 import { Raft } from '../../src/core/raft/raft.ts'
+import type { LogReader } from '../../src/core/raft/raft-api.ts'
 
 const config: RaftConfig = {
   id: 1,

@@ -1,9 +1,8 @@
-import { consoleSecret } from '@ringset/net/clients/token.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
-import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
-import { layoutConfig } from '@ringset/verify/bench/bench-cluster.ts'
+import { consoleSecret } from '@ringset/net/clients'
+import { freePorts, wholeClusterConfig } from '@ringset/operations/launch'
+import type { ClusterConfigInput } from '@ringset/server/config'
 import type { Page } from 'playwright-core'
+import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { TestCluster } from './test-cluster.ts'
 
 /** The replicas of cluster-configs/local.yaml, on free ports. `urls`: the consoles of a1 and a2. */

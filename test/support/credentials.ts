@@ -1,8 +1,4 @@
-import {
-  type Credential,
-  type CredentialRole,
-  parseCredential
-} from '@ringset/net/tls/credential.ts'
+import { type Credential, type CredentialRole, parseCredential } from '@ringset/net'
 import { createAuthority, issueCertificate } from '@ringset/server/services/pki/authority.ts'
 
 const authority = await createAuthority()

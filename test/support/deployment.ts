@@ -1,10 +1,10 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type InitOptions, initDeployment } from '@ringset/operations/deploy/deploy.ts'
-import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
+import { initDeployment, pathsOf } from '@ringset/operations/deploy'
 import { createAuthority, issueCertificate } from '@ringset/server/services/pki/authority.ts'
 import { onTestFinished } from 'vitest'
+import type { InitOptions } from '../../src/operations/deploy/deploy.ts'
 
 /** The folder of a deployment on 10.0.0.1 and the next addresses, until the test ends. */
 export async function testDeployment(machines: number, options: Partial<InitOptions> = {}) {

@@ -1,6 +1,6 @@
-import type { FaultRecord } from '@ringset/verify/chaos/report/recovery.ts'
-import { parseScenario } from '@ringset/verify/chaos/scenario-files.ts'
+import type { FaultRecord } from '../../src/verify/chaos/report/recovery.ts'
 import type { RunFacts } from '../../src/verify/chaos/report/report-checks.ts'
+import { parseScenario } from '../../src/verify/chaos/scenario-files.ts'
 import { HistoryRecorder } from '../../src/verify/traffic/history-recorder.ts'
 import type { MessageSample } from '../../src/verify/traffic/message-sample.ts'
 

@@ -1,6 +1,9 @@
-import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
-import type { ProcessEntry, SetEntry } from '@ringset/core/protocol/table/table.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import {
+  compileTable,
+  type ProcessEntry,
+  type SetEntry,
+  type TableView
+} from '@ringset/core/protocol/table'
 
 const slotCount = 64
 

@@ -1,10 +1,17 @@
-import type { RaftStatus, Refusal } from '@ringset/core/raft/raft-api.ts'
-import type { ProposeOutcome, ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
-import type { ReadPlan, Rows, StateMachine } from '@ringset/core/raft/replica/state-machine.ts'
-import type { RowPage, RowRange } from '@ringset/core/raft/replica/store.ts'
-import type { RaftMessage } from '@ringset/core/raft/types.ts'
-import { pageOf } from '@ringset/server/storage/memory/memory-store.ts'
+import type {
+  RaftMessage,
+  RaftStatus,
+  Refusal,
+  ReplicaApi,
+  RowPage,
+  RowRange,
+  Rows,
+  StateMachine
+} from '@ringset/core/raft'
 import { ReadAhead, type Readiness, ready } from '../../src/core/raft/replica/read-ahead.ts'
+import type { ProposeOutcome } from '../../src/core/raft/replica/replica-api.ts'
+import type { ReadPlan } from '../../src/core/raft/replica/state-machine.ts'
+import { pageOf } from '../../src/server/storage/memory/memory-store.ts'
 
 interface LoggedEntry {
   readonly term: number

@@ -1,5 +1,5 @@
-import type { BasicClient, ClientSettings, TokenSource } from '@ringset/sdk/client/api.ts'
-import { createClient } from '@ringset/sdk/client/node/node.ts'
+import { createClient } from '@ringset/sdk/client'
+import type { BasicClient, ClientSettings, TokenSource } from '@ringset/sdk/client/core'
 import { afterEach, beforeEach } from 'vitest'
 import { FakeGateway } from './fake-gateway.ts'
 import { AppState, loadReactNative, MemoryStorage } from './react-native.ts'

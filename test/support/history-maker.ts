@@ -1,5 +1,6 @@
-import { Prng } from '@ringset/core/base/prng.ts'
-import type { HistoryLine, LineType } from '@ringset/verify/check/history.ts'
+import { Prng } from '@ringset/core/base'
+import type { HistoryLine } from '@ringset/verify/check'
+import type { LineType } from '../../src/verify/check/history.ts'
 import { contentOf } from '../../src/verify/check/message-content.ts'
 
 export interface HistoryShape {

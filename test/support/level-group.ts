@@ -1,15 +1,16 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import { createReplica } from '@ringset/core/raft/replica/replica.ts'
-import type { ProposeOutcome, ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
-import type { StateMachine } from '@ringset/core/raft/replica/state-machine.ts'
-import type { GroupStore } from '@ringset/core/raft/replica/store.ts'
-import type { RaftMessage } from '@ringset/core/raft/types.ts'
-import { type Database, openDatabase } from '@ringset/server/storage/database.ts'
+import { noMetrics, Prng, type RingsetError, silentLog } from '@ringset/core/base'
+import {
+  createReplica,
+  type GroupStore,
+  type RaftMessage,
+  type ReplicaApi,
+  type StateMachine
+} from '@ringset/core/raft'
+import { type Database, openDatabase } from '@ringset/server/storage'
 import { decodeRaftMessage, encodeRaftMessage } from '../../src/core/raft/codec.ts'
+import type { ProposeOutcome } from '../../src/core/raft/replica/replica-api.ts'
 import type { TrimLimits } from '../../src/core/raft/replica/trim.ts'
 import { groupRaftConfig, JournalMachine } from './replica-group.ts'
 

@@ -1,4 +1,5 @@
-import type { LiveRow, Rows } from '@ringset/core/raft/replica/state-machine.ts'
+import type { Rows } from '@ringset/core/raft'
+import type { LiveRow } from '../../src/core/raft/replica/state-machine.ts'
 
 /** Rows of a state machine in memory. */
 export class MapRows implements Rows {

@@ -10,10 +10,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { packagePath } from '@ringset/server/config/package-path.ts'
-import { logicClientOf, startLayout } from '@ringset/verify/bench/bench-cluster.ts'
+import { packagePath } from '@ringset/server/config'
 import pMap from 'p-map'
 import { parse } from 'yaml'
+import { logicClientOf, startLayout } from '../../src/verify/bench/bench-cluster.ts'
 
 const [megabytes, program] = [Number(process.argv[2]), process.argv[3]]
 const conversations = 60_000

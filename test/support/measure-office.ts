@@ -8,7 +8,7 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import type { PollingMode } from '@ringset/sdk/client/api.ts'
+import type { PollingMode } from '../../src/sdk/client/api.ts'
 import { Office, type OfficeProxy } from './office.ts'
 
 const [givenMembers = 200, givenRate = 1, chosen = 'both', build] = process.argv.slice(2)

@@ -2,8 +2,9 @@
  * Size of the routing table of large clusters, and the time to adopt one: `node --import tsx
  * test/support/measure-table-size.ts`.
  */
-import { compileEncoded } from '@ringset/core/protocol/table/create-table-keeper.ts'
-import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+
+import { encodeTable } from '@ringset/core/protocol/table'
+import { compileEncoded } from '../../src/core/protocol/table/create-table-keeper.ts'
 import { sampleTable } from './sample-table.ts'
 
 const clusters = [

@@ -3,22 +3,21 @@
  * docs/operate/performance.md. The optional argument is `limits.bodyBytes`.
  */
 
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { visibleJson } from '@ringset/core/base/visible-json.ts'
-import { decodeBody, encodeBody } from '@ringset/core/protocol/content/content.ts'
-import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
-import type { Notification } from '@ringset/core/protocol/push/notification-kinds.ts'
+import { RingsetError, visibleJson } from '@ringset/core/base'
 import {
-  indexKeys,
-  nameWords,
-  SearchQuery,
-  searchedText
-} from '@ringset/core/protocol/search/words.ts'
-import { presentationOf, safeName } from '@ringset/server/services/features/files/file-types.ts'
+  decodeBody,
+  encodeBody,
+  messageTypes,
+  type Notification,
+  nameWords
+} from '@ringset/core/protocol'
+import { safeName } from '@ringset/server/services'
 import { clean } from '../../cmd/output/terminal.ts'
 import { wrapLines } from '../../cmd/output/wrap.ts'
+import { indexKeys, SearchQuery, searchedText } from '../../src/core/protocol/search/words.ts'
 import { encodedOf } from '../../src/server/services/adapters/mqtt/payloads.ts'
 import { TopicFilter, targetOf } from '../../src/server/services/adapters/mqtt/topics.ts'
+import { presentationOf } from '../../src/server/services/features/files/file-types.ts'
 import { checkPassword } from '../../src/server/services/foundation/accounts/passwords.ts'
 import * as names from '../../src/server/services/foundation/directory/names.ts'
 import { payloadOf } from '../../src/server/services/foundation/events/push-payload.ts'

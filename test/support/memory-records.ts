@@ -1,12 +1,8 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import {
-  erasureTask,
-  recordKey,
-  type StoredRecord
-} from '@ringset/core/protocol/packets/record-kinds.ts'
-import type { RecordPort } from '@ringset/server/services/foundation/records/collection.ts'
-import { Records } from '@ringset/server/services/foundation/records/records.ts'
+import { RingsetError } from '@ringset/core/base'
+import { erasureTask, type PayloadOf, type StoredRecord } from '@ringset/core/protocol'
+import { Records } from '@ringset/server/services'
+import { recordKey } from '../../src/core/protocol/packets/record-kinds.ts'
+import type { RecordPort } from '../../src/server/services/foundation/records/collection.ts'
 import type { Sets } from '../../src/server/services/foundation/records/sets.ts'
 
 /** Records without a cluster, for the tests of services. `records.test.ts` compares it with one. */

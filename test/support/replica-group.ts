@@ -1,13 +1,16 @@
-import { crc32 } from '@ringset/core/base/crc32.ts'
-import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import type { RaftConfig, Refusal } from '@ringset/core/raft/raft-api.ts'
-import { createReplica } from '@ringset/core/raft/replica/replica.ts'
-import type { ProposeOutcome, ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
-import type { Rows, StateMachine } from '@ringset/core/raft/replica/state-machine.ts'
-import type { RaftMessage } from '@ringset/core/raft/types.ts'
-import { MemoryDisk } from '@ringset/server/storage/memory/memory-store.ts'
+import { crc32, noMetrics, Prng, silentLog } from '@ringset/core/base'
+import {
+  createReplica,
+  type RaftConfig,
+  type RaftMessage,
+  type Refusal,
+  type ReplicaApi,
+  type Rows,
+  type StateMachine
+} from '@ringset/core/raft'
+import { MemoryDisk } from '@ringset/server/storage'
 import { decodeRaftMessage, encodeRaftMessage } from '../../src/core/raft/codec.ts'
+import type { ProposeOutcome } from '../../src/core/raft/replica/replica-api.ts'
 import type { TrimLimits } from '../../src/core/raft/replica/trim.ts'
 
 export const groupRaftConfig: Omit<RaftConfig, 'id'> = {

@@ -1,6 +1,5 @@
-import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
-import type { RoutingTable, SlotRun } from '@ringset/core/protocol/table/table.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { compileTable, type RoutingTable, type TableView } from '@ringset/core/protocol/table'
+import type { SlotRun } from '../../src/core/protocol/table/table.ts'
 
 const slotCount = 64
 

@@ -1,26 +1,27 @@
-import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import { type EndpointId, routerEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { ByteWriter } from '@ringset/core/base'
 import {
   answer,
+  type EndpointId,
+  type KindName,
   type Packet,
-  type PacketHeader,
-  packet
-} from '@ringset/core/protocol/packets/packet.ts'
-import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
-import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
-import { assignRuns } from '@ringset/core/protocol/table/runs.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+  type PayloadOf,
+  p2pSession,
+  packet,
+  parseSession,
+  routerEndpoint
+} from '@ringset/core/protocol'
+import { assignRuns, compileTable, type TableView } from '@ringset/core/protocol/table'
+import { type EventOptions, Router } from '@ringset/core/roles/router'
+import type { SlotState } from '@ringset/core/roles/router/state'
+import type { PacketHeader } from '../../src/core/protocol/packets/packet.ts'
 import {
   type SetMark,
   type WitnessedMarks,
   withMark
-} from '@ringset/core/protocol/witnesses/set-marks.ts'
-import type { RouterLimits } from '@ringset/core/roles/router/limits.ts'
-import { Router } from '@ringset/core/roles/router/router.ts'
-import type { EventOptions } from '@ringset/core/roles/router/router-options.ts'
-import { type SlotState, slotStates } from '@ringset/core/roles/router/state/ownership.ts'
+} from '../../src/core/protocol/witnesses/set-marks.ts'
 import type { NotificationOptions } from '../../src/core/roles/router/leader/admission.ts'
+import type { RouterLimits } from '../../src/core/roles/router/limits.ts'
+import { slotStates } from '../../src/core/roles/router/state/ownership.ts'
 import { FakeDisk, FakeGroup, type FakeReplica } from './fake-replica.ts'
 import { FakeRoleEnv, type SentPacket } from './fake-role-env.ts'
 

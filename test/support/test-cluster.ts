@@ -2,24 +2,29 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { isWebSocket } from '@ringset/core/base/host-port.ts'
-import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { createToken } from '@ringset/net/clients/token.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
-import { startCluster } from '@ringset/operations/launch/launch.ts'
-import { logTail } from '@ringset/operations/launch/node-process.ts'
-import type { RunningCluster, SpawnOptions } from '@ringset/operations/launch/running-cluster.ts'
-import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
-import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import type { LogicClientOptions } from '@ringset/sdk/backend/node-links.ts'
-import type { BasicClient, ClientSettings, TokenSource } from '@ringset/sdk/client/api.ts'
-import { createClient } from '@ringset/sdk/client/node/node.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import { clientAddresses } from '@ringset/server/config/node-ports.ts'
-import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
-import { readSecrets } from '@ringset/server/config/secrets.ts'
-import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import { isWebSocket } from '@ringset/core/base'
+import { p2pSession, parseSession } from '@ringset/core/protocol'
+import type { RoutingTable } from '@ringset/core/protocol/table'
+import { createToken } from '@ringset/net/clients'
+import {
+  freePorts,
+  logTail,
+  type RunningCluster,
+  startCluster,
+  wholeClusterConfig
+} from '@ringset/operations/launch'
+import { LogicClient } from '@ringset/sdk/backend'
+import { createClient } from '@ringset/sdk/client'
+import type { BasicClient, ClientSettings, TokenSource } from '@ringset/sdk/client/core'
+import {
+  type ClusterConfigInput,
+  clientAddresses,
+  dataFolder,
+  readSecrets
+} from '@ringset/server/config'
+import type { ClusterStatus } from '@ringset/server/services/control'
+import type { SpawnOptions } from '../../src/operations/launch/running-cluster.ts'
+import type { LogicClientOptions } from '../../src/sdk/backend/node-links.ts'
 import { eventually } from './eventually.ts'
 
 /**

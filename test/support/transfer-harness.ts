@@ -1,19 +1,18 @@
-import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import type { ClientScheme } from '@ringset/core/base/host-port.ts'
-import type { RequestRecord } from '@ringset/core/protocol/handlers/request-record.ts'
-import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type { HistoryPage, Page } from '@ringset/core/protocol/packets/layouts.ts'
-import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
-import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
-import type { ProcessEntry } from '@ringset/core/protocol/table/table.ts'
-import { Transfer } from '@ringset/core/roles/transfer/transfer.ts'
+import { type ClientScheme, type ErrorCode, errorCodes } from '@ringset/core/base'
 import {
-  defaultTransferLimits,
-  defaultTransferTimes,
-  type TokenClaim,
-  type TransferLimits
-} from '@ringset/core/roles/transfer/transfer-options.ts'
+  answer,
+  type HistoryPage,
+  type KindName,
+  type Packet,
+  type Page,
+  type PayloadOf,
+  packet
+} from '@ringset/core/protocol'
+import { compileTable, type ProcessEntry } from '@ringset/core/protocol/table'
+import { defaultTransferLimits, defaultTransferTimes, Transfer } from '@ringset/core/roles/transfer'
 import { expect } from 'vitest'
+import type { RequestRecord } from '../../src/core/protocol/handlers/request-record.ts'
+import type { TokenClaim, TransferLimits } from '../../src/core/roles/transfer/transfer-options.ts'
 import { FakeClientLinks } from './fake-client-links.ts'
 import { imTable, uidIn } from './fake-im-table.ts'
 import { FakeRoleEnv } from './fake-role-env.ts'

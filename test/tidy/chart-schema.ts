@@ -1,4 +1,4 @@
-import { configSchema } from '@ringset/server/config/schema/schema.ts'
+import { configSchema } from '@ringset/server/config'
 import { parse } from 'yaml'
 import { z } from 'zod'
 import { readText } from './files.ts'

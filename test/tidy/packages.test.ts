@@ -53,14 +53,27 @@ describe('the workspace packages', () => {
     expect([...new Set(missing)]).toEqual([])
   })
 
-  it('export only modules that another package imports', () => {
+  it('have only entry points that another package imports', () => {
     const used = new Set(imports.map(({ specifier }) => specifier))
     const exported = shipped
       .map(manifestOf)
       .flatMap(({ name, exports = {} }) =>
         Object.keys(exports).map(entry => `${name}${entry.slice(1)}`)
       )
-    expect(exported.filter(entry => !entry.endsWith('*') && !used.has(entry))).toEqual([])
+    expect(exported.filter(entry => !used.has(entry))).toEqual([])
+  })
+
+  it.each(shipped)('%s has a few entry points, which its own modules do not import', folder => {
+    expect(Object.keys(manifestOf(folder).exports ?? {}).length).toBeLessThanOrEqual(15)
+    const own = imports.filter(found => found.folder === folder)
+    expect(own.filter(({ specifier }) => /^[.#].*\/index\.ts$/.test(specifier))).toEqual([])
+  })
+
+  it('have entry points that only re-export, by name', () => {
+    const entries = files.filter(path => /^src\/.*\/index\.ts$/.test(path))
+    const allowed = /\/\*\*[\s\S]*?\*\/|export (type )?\{[\w\s,]*\} from '\.\S+'|\s+/g
+    expect(entries.length).toBeGreaterThan(30)
+    expect(entries.filter(path => readText(path).replace(allowed, '') !== '')).toEqual([])
   })
 
   it('agree on the version of each library', () => {

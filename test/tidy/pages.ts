@@ -1,13 +1,14 @@
 import { createRequire } from 'node:module'
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { summary } from '@ringset/core/protocol/content/summary.ts'
+import { errorCodes } from '@ringset/core/base'
+import { type KindName, kinds } from '@ringset/core/protocol'
+import { summary } from '../../src/core/protocol/content/summary.ts'
 import {
   conversationPatch,
   conversationSettings,
   messageStatus,
   privacy,
   userLevel
-} from '@ringset/core/protocol/packets/conversation-layouts.ts'
+} from '../../src/core/protocol/packets/conversation-layouts.ts'
 import {
   groupChange,
   groupEvent,
@@ -18,8 +19,7 @@ import {
   memberFilter,
   msgidRange,
   settingsPatch
-} from '@ringset/core/protocol/packets/group-layouts.ts'
-import { type KindName, kinds } from '@ringset/core/protocol/packets/kinds.ts'
+} from '../../src/core/protocol/packets/group-layouts.ts'
 import {
   conversation,
   cursor,
@@ -35,8 +35,8 @@ import {
   route,
   sessionState,
   visibility
-} from '@ringset/core/protocol/packets/layouts.ts'
-import { roomMessage, roomSettings } from '@ringset/core/protocol/packets/room-kinds.ts'
+} from '../../src/core/protocol/packets/layouts.ts'
+import { roomMessage, roomSettings } from '../../src/core/protocol/packets/room-kinds.ts'
 
 const layouts = {
   roomMessage,

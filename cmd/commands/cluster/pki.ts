@@ -1,29 +1,25 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { relative } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/core/base'
 import { pause } from '@ringset/core/base/wait.ts'
-import { authorityId, type CredentialRole, credentialRoles } from '@ringset/net/tls/credential.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
-import { entry } from '@ringset/server/config/schema/entry-schema.ts'
-import { acceptedKeys, readSecret } from '@ringset/server/config/secrets.ts'
+import { authorityId, type CredentialRole, credentialRoles } from '@ringset/net'
+import { acceptedKeys, entry, loadConfig, readSecret } from '@ringset/server/config'
 import {
   defaultDays,
-  hostsOf,
-  loadCredential,
-  Pki,
-  type StoredCredential
-} from '@ringset/server/services/pki/pki.ts'
-import {
   hasKeys,
+  hostsOf,
   keyIds,
+  loadCredential,
   nextStep,
+  Pki,
   type RotatedKey,
   type RotationStep,
   rotate,
   rotatedKeys,
-  rotationSteps
-} from '@ringset/server/services/pki/rotation.ts'
+  rotationSteps,
+  type StoredCredential
+} from '@ringset/server/services/pki'
 import { Argument, type Command, InvalidArgumentError } from 'commander'
 import { withProgram } from '../../invocation.ts'
 import {

@@ -1,9 +1,8 @@
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { RingsetError } from '@ringset/core/base'
+import { dataFolder, loadConfig } from '@ringset/server/config'
 import type { Command } from 'commander'
 import { withProgram } from '../../invocation.ts'
 import {
@@ -51,7 +50,7 @@ async function writeFolder(id: string, options: InitOptions): Promise<void> {
   const deployed = join(data, 'cluster.yaml')
   const path = options.config ?? (existsSync(deployed) ? deployed : dataFolder(data).configFile)
   const files = certificate === undefined || key === undefined ? undefined : { certificate, key }
-  const { writeRelayFolder } = await import('@ringset/operations/deploy/relay-folder.ts')
+  const { writeRelayFolder } = await import('@ringset/operations/deploy')
   const config = loadConfig(path)
   const warnings = await writeRelayFolder({ config, id, data, folder, certificate: files })
   if (options.json) {
@@ -64,7 +63,7 @@ async function writeFolder(id: string, options: InitOptions): Promise<void> {
 }
 
 async function runHere(folder: string): Promise<void> {
-  const { runRelay } = await import('@ringset/server/node/relay/run-relay.ts')
+  const { runRelay } = await import('@ringset/server/node')
   const relay = await runRelay(folder)
   await once(new StopSignals().stop, 'abort')
   await relay.stop().finally(() => process.exit(0))

@@ -1,29 +1,31 @@
-import { counted, grouped } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { version } from '@ringset/core/base/version.ts'
-import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
-import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
-import { withRollLock } from '@ringset/operations/launch/launch-lock.ts'
-import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
-import type { Site } from '@ringset/operations/machines/site.ts'
+import { counted, grouped, RingsetError, version } from '@ringset/core/base'
+import { highestLevel } from '@ringset/core/protocol/table'
+import {
+  isLaunched,
+  openCluster,
+  type RunningCluster,
+  withRollLock
+} from '@ringset/operations/launch'
 import {
   backUpForUpgrade,
   hasBackups,
-  planInstallation
-} from '@ringset/operations/machines/upgrade-machines.ts'
-import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
-import { Roll, type RolledNode, rolledCluster } from '@ringset/operations/roll/roll.ts'
+  planInstallation,
+  type Site
+} from '@ringset/operations/machines'
 import {
   commonLevel,
   finalizeUpgrade,
   planUpgrade,
+  Roll,
+  type RolledNode,
+  restartTimeoutMs,
+  rolledCluster,
   type UpgradePlan,
   versionsOf
-} from '@ringset/operations/roll/upgrade.ts'
-import { dataFolder, installed } from '@ringset/server/config/data-folder.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus, pendingLevel } from '@ringset/server/services/control/cluster-status.ts'
-import { Probe, type Proof } from '@ringset/verify/traffic/probe.ts'
+} from '@ringset/operations/roll'
+import { dataFolder, installed } from '@ringset/server/config'
+import { type ClusterControl, clusterStatus, pendingLevel } from '@ringset/server/services/control'
+import { Probe, type Proof } from '@ringset/verify/traffic'
 import { type Command, Option } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, seconds, withCluster, withRate } from '../../options.ts'

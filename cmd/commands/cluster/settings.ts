@@ -1,12 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { counted, RingsetError } from '@ringset/core/base'
 import {
   type SettingsChange,
   SettingsOperator,
   type SettingsVersion
-} from '@ringset/operations/operators/settings-operator.ts'
-import { checkSettable } from '@ringset/server/config/settings.ts'
+} from '@ringset/operations/operators'
+import { checkSettable } from '@ringset/server/config'
 import type { Command } from 'commander'
 import { parse, stringify } from 'yaml'
 import { exitCodes } from '../../failure.ts'

@@ -1,7 +1,4 @@
-import {
-  type DrainReport,
-  TransferOperator
-} from '@ringset/operations/operators/transfer-operator.ts'
+import { type DrainReport, TransferOperator } from '@ringset/operations/operators'
 import { type Command, InvalidArgumentError } from 'commander'
 import {
   type ClusterOptions,

@@ -1,5 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { parseExactJson, parseJson } from '@ringset/core/base/parse-json.ts'
+import { parseExactJson, parseJson, RingsetError } from '@ringset/core/base'
 import type { Command } from 'commander'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { clean, printJson } from '../../output/terminal.ts'

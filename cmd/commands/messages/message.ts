@@ -1,5 +1,4 @@
-import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
-import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
+import { type BasicClient, type Message, Personal } from '@ringset/sdk/client/core'
 import type { Command } from 'commander'
 import { withCluster, withExample } from '../../options.ts'
 import { messageJson, messageLine } from '../../output/message-text.ts'

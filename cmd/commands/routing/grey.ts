@@ -1,17 +1,18 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { tenantNamed } from '@ringset/core/protocol/table/tenants.ts'
+import { RingsetError } from '@ringset/core/base'
+import { tenantNamed } from '@ringset/core/protocol/table'
 import {
   type GreyLogic,
   GreyOperator,
   type GreyReport,
   type RuleView
-} from '@ringset/operations/operators/grey-operator.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { handlerFigureViews, handlerViews } from '@ringset/server/services/control/handler-views.ts'
-import type {
-  HandlerFigureView,
-  HandlerView
-} from '@ringset/server/services/control/service-views.ts'
+} from '@ringset/operations/operators'
+import {
+  type ClusterControl,
+  type HandlerFigureView,
+  type HandlerView,
+  handlerFigureViews,
+  handlerViews
+} from '@ringset/server/services/control'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { figureLines, runningText } from '../../output/handlers/handler-lines.ts'

@@ -1,13 +1,13 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/core/base'
 import {
+  type CarryOptions,
   type Pinned,
   PinOperator,
   type PinReport,
-  type PinView
-} from '@ringset/operations/operators/pin-operator.ts'
-import { slotsText } from '@ringset/operations/operators/slot-list.ts'
-import type { CarryOptions } from '@ringset/operations/operators/slot-operator.ts'
-import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
+  type PinView,
+  SlotOperator,
+  slotsText
+} from '@ringset/operations/operators'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'

@@ -1,5 +1,4 @@
-import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
-import { type HandlerRoute, handlerRoutes } from '@ringset/server/services/control/handler-views.ts'
+import { type HandlerRoute, handlerRoutes, type ResponseOf } from '@ringset/server/services/control'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'

@@ -1,13 +1,14 @@
-import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
-import { readSlots, slotsText } from '@ringset/operations/operators/slot-list.ts'
 import {
   type AbortReport,
   batchesAtOnce,
   type CarryOptions,
   type MovePace,
   type MoveReport,
-  SlotOperator
-} from '@ringset/operations/operators/slot-operator.ts'
+  type PlannedMove,
+  readSlots,
+  SlotOperator,
+  slotsText
+} from '@ringset/operations/operators'
 import { type Command, InvalidArgumentError } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import {

@@ -1,15 +1,7 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { placementText } from '@ringset/core/protocol/table/tenants/placements.ts'
-import {
-  type Adoption,
-  formerTable,
-  watchAdoptions
-} from '@ringset/operations/operators/table-history.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { counted, getOrInsert, RingsetError } from '@ringset/core/base'
+import { placementText, type RoutingTable, slotTotal } from '@ringset/core/protocol/table'
+import { type Adoption, formerTable, watchAdoptions } from '@ringset/operations/operators'
+import type { ClusterControl } from '@ringset/server/services/control'
 import { type Command, Option } from 'commander'
 import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
 import { arrivalText, tableChanges } from '../../output/table-changes.ts'

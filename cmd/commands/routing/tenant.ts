@@ -1,14 +1,13 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { slotsText } from '@ringset/operations/operators/slot-list.ts'
-import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
-import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
+import { counted, RingsetError } from '@ringset/core/base'
 import {
+  type MovePace,
+  SlotOperator,
+  slotsText,
   TenantOperator,
   type TenantPlace,
   type TenantPlan,
   type TenantReport
-} from '@ringset/operations/operators/tenant-operator.ts'
+} from '@ringset/operations/operators'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster, withExample, withPace } from '../../options.ts'

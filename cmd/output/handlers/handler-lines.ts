@@ -1,7 +1,4 @@
-import type {
-  HandlerFigureView,
-  HandlerView
-} from '@ringset/server/services/control/service-views.ts'
+import type { HandlerFigureView, HandlerView } from '@ringset/server/services/control'
 import { clean, paint, tableLines } from '../terminal.ts'
 
 const errorOutcomes = ['failed', 'timeout', 'lost', 'overloaded', 'unavailable']

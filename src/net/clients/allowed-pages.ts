@@ -1,5 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { isLoopback } from '@ringset/core/base/host-port.ts'
+import { isLoopback, RingsetError } from '@ringset/core/base'
 import type { HostPort } from '../address.ts'
 
 const shownOriginMax = 120

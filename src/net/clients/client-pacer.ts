@@ -1,9 +1,6 @@
-import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
-import type { Account } from '@ringset/core/limits/account.ts'
-import { limiterEnv } from '@ringset/core/limits/limiter.ts'
-import { SentBytes, type SentRates } from '@ringset/core/limits/sent-bytes.ts'
-import { handlerLimits } from '@ringset/core/protocol/handlers/handler-kinds.ts'
-import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Clock, Metrics } from '@ringset/core/base'
+import { type Account, limiterEnv, SentBytes, type SentRates } from '@ringset/core/limits'
+import { handlerLimits, type KindName } from '@ringset/core/protocol'
 import type { PacketStream, TurnEnd } from '../packet-stream.ts'
 
 /** Cost of a frame in addition to its size. */

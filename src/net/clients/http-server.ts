@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http'
 import { createServer, type Server, type Socket } from 'node:net'
-import type { Clock } from '@ringset/core/base/ports.ts'
+import type { Clock } from '@ringset/core/base'
 import type { Certificate } from '../certificate.ts'
 import { type ClientOrigin, ClientOrigins, type OriginLimits } from './client-origins.ts'
 import {

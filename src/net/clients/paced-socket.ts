@@ -1,9 +1,7 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { noMetrics } from '@ringset/core/base/ports.ts'
-import type { Account } from '@ringset/core/limits/account.ts'
-import { Limiter } from '@ringset/core/limits/limiter.ts'
+import { getOrInsert, noMetrics } from '@ringset/core/base'
+import { type Account, Limiter } from '@ringset/core/limits'
 import type { ClientOrigin } from './client-origins.ts'
 
 /** The limits of one client address at one port. See docs/reference/limits.md. */

@@ -1,7 +1,6 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { checkUid } from '@ringset/core/protocol/session.ts'
-import { readUid, tokenLayout } from '@ringset/core/protocol/token-claim.ts'
+import type { ErrorCode } from '@ringset/core/base'
+import { checkUid, readUid, tokenLayout } from '@ringset/core/protocol'
 
 /** `rs2.<uid>.<issued>.<expiry>.<origin>.<mac>`. */
 const originLayout = 'rs2'

@@ -1,8 +1,8 @@
 import { IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { errorCodes } from '@ringset/core/base'
+import { type Packet, packet } from '@ringset/core/protocol'
 import {
   type ListenerTestOptions,
   type ListenerUnderTest,

@@ -1,13 +1,12 @@
-import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
-import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import { tenantOfSlot } from '@ringset/core/protocol/table/tenants/placements.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { ownersOf, pinnedSlots, tenantOfSlot } from '@ringset/core/protocol/table'
 import {
+  type ClusterHistory,
+  type ClusterSample,
   type ClusterStatus,
   clusterStatus,
+  historyStepMs,
   listedSets
-} from '@ringset/server/services/control/cluster-status.ts'
-import { type ClusterHistory, historyStepMs } from '@ringset/server/services/control/history.ts'
+} from '@ringset/server/services/control'
 import { attentionOf } from '../doctor/cluster-checks.ts'
 import { type Advice, adviceFor, type Level, type ScaleSettings, type SetLoad } from './advice.ts'
 

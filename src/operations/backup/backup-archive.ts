@@ -1,10 +1,9 @@
-import { ByteReader } from '@ringset/core/base/bytes.ts'
-import { rowContent } from '@ringset/core/raft/replica/row-format.ts'
-import type { SessionRange } from '@ringset/core/roles/router/leader/retention/archive.ts'
-import { baseFields, baseRows } from '@ringset/core/roles/router/state/retention/retention.ts'
-import { slotRowName } from '@ringset/core/roles/router/state/rows/row-keys.ts'
-import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
-import { ChunkWriter } from '@ringset/server/storage/rows/snapshot-chunk.ts'
+import { ByteReader } from '@ringset/core/base'
+import { rowContent } from '@ringset/core/raft'
+import type { SessionRange } from '@ringset/core/roles/router'
+import { baseFields, baseRows, slotRowName } from '@ringset/core/roles/router/state'
+import type { ResponseOf } from '@ringset/server/services/control'
+import { ChunkWriter } from '@ringset/server/storage'
 import type { BackupReader } from './backup-folder.ts'
 
 /*

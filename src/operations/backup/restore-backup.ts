@@ -1,27 +1,26 @@
 import { mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
-import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
-import { storedRow } from '@ringset/core/raft/replica/row-format.ts'
-import { tableFormat, tableRow } from '@ringset/core/roles/arbiter/arbiter-machine.ts'
-import { encodeEra, eraKey } from '@ringset/core/roles/router/state/eras.ts'
-import { readYaml } from '@ringset/server/config/checked-yaml.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
-import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
-import { configuredPlacement, writePlacement } from '@ringset/server/config/placement-file.ts'
-import { missingFileStore } from '@ringset/server/config/rules/file-rules.ts'
+import { noMetrics, RingsetError, silentLog } from '@ringset/core/base'
+import { encodeTable, ownersOf, type RoutingTable } from '@ringset/core/protocol/table'
+import { storedRow } from '@ringset/core/raft'
+import { tableFormat, tableRow } from '@ringset/core/roles/arbiter'
+import { encodeEra, eraKey } from '@ringset/core/roles/router/state'
 import {
   type ClusterConfig,
+  configuredPlacement,
+  type DataFolder,
+  dataFolder,
+  loadConfig,
+  missingFileStore,
   type NodeConfig,
-  withoutRolesOf
-} from '@ringset/server/config/schema/schema.ts'
-import { replaceFile, syncFolder } from '@ringset/server/config/whole-file.ts'
-import { arbiterGroup, routerGroup } from '@ringset/server/node/sole-groups.ts'
-import { type Database, openDatabase } from '@ringset/server/storage/database.ts'
-import { ChunkWriter } from '@ringset/server/storage/rows/snapshot-chunk.ts'
+  readYaml,
+  replaceFile,
+  syncFolder,
+  withoutRolesOf,
+  writePlacement
+} from '@ringset/server/config'
+import { arbiterGroup, routerGroup } from '@ringset/server/node'
+import { ChunkWriter, type Database, openDatabase } from '@ringset/server/storage'
 import { extractFiles } from './backup-files.ts'
 import { groupFileName, type Manifest, mustBeEmpty } from './backup-folder.ts'
 import { type RestoredSecrets, restoreSecrets } from './restore-secrets.ts'

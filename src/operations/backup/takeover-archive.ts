@@ -1,5 +1,4 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { counted, RingsetError } from '@ringset/core/base'
 import { ArchiveOperator, type ArchiveState, isInPast } from './archive-operator.ts'
 import { archivedMessages } from './backup-archive.ts'
 import type { PlanStore, TakeoverContext } from './takeover-store.ts'

@@ -1,22 +1,20 @@
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { hostPort } from '@ringset/core/base/host-port.ts'
-import { isDrained } from '@ringset/core/protocol/table/zones.ts'
-import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
-import {
-  clusterStatus,
-  diskShareOf,
-  type GroupView,
-  listedSets,
-  pendingLevel,
-  scrubView
-} from '@ringset/server/services/control/cluster-status.ts'
-import { foreignTables, type IssuedTable } from '@ringset/server/services/control/issued-tables.ts'
+import { errorCodes, hostPort } from '@ringset/core/base'
+import { isDrained } from '@ringset/core/protocol/table'
+import type { ClusterConfig, NodeConfig } from '@ringset/server/config'
 import {
   behindEntriesMax,
+  type ClusterSample,
+  clusterStatus,
+  diskShareOf,
   fencedSets,
-  problemsOf
-} from '@ringset/server/services/control/problems.ts'
+  foreignTables,
+  type GroupView,
+  type IssuedTable,
+  listedSets,
+  pendingLevel,
+  problemsOf,
+  scrubView
+} from '@ringset/server/services/control'
 import { workIn } from '../zones/zone-work.ts'
 import { clientPorts, relayChecks } from './client-checks.ts'
 import { modeChecks } from './copy-checks.ts'

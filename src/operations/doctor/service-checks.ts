@@ -1,5 +1,4 @@
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
+import { type ClusterSample, clusterStatus, listedSets } from '@ringset/server/services/control'
 import { type Finding, fail, warn } from './finding.ts'
 import { handlerProblems } from './handlers/handler-checks.ts'
 

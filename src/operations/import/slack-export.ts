@@ -1,10 +1,5 @@
 import { createHash } from 'node:crypto'
-import {
-  asFields,
-  asList,
-  asText,
-  type JsonFields
-} from '@ringset/server/services/foundation/slack/slack-text.ts'
+import { asFields, asList, asText, type JsonFields } from '@ringset/server/services'
 import { invalidExport, type ZipArchive } from './zip-archive.ts'
 
 export interface SlackUser {

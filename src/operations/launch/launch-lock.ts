@@ -1,9 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/core/base'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import type { DataFolder } from '@ringset/server/config/data-folder.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
+import { type DataFolder, textOf } from '@ringset/server/config'
 
 const waitMs = 30_000
 const pollMs = 50

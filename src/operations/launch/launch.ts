@@ -1,19 +1,22 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { readYaml } from '@ringset/server/config/checked-yaml.ts'
-import { checkConfigText, loadConfig, parseConfig } from '@ringset/server/config/config.ts'
+import { RingsetError } from '@ringset/core/base'
 import {
+  type ClusterConfig,
+  type ClusterConfigInput,
+  checkConfigText,
   type DataFolder,
   dataFolder,
   defaultDataDirectory,
-  installed
-} from '@ringset/server/config/data-folder.ts'
-import type { ClusterConfig, ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
-import { textOf } from '@ringset/server/config/text-of.ts'
-import { replaceFile } from '@ringset/server/config/whole-file.ts'
-import type { NodePlace } from '@ringset/server/services/control/cluster-control.ts'
-import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
+  installed,
+  loadConfig,
+  parseConfig,
+  readYaml,
+  replaceFile,
+  textOf
+} from '@ringset/server/config'
+import type { NodePlace } from '@ringset/server/services/control'
+import { prepareSecrets } from '@ringset/server/services/pki'
 import { readRecord, removeRecord } from './cluster-record.ts'
 import { withLaunchLock } from './launch-lock.ts'
 import { isRunning } from './node-process.ts'

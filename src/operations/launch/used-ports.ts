@@ -1,7 +1,6 @@
 import { createServer } from 'node:net'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { portsOf } from '@ringset/server/config/node-ports.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { RingsetError } from '@ringset/core/base'
+import { type ClusterConfig, portsOf } from '@ringset/server/config'
 
 const shownMax = 3
 /** Tried in this order: as close to the configured ports as possible. */

@@ -1,8 +1,4 @@
-import type {
-  ClusterConfigInput,
-  NodeInput,
-  RoleInput
-} from '@ringset/server/config/schema/schema.ts'
+import type { ClusterConfigInput, NodeInput, RoleInput } from '@ringset/server/config'
 import { freePorts } from './free-ports.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/core/base'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf } from '../deploy/deploy-folder.ts'
 import { installAll, mustBeSafe, prepareInstall } from './install.ts'

@@ -1,11 +1,15 @@
-import { stableChangesMax } from '@ringset/core/protocol/table/handlers/stable-changes.ts'
-import type { GreyRule, RoutingTable, StableVersion } from '@ringset/core/protocol/table/table.ts'
+import {
+  type GreyRule,
+  type RoutingTable,
+  type StableVersion,
+  stableChangesMax
+} from '@ringset/core/protocol/table'
 import {
   ArbiterCalls,
+  type Callable,
   operatorTimeoutMs,
   type TableCluster
-} from '@ringset/server/services/control/arbiter-calls.ts'
-import type { Callable } from '@ringset/server/services/control/control-source.ts'
+} from '@ringset/server/services/control'
 
 type GreyNode = Callable<'setGrey' | 'undoGrey' | 'setStableVersions'>
 

@@ -1,13 +1,19 @@
-import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import { slotOfKey, slotsOfRange, slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
-import type { RoutingTable, SlotRange } from '@ringset/core/protocol/table/table.ts'
-import { tenantNamed, tenantOfPrefix } from '@ringset/core/protocol/table/tenants.ts'
+import {
+  ownersOf,
+  type RoutingTable,
+  type SlotRange,
+  slotOfKey,
+  slotsOfRange,
+  slotTotal,
+  tenantNamed,
+  tenantOfPrefix
+} from '@ringset/core/protocol/table'
 import {
   ArbiterCalls,
+  type Callable,
   operatorTimeoutMs,
   type TableCluster
-} from '@ringset/server/services/control/arbiter-calls.ts'
-import type { Callable } from '@ringset/server/services/control/control-source.ts'
+} from '@ringset/server/services/control'
 import type { PlannedMove } from './move-sizes.ts'
 import { type CarryOptions, type MoveReport, SlotOperator, targetsOf } from './slot-operator.ts'
 

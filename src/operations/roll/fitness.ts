@@ -1,16 +1,12 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/core/base'
+import { type ClusterConfig, type NodeConfig, withoutRolesOf } from '@ringset/server/config'
 import {
-  type ClusterConfig,
-  type NodeConfig,
-  withoutRolesOf
-} from '@ringset/server/config/schema/schema.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
-import {
+  type ClusterSample,
   clusterStatus,
   type GroupView,
   listedSets,
   type ReplicaView
-} from '@ringset/server/services/control/cluster-status.ts'
+} from '@ringset/server/services/control'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
 
 /** A follower with a larger lag is not up to date. */

@@ -1,18 +1,17 @@
 /* What a restart with another program means for a cluster, and the step that makes it final. */
 
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/core/base'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { levelFault } from '@ringset/core/protocol/table/feature-level.ts'
-import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
+import { levelFault } from '@ringset/core/protocol/table'
 import {
+  ArbiterCalls,
+  type ClusterControl,
+  type ClusterSample,
   type ClusterStatus,
   clusterStatus,
+  operatorTimeoutMs,
   pendingLevel
-} from '@ringset/server/services/control/cluster-status.ts'
+} from '@ringset/server/services/control'
 
 export interface Program {
   readonly version: string

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/core/base'
 import { addresses, type Rule } from '@ringset/core/protocol/arguments.ts'
-import { parseDialed } from '@ringset/net/address.ts'
+import { parseDialed } from '@ringset/net'
 
 const secretBytes = 32
 

@@ -1,5 +1,5 @@
 import * as rules from '@ringset/core/protocol/arguments.ts'
-import * as token from '@ringset/net/clients/token.ts'
+import { createToken as signToken } from '@ringset/net/clients'
 import { secret as secretRule } from './backend-arguments.ts'
 
 /** In the year 2001. Detects times in seconds instead of milliseconds. */
@@ -12,5 +12,5 @@ const earliestMs = 1e12
 export function createToken(secret: Uint8Array | string, uid: string, expiresAtMs: number): string {
   const key = secretRule(secret, 'createToken.secret')
   const atMs = rules.integer(earliestMs)(expiresAtMs, 'createToken.expiresAtMs')
-  return token.createToken(key, uid, atMs)
+  return signToken(key, uid, atMs)
 }

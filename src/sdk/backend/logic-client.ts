@@ -1,27 +1,30 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import * as rules from '@ringset/core/protocol/arguments.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import { RingsetError } from '@ringset/core/base'
 import {
+  type AnswerKind,
   type Cursor,
   hardLimits,
+  isBotUid,
+  type PayloadOf,
+  packet,
+  parseSession,
+  type RequestKind,
   type Route,
-  type UserChange
-} from '@ringset/core/protocol/packets/layouts.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
-import { isBotUid, parseSession } from '@ringset/core/protocol/session.ts'
-import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
-import type { Tenant } from '@ringset/core/protocol/table/table.ts'
-import type { WorkMeter } from '@ringset/core/protocol/work/work.ts'
-import { findReaders } from '@ringset/core/roles/route/group-readers.ts'
-import { HistoryReads } from '@ringset/core/roles/route/history-reads.ts'
-import { type BackendMessage, OrderedAppends } from '@ringset/core/roles/route/ordered-appends.ts'
-import type { RouteClient } from '@ringset/core/roles/route/route-client.ts'
-import type {
-  RequestOptions,
-  RouteCounters,
-  RouteEnv
-} from '@ringset/core/roles/route/route-types.ts'
-import { UserChanges } from '@ringset/core/roles/route/user-changes.ts'
+  type UserChange,
+  type WorkMeter
+} from '@ringset/core/protocol'
+import * as rules from '@ringset/core/protocol/arguments.ts'
+import { slotTotal, type Tenant } from '@ringset/core/protocol/table'
+import {
+  type BackendMessage,
+  findReaders,
+  HistoryReads,
+  OrderedAppends,
+  type RequestOptions,
+  type RouteClient,
+  type RouteCounters,
+  type RouteEnv,
+  UserChanges
+} from '@ringset/core/roles/route'
 import type { ConversationId, History, Sent } from '../client/api.ts'
 import { sessionOf } from '../client/client-arguments.ts'
 import type { ReadPage } from '../client/conversations/page-before.ts'

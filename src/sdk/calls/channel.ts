@@ -1,4 +1,4 @@
-import { callLimits, type SignallingChunk } from '@ringset/core/protocol/calls/call-types.ts'
+import { callLimits, type SignallingChunk } from '@ringset/core/portable'
 
 /** Of a value that is not complete yet. */
 const bufferedMax = 256 * 1024

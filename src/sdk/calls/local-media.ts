@@ -1,4 +1,4 @@
-import type { MediaState } from '@ringset/core/protocol/calls/call-types.ts'
+import type { MediaState } from '@ringset/core/portable'
 
 type Kind = 'audio' | 'video'
 

@@ -1,10 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
-import type { Body } from '@ringset/core/protocol/content/content-types.ts'
-import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
-import type { NotifyLevel } from '@ringset/core/protocol/push/notify-level.ts'
+import type { Body, DeviceClass, Log, NotifyLevel, RingsetError } from '@ringset/core/portable'
 import type { GroupEvent, GroupSummary } from './groups/group-api.ts'
 import type { ConversationCalls } from './live/live-api.ts'
 import type {
@@ -27,7 +23,16 @@ import type {
 import type { Room } from './rooms/room-api.ts'
 import type { ClientStore } from './store/store.ts'
 
-export type * from '@ringset/core/protocol/content/content-types.ts'
+export type {
+  Attachment,
+  Body,
+  Content,
+  FieldValue,
+  LinkPreview,
+  MediaDetails,
+  MessageType,
+  Thumbnail
+} from '@ringset/core/portable'
 export type * from './message-api.ts'
 
 /**

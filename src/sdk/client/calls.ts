@@ -1,7 +1,10 @@
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import {
+  errorCodes,
+  type KindName,
+  type Packet,
+  type PayloadOf,
+  RingsetError
+} from '@ringset/core/portable'
 import type { CallOptions } from './api.ts'
 
 /** Requests whose answer has the suffix `_OK`. */

@@ -1,8 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock } from '@ringset/core/base/ports.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
+import { type Clock, type PayloadOf, Prng, RingsetError } from '@ringset/core/portable'
 import { flag, integer } from '@ringset/core/protocol/arguments.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import type * as api from './api.ts'
 import type {
   BasicClient,

@@ -1,5 +1,4 @@
-import type { Log, LogFacts } from '@ringset/core/base/ports.ts'
-import { visibleJson } from '@ringset/core/base/visible-json.ts'
+import { type Log, type LogFacts, visibleJson } from '@ringset/core/portable'
 import { instance, type Rule } from '@ringset/core/protocol/arguments.ts'
 import { isThenable } from './promises.ts'
 

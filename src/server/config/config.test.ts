@@ -1,12 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import { defaultRouterLimits } from '@ringset/core/roles/router/limits.ts'
-import {
-  defaultTransferLimits,
-  defaultTransferTimes
-} from '@ringset/core/roles/transfer/transfer-options.ts'
+import type { RingsetError } from '@ringset/core/base'
+import { defaultRouterLimits } from '@ringset/core/roles/router'
+import { defaultTransferLimits, defaultTransferTimes } from '@ringset/core/roles/transfer'
 import fc from 'fast-check'
 import { afterAll, describe, expect, it } from 'vitest'
 import { describeProblem, readYaml } from './checked-yaml.ts'

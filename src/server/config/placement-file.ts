@@ -1,5 +1,4 @@
-import { hostPort } from '@ringset/core/base/host-port.ts'
-import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { hostPort, parseJson } from '@ringset/core/base'
 import { z } from 'zod'
 import type { ClusterConfig } from './schema/schema.ts'
 import { textOf } from './text-of.ts'

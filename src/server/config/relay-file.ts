@@ -1,5 +1,4 @@
-import { hostPort } from '@ringset/core/base/host-port.ts'
-import { sizeUnits, timeUnits } from '@ringset/core/base/units/units.ts'
+import { hostPort, sizeUnits, timeUnits } from '@ringset/core/base'
 import { stringify } from 'yaml'
 import { z } from 'zod'
 import { accepted, checkYaml, readYaml } from './checked-yaml.ts'

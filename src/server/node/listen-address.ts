@@ -1,7 +1,6 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { isLoopback } from '@ringset/core/base/host-port.ts'
+import { isLoopback, RingsetError } from '@ringset/core/base'
 import type { NodeConfig } from '#config/schema/schema.ts'
 
 /**

@@ -1,4 +1,4 @@
-import type { LimitAction, Metrics } from '@ringset/core/base/ports.ts'
+import type { LimitAction, Metrics } from '@ringset/core/base'
 import type { MetricValues } from './observe/metrics.ts'
 
 /**

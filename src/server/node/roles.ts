@@ -1,46 +1,59 @@
 import { availableParallelism } from 'node:os'
 import type { Duplex } from 'node:stream'
-import { hostPort, isMqtt, schemeOf } from '@ringset/core/base/host-port.ts'
-import { logWith, type Metrics } from '@ringset/core/base/ports.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
-import { version } from '@ringset/core/base/version.ts'
-import type { ClientEvents } from '@ringset/core/protocol/client-links.ts'
+import {
+  hostPort,
+  isMqtt,
+  logWith,
+  type Metrics,
+  Prng,
+  schemeOf,
+  version
+} from '@ringset/core/base'
 import {
   arbiterEndpoint,
   balancerEndpoint,
+  type ClientEvents,
   directoryEndpoint,
   type EndpointId,
+  type Hook,
+  type LeaderHint,
   logicEndpoint,
+  Observer,
   observerEndpoint,
   pushEndpoint,
+  type Role,
+  type RoleEnv,
   routerEndpoint,
   transferEndpoint
-} from '@ringset/core/protocol/endpoint.ts'
-import type { Hook } from '@ringset/core/protocol/hook.ts'
-import { Observer } from '@ringset/core/protocol/observer.ts'
-import type { LeaderHint } from '@ringset/core/protocol/packets/layouts.ts'
-import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
-import { isDrainedReplica } from '@ringset/core/protocol/table/zones.ts'
-import { fittest, type Successor } from '@ringset/core/raft/operator-rules.ts'
-import { createReplica } from '@ringset/core/raft/replica/replica.ts'
-import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
-import type { StateMachine } from '@ringset/core/raft/replica/state-machine.ts'
-import type { GroupStore } from '@ringset/core/raft/replica/store.ts'
-import type { RaftMessage } from '@ringset/core/raft/types.ts'
-import type { Arbiter } from '@ringset/core/roles/arbiter/arbiter.ts'
-import type { Logic } from '@ringset/core/roles/logic/logic.ts'
-import { defaultLogicLimits } from '@ringset/core/roles/logic/logic-options.ts'
-import type { Router } from '@ringset/core/roles/router/router.ts'
-import type { Transfer } from '@ringset/core/roles/transfer/transfer.ts'
+} from '@ringset/core/protocol'
+import { isDrainedReplica } from '@ringset/core/protocol/table'
+import {
+  createReplica,
+  fittest,
+  type GroupStore,
+  type RaftMessage,
+  type ReplicaApi,
+  type StateMachine,
+  type Successor
+} from '@ringset/core/raft'
+import type { Arbiter } from '@ringset/core/roles/arbiter'
+import { defaultLogicLimits, type Logic } from '@ringset/core/roles/logic'
+import type { Router } from '@ringset/core/roles/router'
 import {
   defaultTransferLimits,
   defaultTransferTimes,
-  signInsPerCore
-} from '@ringset/core/roles/transfer/transfer-options.ts'
-import type { ClientListener, ClientPort, Translate } from '@ringset/net/clients/client-listener.ts'
-import { hashOfApiKey, verifyToken } from '@ringset/net/clients/token.ts'
-import type { RelayPort } from '@ringset/net/relay/relay-port.ts'
-import { StreamTransport } from '@ringset/net/transports/socket-transport.ts'
+  signInsPerCore,
+  type Transfer
+} from '@ringset/core/roles/transfer'
+import { StreamTransport } from '@ringset/net'
+import {
+  type ClientListener,
+  type ClientPort,
+  hashOfApiKey,
+  type Translate,
+  verifyToken
+} from '@ringset/net/clients'
+import type { RelayPort } from '@ringset/net/relay'
 import { shareDescriptors } from '#config/descriptors.ts'
 import {
   announcedAddresses,
@@ -271,7 +284,7 @@ class RoleBuilder implements NodeRoles {
   }
 
   async router({ set, replica: replicaId }: RoleConfigOf<'router'>): Promise<void> {
-    const { Router } = await import('@ringset/core/roles/router/router.ts')
+    const { Router } = await import('@ringset/core/roles/router')
     const { config, disk, settings } = this.#parts
     const endpoint = routerEndpoint(set, replicaId)
     const store = await this.#database.group(routerGroup(set))
@@ -338,7 +351,7 @@ class RoleBuilder implements NodeRoles {
   }
 
   async arbiter({ replica: replicaId }: RoleConfigOf<'arbiter'>): Promise<void> {
-    const { Arbiter } = await import('@ringset/core/roles/arbiter/arbiter.ts')
+    const { Arbiter } = await import('@ringset/core/roles/arbiter')
     const { config, keeper } = this.#parts
     const endpoint = arbiterEndpoint(replicaId)
     const store = await this.#database.group(arbiterGroup)
@@ -371,8 +384,8 @@ class RoleBuilder implements NodeRoles {
   }
 
   async transfer(config: RoleConfigOf<'transfer'>): Promise<void> {
-    const { Transfer } = await import('@ringset/core/roles/transfer/transfer.ts')
-    const { ClientListener } = await import('@ringset/net/clients/client-listener.ts')
+    const { Transfer } = await import('@ringset/core/roles/transfer')
+    const { ClientListener } = await import('@ringset/net/clients')
     const { node, secrets, clock, keeper, log, metrics, runner, faults, settings } = this.#parts
     const { cluster, limits, presence, arbiter, nodes } = this.#parts.config
     const descriptors = shareDescriptors(nodes.length)
@@ -456,7 +469,7 @@ class RoleBuilder implements NodeRoles {
   }
 
   async logic(config: RoleConfigOf<'logic'>): Promise<void> {
-    const { Logic } = await import('@ringset/core/roles/logic/logic.ts')
+    const { Logic } = await import('@ringset/core/roles/logic')
     const { arbiter, limits } = this.#parts.config
     const endpoint = logicEndpoint(config.id)
     const counts = new RoleMetrics(this.#parts.metrics)

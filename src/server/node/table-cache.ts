@@ -2,10 +2,9 @@ import { createHmac } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { open, rename } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Log } from '@ringset/core/base/ports.ts'
-import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import type { Current } from '@ringset/net/reloaded.ts'
+import type { Log } from '@ringset/core/base'
+import type { TableKeeper, TableView } from '@ringset/core/protocol/table'
+import type { Current } from '@ringset/net'
 
 /**
  * Minimum interval between writes. Moves of slots create many tables per second, and each replaced

@@ -1,7 +1,6 @@
 import { open, readdir, readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
+import { type Log, RingsetError } from '@ringset/core/base'
 import { ignoreMissing } from './recovery/open-level.ts'
 
 /**

@@ -1,7 +1,6 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { assert, type RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import { assert, type Log, type Metrics, type RingsetError } from '@ringset/core/base'
 import { prepareFormat } from './data-format.ts'
 import type { DiskFaults } from './disk-faults.ts'
 import { type BatchSource, DiskWriter, type WriteTimes } from './disk-writer.ts'

@@ -1,5 +1,4 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import { noMetrics, type RingsetError, silentLog } from '@ringset/core/base'
 import { describe, expect, it } from 'vitest'
 import { type BatchSource, DiskWriter } from './disk-writer.ts'
 import type { Level } from './level.ts'

@@ -1,5 +1,4 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import type { Log, Metrics, RingsetError } from '@ringset/core/base'
 import type { DiskFaults } from './disk-faults.ts'
 import { superKey } from './keys.ts'
 import type { Level } from './level.ts'

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
-import { putU32, putU48 } from '@ringset/core/base/bytes.ts'
-import type { HardState } from '@ringset/core/raft/types.ts'
+import { putU32, putU48 } from '@ringset/core/base'
+import type { HardState } from '@ringset/core/raft'
 import type { GroupLog } from './log/group-log.ts'
 
 interface CheckedState {

@@ -1,4 +1,4 @@
-import type { HardState, Membership, StandingRecord } from '@ringset/core/raft/types.ts'
+import type { HardState, Membership, StandingRecord } from '@ringset/core/raft'
 import type { GroupKeys } from './keys.ts'
 import type { GroupLog } from './log/group-log.ts'
 import type { Install } from './rows/state-rows.ts'

@@ -1,14 +1,15 @@
-import { assert, RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
+import { assert, type Log, RingsetError } from '@ringset/core/base'
 import type {
   GroupStore,
   GroupWrite,
+  HardState,
+  LogEntry,
   RecoveredGroup,
   RowPage,
   RowRange,
+  SnapshotMeta,
   SnapshotSource
-} from '@ringset/core/raft/replica/store.ts'
-import type { HardState, LogEntry, SnapshotMeta } from '@ringset/core/raft/types.ts'
+} from '@ringset/core/raft'
 import type { BatchSource, DiskWriter } from './disk-writer.ts'
 import { GroupChecksum } from './group-checksum.ts'
 import type { GroupState, Remains } from './group-state.ts'

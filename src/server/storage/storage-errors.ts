@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs'
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ErrorCode, RingsetError } from '@ringset/core/base'
 
 interface Reason {
   readonly code: ErrorCode

@@ -1,5 +1,4 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ErrorCode, RingsetError } from '@ringset/core/base'
 import { pause, waitUntil } from '@ringset/core/base/wait.ts'
 import { Driver } from '../traffic/driver.ts'
 import { LatencyRecorder, type LatencySummary } from './latency.ts'

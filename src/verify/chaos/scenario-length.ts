@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/core/base'
 import type { Scenario } from './scenario.ts'
 
 /**

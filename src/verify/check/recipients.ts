@@ -1,5 +1,4 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { counted } from '@ringset/core/base/counted.ts'
+import { counted, getOrInsert } from '@ringset/core/base'
 import { Findings, quote } from './findings.ts'
 
 interface Share {

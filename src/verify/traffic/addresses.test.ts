@@ -1,5 +1,4 @@
-import { parseConfig } from '@ringset/server/config/config.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { type ClusterConfig, parseConfig } from '@ringset/server/config'
 import { describe, expect, it } from 'vitest'
 import { gatewaysAreEqual } from './addresses.ts'
 

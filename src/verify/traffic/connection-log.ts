@@ -1,4 +1,4 @@
-import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import type { BasicClient } from '@ringset/sdk/client/core'
 
 /** A period in which a device had no gateway. Times by `performance.now`. */
 export interface Outage {

@@ -1,10 +1,10 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { diagnose } from '@ringset/operations/doctor/doctor.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import { layoutConfig } from '@ringset/verify/bench/bench-cluster.ts'
+import { diagnose } from '@ringset/operations/doctor'
+import { dataFolder } from '@ringset/server/config'
 import { expect, it, onTestFinished } from 'vitest'
+import { layoutConfig } from '../../../src/verify/bench/bench-cluster.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 
 const onNewPorts = () => layoutConfig({ layout: 'three-machines' })

@@ -1,4 +1,4 @@
-import { type BasicClient, connect, Directory } from '@ringset/sdk/client/node/node.ts'
+import { type BasicClient, connect, Directory } from '@ringset/sdk/client'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type ApiCluster, startApiCluster } from '../../support/api-cluster.ts'
 import { CommandLine } from '../../support/command-line.ts'

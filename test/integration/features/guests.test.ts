@@ -1,11 +1,5 @@
-import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
-import {
-  type BasicClient,
-  connect,
-  Directory,
-  Onboarding,
-  Team
-} from '@ringset/sdk/client/node/node.ts'
+import type { ApiCalls } from '@ringset/net/rpc'
+import { type BasicClient, connect, Directory, Onboarding, Team } from '@ringset/sdk/client'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { get, post } from '../../support/entry-harness.ts'

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import type { Room } from '@ringset/sdk/client/rooms/room-api.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { Room } from '../../../src/sdk/client/rooms/room-api.ts'
 import { eventually } from '../../support/eventually.ts'
 import { builtProgram, TestCluster } from '../../support/test-cluster.ts'
 

@@ -5,17 +5,16 @@ import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type DescMethod, fromJson, type JsonValue, toBinary } from '@bufbuild/protobuf'
-import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
-import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
-import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
+import { errorCodeOf } from '@ringset/core/base'
+import { type KindName, packet } from '@ringset/core/protocol'
+import { grpcPathOf } from '@ringset/net/rpc'
+import { pathOf } from '@ringset/server/services'
 import {
   encodePollingRequest,
   pollingContentType,
   pollingOperations,
   secretBytes
-} from '@ringset/net/transports/polling-protocol.ts'
-import { pathOf } from '@ringset/server/services/api/dispatcher.ts'
+} from '../../../src/net/transports/polling-protocol.ts'
 import { unansweredKinds } from '../access-probes.ts'
 import { RawMqtt } from '../mqtt.ts'
 import { frameOf, RawPeer } from '../raw-peer.ts'

@@ -1,7 +1,6 @@
 /* Writes each kind of data, with a marker in each item. */
 
-import type { CallUpdate } from '@ringset/core/protocol/calls/call-types.ts'
-import type { GroupSettings } from '@ringset/core/protocol/group-settings.ts'
+import type { CallUpdate } from '@ringset/core/protocol'
 import {
   type BasicClient,
   Bots,
@@ -12,7 +11,8 @@ import {
   Personal,
   Push,
   Schedule
-} from '@ringset/sdk/client/node/node.ts'
+} from '@ringset/sdk/client'
+import type { GroupSettings } from '../../../src/core/protocol/group-settings.ts'
 import { post } from '../entry-harness.ts'
 import { RawMqtt } from '../mqtt.ts'
 import { pngOf } from '../pictures.ts'

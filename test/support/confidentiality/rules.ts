@@ -3,7 +3,7 @@
  * so it shares no code with the decisions of the servers.
  */
 
-import type { GroupChoice, GroupSettings } from '@ringset/core/protocol/group-settings.ts'
+import type { GroupChoice, GroupSettings } from '../../../src/core/protocol/group-settings.ts'
 
 /** A group, a room or a conversation of two. All belong to the tenant `acme`. */
 export interface Place {

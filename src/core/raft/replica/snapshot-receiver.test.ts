@@ -1,5 +1,4 @@
-import { MemoryDisk } from '@ringset/server/storage/memory/memory-store.ts'
-import { ChunkWriter } from '@ringset/server/storage/rows/snapshot-chunk.ts'
+import { ChunkWriter, MemoryDisk } from '@ringset/server/storage'
 import { describe, expect, it } from 'vitest'
 import { crc32 } from '#base/crc32.ts'
 import { silentLog } from '#base/ports.ts'

@@ -1,4 +1,4 @@
-import { MemoryDisk } from '@ringset/server/storage/memory/memory-store.ts'
+import { MemoryDisk } from '@ringset/server/storage'
 import { ReplicaGroup } from '@ringset/test/support/replica-group.ts'
 import { describe, expect, it } from 'vitest'
 import type { RaftMessage } from '../types.ts'

@@ -1,5 +1,4 @@
-import { preferringTcp } from '@ringset/core/base/host-port.ts'
-import type { Random } from '@ringset/core/base/ports.ts'
+import { preferringTcp, type Random } from '@ringset/core/portable'
 
 const maxPreferred = 64
 

@@ -1,6 +1,4 @@
-import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { type ErrorCode, errorCodes, parseJson, RingsetError } from '@ringset/core/portable'
 import pRetry, { AbortError } from 'p-retry'
 import type { Fetch, HttpMethod, HttpSender, RequestOptions } from '../api.ts'
 import { aborted } from '../client-ended.ts'

@@ -1,6 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
-import { ClientConnection, type ClientTransports } from '@ringset/net/clients/client-connection.ts'
+import { packet, RingsetError } from '@ringset/core/portable'
+import { ClientConnection, type ClientTransports } from '@ringset/net/portable'
 import type { ClientLink, DialEvents, Route } from '../core-env.ts'
 import { StallWatch } from './stall-watch.ts'
 

@@ -1,7 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
-import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
-import type { WriteTurn } from '@ringset/net/packet-stream.ts'
+import { backoffMs, platformBytes, RingsetError, withJitter } from '@ringset/core/portable'
 import {
   dropBytes,
   encodePollingRequest,
@@ -16,9 +13,11 @@ import {
   pollingParameter,
   pollingStatuses,
   readOffset,
-  secretBytes
-} from '@ringset/net/transports/polling-protocol.ts'
-import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
+  secretBytes,
+  type Transport,
+  type TransportOwner,
+  type WriteTurn
+} from '@ringset/net/portable'
 
 export interface PollingRequest {
   readonly method: 'GET' | 'POST'

@@ -1,6 +1,4 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
+import { type ErrorCode, Prng, RingsetError } from '@ringset/core/base'
 import { describe, expect, it } from 'vitest'
 import { ReconnectDelay } from './reconnect-delay.ts'
 

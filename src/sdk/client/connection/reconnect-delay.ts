@@ -1,7 +1,10 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Random } from '@ringset/core/base/ports.ts'
-import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
+import {
+  backoffMs,
+  type ErrorCode,
+  type Random,
+  type RingsetError,
+  withJitter
+} from '@ringset/core/portable'
 
 const spreadMs = 200
 const firstMs = 100

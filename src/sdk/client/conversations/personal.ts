@@ -1,5 +1,4 @@
-import type { LinkPreview } from '@ringset/core/protocol/content/content-types.ts'
-import type { QuietHours } from '@ringset/core/protocol/push/quiet-hours.ts'
+import type { LinkPreview, QuietHours } from '@ringset/core/portable'
 import type { BasicClient } from '../api.ts'
 import type { CallOptions } from '../message-api.ts'
 

@@ -1,11 +1,11 @@
-import { fields, integer, invalid, optional } from '@ringset/core/protocol/arguments.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import {
   disappearanceIn,
   expiryIn,
+  type Message,
+  type PayloadOf,
   retentionLimits
-} from '@ringset/core/protocol/packets/retention-kinds.ts'
+} from '@ringset/core/portable'
+import { fields, integer, invalid, optional } from '@ringset/core/protocol/arguments.ts'
 import type { Patch, Retention, RetentionPolicy } from '../message-api.ts'
 
 type Ask = (

@@ -1,5 +1,4 @@
-import type { Summary } from '@ringset/core/protocol/content/summary.ts'
-import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { groupLimits, type Summary } from '@ringset/core/portable'
 import type { Group, GroupEvent, GroupInfo, GroupMember, MemberQuery } from '../groups/group-api.ts'
 import {
   changesMembership,

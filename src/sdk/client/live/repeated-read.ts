@@ -1,5 +1,4 @@
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { errorCodes, type RingsetError } from '@ringset/core/portable'
 import { asRingsetError } from '../client-ended.ts'
 
 type Read = () => Promise<void>

@@ -1,11 +1,12 @@
-import { omitsContent } from '@ringset/core/protocol/content/summary.ts'
-import { isBreak, isNext } from '@ringset/core/protocol/eras.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import {
+  isBreak,
   isContent,
+  isNext,
   isThreadOnly,
-  messageKinds
-} from '@ringset/core/protocol/packets/message-header.ts'
+  type Message,
+  messageKinds,
+  omitsContent
+} from '@ringset/core/portable'
 import { amended, withReply } from '../conversations/amendments.ts'
 import type { Range } from '../conversations/page-before.ts'
 

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/core/portable'
 import { applyChanges, type ClientStore, type StoredValues } from '../store/store.ts'
 
 /** The used part of `AsyncStorage`. Each call must be atomic. */

@@ -1,5 +1,4 @@
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Position } from '@ringset/core/protocol/packets/layouts.ts'
+import type { PayloadOf, Position } from '@ringset/core/portable'
 
 /** What a device keeps of its high-water mark. */
 export interface Mark {

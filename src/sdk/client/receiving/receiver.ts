@@ -1,5 +1,4 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock, Log } from '@ringset/core/base/ports.ts'
+import type { Clock, Log, RingsetError } from '@ringset/core/portable'
 import type { Delivery } from '../api.ts'
 import { withTimeout } from '../promises.ts'
 import {

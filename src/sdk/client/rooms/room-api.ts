@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { RingsetError } from '@ringset/core/portable'
 
 /** A message of a room, including the user's own messages. */
 export interface RoomMessage {

@@ -1,6 +1,5 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import { type ErrorCode, RingsetError } from '@ringset/core/base'
+import { firstKeyId } from '@ringset/core/protocol'
 import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import {

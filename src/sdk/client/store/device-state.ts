@@ -1,5 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Cursor, Position } from '@ringset/core/protocol/packets/layouts.ts'
+import { type Cursor, type Position, RingsetError } from '@ringset/core/portable'
 import { type Mark, markOf } from '../receiving/high-water-mark.ts'
 import type { StoredValues } from './store.ts'
 

@@ -1,9 +1,14 @@
-import { assert } from '@ringset/core/base/errors.ts'
-import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
-import { isBreak } from '@ringset/core/protocol/eras.ts'
-import { message as layout, type Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { isContent, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
-import { disappearanceIn, expiryIn } from '@ringset/core/protocol/packets/retention-kinds.ts'
+import {
+  assert,
+  disappearanceIn,
+  expiryIn,
+  isBreak,
+  isContent,
+  message as layout,
+  type Message,
+  plainHeader,
+  platformBytes
+} from '@ringset/core/portable'
 import { amended, statusOf, withReply } from '../conversations/amendments.ts'
 import { isItem } from '../live/timeline.ts'
 import { fromWireText, wireText } from './wire-text.ts'

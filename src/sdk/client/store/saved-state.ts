@@ -1,5 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock } from '@ringset/core/base/ports.ts'
+import { type Clock, RingsetError } from '@ringset/core/portable'
 import { withTimeout } from '../promises.ts'
 import type { ClientStore, StoredValues } from './store.ts'
 

@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { declaredTenants, reserveSlots } from '@ringset/core/protocol/table/slot-of.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { declaredTenants, type RoutingTable, reserveSlots } from '@ringset/core/protocol/table'
 import { parse } from 'yaml'
 import { missingFileStore } from '../rules/file-rules.ts'
 import { sinksOf } from '../schema/events-schema.ts'

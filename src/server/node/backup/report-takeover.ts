@@ -1,6 +1,5 @@
-import { arbitersOf } from '@ringset/core/protocol/announcer.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
-import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { arbitersOf, packet } from '@ringset/core/protocol'
+import { isProduction } from '@ringset/core/protocol/table'
 import type { NodeParts } from '../node-parts.ts'
 
 /**

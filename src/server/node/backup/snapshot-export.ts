@@ -1,7 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
-import type { SnapshotSource } from '@ringset/core/raft/replica/store.ts'
-import type { SnapshotMeta } from '@ringset/core/raft/types.ts'
+import { RingsetError } from '@ringset/core/base'
+import type { ReplicaApi, SnapshotMeta, SnapshotSource } from '@ringset/core/raft'
 import type { OutputGate } from './output-gate.ts'
 
 export interface ExportedGroup {

@@ -1,9 +1,15 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { successorOf, withLearner, without, withVoter } from '@ringset/core/raft/operator-rules.ts'
-import type { RaftStatus, Refusal } from '@ringset/core/raft/raft-api.ts'
-import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
-import type { MembershipTarget, ReplicaId } from '@ringset/core/raft/types.ts'
+import { type ErrorCode, RingsetError } from '@ringset/core/base'
+import {
+  type MembershipTarget,
+  type RaftStatus,
+  type Refusal,
+  type ReplicaApi,
+  type ReplicaId,
+  successorOf,
+  withLearner,
+  without,
+  withVoter
+} from '@ringset/core/raft'
 import type { MemberChange, Members, ResponseOf } from '#services/control/control-source.ts'
 
 /** Result of a planned change of the leader. */

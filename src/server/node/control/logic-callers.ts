@@ -1,14 +1,7 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { noMetrics } from '@ringset/core/base/ports.ts'
-import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
-import { noteEffect } from '@ringset/core/protocol/work/effects.ts'
-import type { RequestOptions, RouteEnv } from '@ringset/core/roles/route/route-types.ts'
-import {
-  LogicCaller,
-  type LogicRequest
-} from '@ringset/core/roles/transfer/requests/logic-caller.ts'
+import { getOrInsert, noMetrics } from '@ringset/core/base'
+import { type EndpointId, noteEffect, type Packet, type PayloadOf } from '@ringset/core/protocol'
+import type { RequestOptions, RouteEnv } from '@ringset/core/roles/route'
+import { LogicCaller, type LogicRequest } from '@ringset/core/roles/transfer'
 
 /** For each set. */
 const limits = { maxPending: 20_000, maxHeldBytes: 256 * 1024 * 1024, attemptMs: 2_000 } as const

@@ -1,21 +1,27 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { Prng } from '@ringset/core/base/prng.ts'
+import { getOrInsert, Prng, RingsetError } from '@ringset/core/base'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { arbiterEndpoint, type EndpointId, isFrom } from '@ringset/core/protocol/endpoint.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
-import type { RouteClient } from '@ringset/core/roles/route/route-client.ts'
-import { RouteRole } from '@ringset/core/roles/route/route-role.ts'
-import type {
-  RequestOptions,
-  RouteEnv,
-  RouteResult,
-  RouteTarget
-} from '@ringset/core/roles/route/route-types.ts'
-import { keyInSet, setsOfPrefix } from '@ringset/core/roles/route/set-keys.ts'
-import { outageError } from '@ringset/core/roles/route/set-outages.ts'
-import type { LogicRequest } from '@ringset/core/roles/transfer/requests/logic-caller.ts'
+import {
+  type AnswerKind,
+  arbiterEndpoint,
+  type EndpointId,
+  isFrom,
+  type Packet,
+  type PayloadOf,
+  packet,
+  type RequestKind
+} from '@ringset/core/protocol'
+import {
+  keyInSet,
+  outageError,
+  type RequestOptions,
+  type RouteClient,
+  type RouteEnv,
+  type RouteResult,
+  RouteRole,
+  type RouteTarget,
+  setsOfPrefix
+} from '@ringset/core/roles/route'
+import type { LogicRequest } from '@ringset/core/roles/transfer'
 import { standbyGateways } from '#config/node-ports.ts'
 import type { CallSet } from '#services/adapters/events/exporter.ts'
 import { Budgets } from '#services/foundation/budgets/budgets.ts'

@@ -1,8 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Setting, Settings } from '@ringset/core/protocol/table/table.ts'
-import { tableLimits, validSettings } from '@ringset/core/protocol/table/table-rules.ts'
-import { commentBytes, type SettingsRevision } from '@ringset/core/roles/arbiter/settings.ts'
+import { RingsetError } from '@ringset/core/base'
+import {
+  type Setting,
+  type Settings,
+  tableLimits,
+  validSettings
+} from '@ringset/core/protocol/table'
+import { commentBytes, type SettingsRevision } from '@ringset/core/roles/arbiter'
 import { changedFields, idleChanges } from '#config/promises/configuration.ts'
 import { isDeployment } from '#config/promises/promises.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'

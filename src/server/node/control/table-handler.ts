@@ -1,18 +1,23 @@
-import { firstWhere } from '@ringset/core/base/collections/lookup.ts'
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { type ApiKey, validApiKey } from '@ringset/core/protocol/table/api-keys.ts'
-import { stableChangesMax } from '@ringset/core/protocol/table/handlers/stable-changes.ts'
-import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { decodeTable, encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
-import { validStableVersion } from '@ringset/core/protocol/table/table-rules.ts'
-import { inBatches } from '@ringset/core/protocol/work/batch-sizes.ts'
-import type { Arbiter } from '@ringset/core/roles/arbiter/arbiter.ts'
-import type { PlacedReplica, SetChange } from '@ringset/core/roles/arbiter/arbiter-commands.ts'
-import { withMoves } from '@ringset/core/roles/arbiter/moves.ts'
-import { skippedEpochs } from '@ringset/core/roles/arbiter/recovery.ts'
-import { arbiterGroupId } from '@ringset/core/roles/arbiter/replicas.ts'
+import { type ErrorCode, firstWhere, RingsetError } from '@ringset/core/base'
+import { inBatches } from '@ringset/core/protocol'
+import {
+  type ApiKey,
+  decodeTable,
+  encodeTable,
+  type RoutingTable,
+  slotTotal,
+  stableChangesMax,
+  validApiKey,
+  validStableVersion
+} from '@ringset/core/protocol/table'
+import {
+  type Arbiter,
+  arbiterGroupId,
+  type PlacedReplica,
+  type SetChange,
+  skippedEpochs,
+  withMoves
+} from '@ringset/core/roles/arbiter'
 import { changeOf, type RequestOf, setChanges } from '#services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { PinHandler, pinnedText } from './pin-handler.ts'

@@ -1,5 +1,5 @@
-import { silentLog } from '@ringset/core/base/ports.ts'
-import type { RaftStatus } from '@ringset/core/raft/raft-api.ts'
+import { silentLog } from '@ringset/core/base'
+import type { RaftStatus } from '@ringset/core/raft'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { RepairGuard } from './repair-guard.ts'
 

@@ -1,5 +1,5 @@
-import type { Log } from '@ringset/core/base/ports.ts'
-import type { RaftStatus } from '@ringset/core/raft/raft-api.ts'
+import type { Log } from '@ringset/core/base'
+import type { RaftStatus } from '@ringset/core/raft'
 
 export interface RepairGuardOptions {
   readonly log: Log

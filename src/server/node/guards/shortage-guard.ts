@@ -1,5 +1,5 @@
-import type { Log } from '@ringset/core/base/ports.ts'
-import type { Congestion } from '@ringset/core/limits/link-window.ts'
+import type { Log } from '@ringset/core/base'
+import type { Congestion } from '@ringset/core/limits'
 import type { Shortage } from '#services/control/control-source.ts'
 import type { WriteTimes } from '#storage/disk-writer.ts'
 import type { ProcessorShares } from '../observe/processor-meter.ts'

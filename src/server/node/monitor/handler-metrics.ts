@@ -1,8 +1,6 @@
-import { isHttpEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import { handlerOutcomes } from '@ringset/core/protocol/handlers/handler-outcomes.ts'
-import type { StableVersion } from '@ringset/core/protocol/table/table.ts'
-import type { HandlerInstance } from '@ringset/core/roles/transfer/handlers/handler-instance.ts'
-import type { HandlerRequests } from '@ringset/core/roles/transfer/handlers/handler-requests.ts'
+import { handlerOutcomes, isHttpEndpoint } from '@ringset/core/protocol'
+import type { StableVersion } from '@ringset/core/protocol/table'
+import type { HandlerInstance, HandlerRequests } from '@ringset/core/roles/transfer'
 import type { NodeStatus } from '#services/control/control-source.ts'
 import type { Exposition, Labels } from '../observe/exposition.ts'
 

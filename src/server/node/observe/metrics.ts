@@ -1,6 +1,5 @@
-import { Buckets, type Distribution } from '@ringset/core/base/collections/buckets.ts'
-import type { Metrics } from '@ringset/core/base/ports.ts'
-import { LimitedCallers } from '@ringset/core/limits/limited-callers.ts'
+import { Buckets, type Distribution, type Metrics } from '@ringset/core/base'
+import { LimitedCallers } from '@ringset/core/limits'
 
 export interface MetricValues {
   readonly counters: ReadonlyMap<string, number>

@@ -1,6 +1,5 @@
-import { type EndpointId, isHttpEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import type { RoleEnv } from '@ringset/core/protocol/role.ts'
-import type { Transfer } from '@ringset/core/roles/transfer/transfer.ts'
+import { type EndpointId, isHttpEndpoint, type RoleEnv } from '@ringset/core/protocol'
+import type { Transfer } from '@ringset/core/roles/transfer'
 import type { HttpEndpoints } from '#services/adapters/handlers/http-endpoints.ts'
 import type { NodeParts } from '../node-parts.ts'
 

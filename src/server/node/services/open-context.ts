@@ -1,5 +1,5 @@
-import { isDrained } from '@ringset/core/protocol/table/zones.ts'
-import { postSignal } from '@ringset/core/roles/route/post-once.ts'
+import { isDrained } from '@ringset/core/protocol/table'
+import { postSignal } from '@ringset/core/roles/route'
 import { hookWants } from '#config/schema/hook-schema.ts'
 import type { HookService } from '#services/adapters/hooks/hooks.ts'
 import { Accounts } from '#services/foundation/accounts/accounts.ts'

@@ -1,12 +1,15 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Account } from '@ringset/core/limits/account.ts'
-import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
-import type { StoredBot } from '@ringset/core/protocol/records/bot-records.ts'
-import { type ApiKey, rolesScope } from '@ringset/core/protocol/table/api-keys.ts'
-import type { RoutingTable, Tenant } from '@ringset/core/protocol/table/table.ts'
-import { hashOfApiKey } from '@ringset/net/clients/token.ts'
-import type { Current } from '@ringset/net/reloaded.ts'
-import type { ApiOperator } from '@ringset/net/rpc/api-calls.ts'
+import { RingsetError } from '@ringset/core/base'
+import { type Account, Limiter, limiterEnv } from '@ringset/core/limits'
+import type { StoredBot } from '@ringset/core/protocol/records'
+import {
+  type ApiKey,
+  type RoutingTable,
+  rolesScope,
+  type Tenant
+} from '@ringset/core/protocol/table'
+import type { Current } from '@ringset/net'
+import { hashOfApiKey } from '@ringset/net/clients'
+import type { ApiOperator } from '@ringset/net/rpc'
 import { LRUCache } from 'lru-cache'
 import { Bots, botLimits, uidOfBotKey } from '../features/bots/bots.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'

@@ -1,5 +1,4 @@
-import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { modeOf, type RoutingTable } from '@ringset/core/protocol/table'
 import type { BackupFacts, BackupPlace } from '#config/promises/backups.ts'
 import type { NodeStatus } from './control-source.ts'
 

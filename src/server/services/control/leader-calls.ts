@@ -1,5 +1,4 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ErrorCode, RingsetError } from '@ringset/core/base'
 import pRetry from 'p-retry'
 import type { GroupView } from './cluster-status.ts'
 

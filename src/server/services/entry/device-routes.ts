@@ -1,4 +1,4 @@
-import { userRoles } from '@ringset/core/protocol/records/account-records.ts'
+import { userRoles } from '@ringset/core/protocol/records'
 import { z } from 'zod'
 import { refusalOf, type UserAccess } from '../foundation/callers/connect-tokens.ts'
 import type { EntryContext } from '../foundation/routes/service.ts'

@@ -1,5 +1,5 @@
-import type { Log, Metrics } from '@ringset/core/base/ports.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
+import type { Log, Metrics } from '@ringset/core/base'
+import { FailureLog } from '@ringset/net'
 import type { FastifyInstance } from 'fastify'
 
 /** Reads the address of a client behind a proxy. Fastify decides which proxies are trusted. */

@@ -1,9 +1,13 @@
 import { within } from '@ringset/core/base/wait.ts'
-import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
-import { transferEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
-import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
+import {
+  type EndpointId,
+  type Packet,
+  type PayloadOf,
+  packet,
+  type Role,
+  type RoleEnv,
+  transferEndpoint
+} from '@ringset/core/protocol'
 
 /** Open client connections of a gateway, and how many it accepts. */
 export type GatewayLoad = PayloadOf<'LOAD_OK'>

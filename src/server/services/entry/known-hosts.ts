@@ -1,13 +1,7 @@
 import cors from '@fastify/cors'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { isLoopback } from '@ringset/core/base/host-port.ts'
-import type { Log, Metrics } from '@ringset/core/base/ports.ts'
-import {
-  type AllowedPages,
-  isAllowedPage,
-  originRefusal
-} from '@ringset/net/clients/allowed-pages.ts'
-import { FailureLog } from '@ringset/net/failure-log.ts'
+import { isLoopback, type Log, type Metrics, RingsetError } from '@ringset/core/base'
+import { FailureLog } from '@ringset/net'
+import { type AllowedPages, isAllowedPage, originRefusal } from '@ringset/net/clients'
 import type { FastifyInstance } from 'fastify'
 
 /**

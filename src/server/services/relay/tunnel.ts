@@ -1,8 +1,6 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { FrameReader } from '@ringset/core/protocol/packets/frame.ts'
-import { kinds } from '@ringset/core/protocol/packets/kinds.ts'
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
-import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
+import { RingsetError } from '@ringset/core/base'
+import { FrameReader, hardLimits, kinds } from '@ringset/core/protocol'
+import type { Transport, TransportOwner } from '@ringset/net'
 
 /** Time for a client to read its last data. */
 const closingMs = 1_000

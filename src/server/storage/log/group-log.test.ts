@@ -1,4 +1,4 @@
-import { entryKinds } from '@ringset/core/raft/types.ts'
+import { entryKinds } from '@ringset/core/raft'
 import { describe, expect, it } from 'vitest'
 import { GroupKeys } from '../keys.ts'
 import { GroupLog } from './group-log.ts'

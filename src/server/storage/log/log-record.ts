@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
-import { getU32, putU32, putU48 } from '@ringset/core/base/bytes.ts'
-import type { EntryKind, LogEntry } from '@ringset/core/raft/types.ts'
+import { getU32, putU32, putU48 } from '@ringset/core/base'
+import type { EntryKind, LogEntry } from '@ringset/core/raft'
 import { Scratch } from '../rows/scratch.ts'
 
 /**

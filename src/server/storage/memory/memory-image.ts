@@ -1,12 +1,12 @@
-import { assert } from '@ringset/core/base/errors.ts'
-import type { GroupWrite } from '@ringset/core/raft/replica/store.ts'
+import { assert } from '@ringset/core/base'
 import type {
+  GroupWrite,
   HardState,
   LogEntry,
   Membership,
   SnapshotMeta,
   StandingRecord
-} from '@ringset/core/raft/types.ts'
+} from '@ringset/core/raft'
 import { sameMeta } from '../rows/state-rows.ts'
 
 /**

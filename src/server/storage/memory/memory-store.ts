@@ -1,13 +1,15 @@
-import { assert } from '@ringset/core/base/errors.ts'
+import { assert } from '@ringset/core/base'
 import type {
   GroupStore,
   GroupWrite,
+  HardState,
+  LogEntry,
   RecoveredGroup,
   RowPage,
   RowRange,
+  SnapshotMeta,
   SnapshotSource
-} from '@ringset/core/raft/replica/store.ts'
-import type { HardState, LogEntry, SnapshotMeta } from '@ringset/core/raft/types.ts'
+} from '@ringset/core/raft'
 import { ChunkWriter, readChunk } from '../rows/snapshot-chunk.ts'
 import { emptyImage, type GroupImage, type MemoryChange } from './memory-image.ts'
 

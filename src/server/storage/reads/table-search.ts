@@ -1,5 +1,4 @@
-import { ByteReader } from '@ringset/core/base/bytes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { ByteReader, RingsetError } from '@ringset/core/base'
 import { keySuffixBytes, type LiveTable, type PlacedTable } from '../recovery/level-manifest.ts'
 import {
   compressedBlock,

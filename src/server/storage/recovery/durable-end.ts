@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises'
-import { ByteReader } from '@ringset/core/base/bytes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { ByteReader, RingsetError } from '@ringset/core/base'
 import { isSuperKey, sequenceOfSuperKey, superRange } from '../keys.ts'
 import { decodeSuper, type SuperRecord } from '../super-codec.ts'
 import { readLogRecords } from './level-log.ts'

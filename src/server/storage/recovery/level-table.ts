@@ -1,6 +1,5 @@
 import { type FileHandle, open } from 'node:fs/promises'
-import { ByteReader } from '@ringset/core/base/bytes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { ByteReader, RingsetError } from '@ringset/core/base'
 import { crc32c, unmasked } from './crc32c.ts'
 import { keySuffixBytes, type LiveTable } from './level-manifest.ts'
 

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import { assert, RingsetError } from '@ringset/core/base/errors.ts'
-import type { HardState, Membership, StandingRecord } from '@ringset/core/raft/types.ts'
+import { assert, RingsetError } from '@ringset/core/base'
+import type { HardState, Membership, StandingRecord } from '@ringset/core/raft'
 import { unpack } from 'msgpackr'
 import { GroupChecksum } from '../group-checksum.ts'
 import type { GroupState } from '../group-state.ts'

@@ -1,4 +1,4 @@
-import type { RowPage, RowRange } from '@ringset/core/raft/replica/store.ts'
+import type { RowPage, RowRange } from '@ringset/core/raft'
 import type { Level } from '../level.ts'
 import { rowDamaged, unseal } from '../seal.ts'
 import { isDamage } from '../storage-errors.ts'

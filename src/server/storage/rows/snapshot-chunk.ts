@@ -1,5 +1,4 @@
-import { ByteReader, ByteWriter } from '@ringset/core/base/bytes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { ByteReader, ByteWriter, RingsetError } from '@ringset/core/base'
 
 /**
  * A chunk of a snapshot: a sequence of rows, each with varint length and key, varint length and

@@ -1,5 +1,4 @@
-import type { SnapshotSource } from '@ringset/core/raft/replica/store.ts'
-import type { SnapshotMeta } from '@ringset/core/raft/types.ts'
+import type { SnapshotMeta, SnapshotSource } from '@ringset/core/raft'
 import type { KeyRange } from '../keys.ts'
 import type { Level, LevelIterator } from '../level.ts'
 import { rowDamaged, unseal } from '../seal.ts'

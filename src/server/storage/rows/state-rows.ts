@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { SnapshotMeta } from '@ringset/core/raft/types.ts'
+import type { SnapshotMeta } from '@ringset/core/raft'
 
 /** The records that exist once per group or database, stored as MessagePack. */
 

@@ -1,5 +1,4 @@
-import { grouped } from '@ringset/core/base/counted.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { grouped, RingsetError } from '@ringset/core/base'
 import { pause } from '@ringset/core/base/wait.ts'
 import {
   type BenchOptions,

@@ -1,8 +1,6 @@
-import type { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
-import type { RunningCluster, WaitOptions } from '@ringset/operations/launch/running-cluster.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
-import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
+import type { OpenChanges, RunningCluster, WaitOptions } from '@ringset/operations/launch'
+import type { ClusterConfig } from '@ringset/server/config'
+import type { ClusterControl, ControlClient } from '@ringset/server/services/control'
 import type { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { NodeDisks } from './node-disks.ts'
 

@@ -1,5 +1,4 @@
-import { loadConfig, parseConfig } from '@ringset/server/config/config.ts'
-import { packagePath } from '@ringset/server/config/package-path.ts'
+import { loadConfig, packagePath, parseConfig } from '@ringset/server/config'
 import { expect, it } from 'vitest'
 import { findScenario } from '../scenario-files.ts'
 import { copyOf, fittedTo } from './config-copy.ts'

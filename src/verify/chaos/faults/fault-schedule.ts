@@ -1,6 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Prng } from '@ringset/core/base/prng.ts'
+import { type Prng, RingsetError } from '@ringset/core/base'
 import { pause } from '@ringset/core/base/wait.ts'
 import type { Arena, DrillCluster } from '../cluster/arena.ts'
 import { failureText } from '../failure-text.ts'

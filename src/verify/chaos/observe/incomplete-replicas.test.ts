@@ -1,8 +1,4 @@
-import type {
-  ClusterStatus,
-  GroupView,
-  ReplicaView
-} from '@ringset/server/services/control/cluster-status.ts'
+import type { ClusterStatus, GroupView, ReplicaView } from '@ringset/server/services/control'
 import { describe, expect, it } from 'vitest'
 import { commitsOf, incompleteReplicas } from './incomplete-replicas.ts'
 

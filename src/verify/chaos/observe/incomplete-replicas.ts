@@ -1,4 +1,4 @@
-import type { ClusterStatus, GroupView } from '@ringset/server/services/control/cluster-status.ts'
+import type { ClusterStatus, GroupView } from '@ringset/server/services/control'
 
 /** Group → position in its log. */
 export type Positions = ReadonlyMap<string, number>

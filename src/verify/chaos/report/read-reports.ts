@@ -1,8 +1,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { parseJson } from '@ringset/core/base/parse-json.ts'
-import { textUpTo } from '@ringset/server/config/text-of.ts'
+import { parseJson, RingsetError } from '@ringset/core/base'
+import { textUpTo } from '@ringset/server/config'
 import { z } from 'zod'
 import { type ChaosReport, reportFormat } from './report.ts'
 

@@ -1,5 +1,4 @@
-import { counted } from '@ringset/core/base/counted.ts'
-import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { counted, type ErrorCode, errorCodes } from '@ringset/core/base'
 import type { Judgement } from '../../check/check.ts'
 import type { Check } from '../../check/findings.ts'
 import type { Outage } from '../../traffic/connection-log.ts'

@@ -1,6 +1,6 @@
-import type { Prng } from '@ringset/core/base/prng.ts'
-import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
-import { MemoryDisk } from '@ringset/server/storage/memory/memory-store.ts'
+import type { Prng } from '@ringset/core/base'
+import type { ReplicaApi } from '@ringset/core/raft'
+import { MemoryDisk } from '@ringset/server/storage'
 import type { SimContext } from '../context.ts'
 
 /** The process that writes to a drive. */

@@ -1,28 +1,24 @@
-import { Prng } from '@ringset/core/base/prng.ts'
+import { Prng } from '@ringset/core/base'
 import {
   arbiterEndpoint,
   type EndpointId,
   endpointOf,
-  observerEndpoint
-} from '@ringset/core/protocol/endpoint.ts'
-import { Observer } from '@ringset/core/protocol/observer.ts'
-import type { RoleEnv } from '@ringset/core/protocol/role.ts'
-import { isDrainedReplica } from '@ringset/core/protocol/table/zones.ts'
-import type { RaftConfig } from '@ringset/core/raft/raft-api.ts'
-import { createReplica } from '@ringset/core/raft/replica/replica.ts'
-import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
-import type { StateMachine } from '@ringset/core/raft/replica/state-machine.ts'
-import type { RaftMessage } from '@ringset/core/raft/types.ts'
-import { Arbiter } from '@ringset/core/roles/arbiter/arbiter.ts'
-import { Logic } from '@ringset/core/roles/logic/logic.ts'
-import { defaultLogicLimits } from '@ringset/core/roles/logic/logic-options.ts'
-import { defaultRouterLimits } from '@ringset/core/roles/router/limits.ts'
-import { Router } from '@ringset/core/roles/router/router.ts'
-import { Transfer } from '@ringset/core/roles/transfer/transfer.ts'
+  Observer,
+  observerEndpoint,
+  type RoleEnv
+} from '@ringset/core/protocol'
+import { isDrainedReplica } from '@ringset/core/protocol/table'
 import {
-  defaultTransferLimits,
-  defaultTransferTimes
-} from '@ringset/core/roles/transfer/transfer-options.ts'
+  createReplica,
+  type RaftConfig,
+  type RaftMessage,
+  type ReplicaApi,
+  type StateMachine
+} from '@ringset/core/raft'
+import { Arbiter } from '@ringset/core/roles/arbiter'
+import { defaultLogicLimits, Logic } from '@ringset/core/roles/logic'
+import { defaultRouterLimits, Router } from '@ringset/core/roles/router'
+import { defaultTransferLimits, defaultTransferTimes, Transfer } from '@ringset/core/roles/transfer'
 import { WatchedMachine } from '../invariants/invariants.ts'
 import type { ReplicaWatch } from '../invariants/replica-watch.ts'
 import type { TrafficWatch } from '../invariants/traffic-watch.ts'

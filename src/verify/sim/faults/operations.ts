@@ -1,8 +1,12 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Random } from '@ringset/core/base/ports.ts'
-import { successorOf, without, withVoter } from '@ringset/core/raft/operator-rules.ts'
-import type { RaftStatus } from '@ringset/core/raft/raft-api.ts'
-import type { MembershipTarget, ReplicaId } from '@ringset/core/raft/types.ts'
+import { type Random, RingsetError } from '@ringset/core/base'
+import {
+  type MembershipTarget,
+  type RaftStatus,
+  type ReplicaId,
+  successorOf,
+  without,
+  withVoter
+} from '@ringset/core/raft'
 import type { HostedReplica, SimProcess } from '../cluster/sim-process.ts'
 import { isQuorum } from '../invariants/member-watch.ts'
 import { pick, shuffled } from '../swarm.ts'

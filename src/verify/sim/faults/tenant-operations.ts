@@ -1,5 +1,5 @@
-import type { Prng } from '@ringset/core/base/prng.ts'
-import type { TenantOrder } from '@ringset/core/roles/arbiter/orders.ts'
+import type { Prng } from '@ringset/core/base'
+import type { TenantOrder } from '@ringset/core/roles/arbiter'
 import type { Mark } from '../marks.ts'
 import { pick } from '../swarm.ts'
 import { simRooms } from '../users/room-listener.ts'

@@ -1,10 +1,12 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { crc32, crc32OfString } from '@ringset/core/base/crc32.ts'
-import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import { jointVote } from '@ringset/core/raft/quorum.ts'
-import type { RaftStatus } from '@ringset/core/raft/raft-api.ts'
-import type { Attempt, Rows, StateMachine } from '@ringset/core/raft/replica/state-machine.ts'
+import { crc32, crc32OfString, getOrInsert } from '@ringset/core/base'
+import { pinnedSlots, type TableView } from '@ringset/core/protocol/table'
+import {
+  type Attempt,
+  jointVote,
+  type RaftStatus,
+  type Rows,
+  type StateMachine
+} from '@ringset/core/raft'
 
 /**
  * A membership change may leave a leader without a majority until its next tick. Ticks of process

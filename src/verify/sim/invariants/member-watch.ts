@@ -1,16 +1,16 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { decodeMembership } from '@ringset/core/raft/membership-codec.ts'
-import type { RaftStatus } from '@ringset/core/raft/raft-api.ts'
-import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
-import type { GroupStore } from '@ringset/core/raft/replica/store.ts'
-import type { MembershipTarget } from '@ringset/core/raft/types.ts'
+import { getOrInsert } from '@ringset/core/base'
 import {
+  decodeMembership,
   entryKinds,
+  type GroupStore,
   type LogEntry,
   type Membership,
+  type MembershipTarget,
+  type RaftStatus,
+  type ReplicaApi,
   type ReplicaId
-} from '@ringset/core/raft/types.ts'
-import type { MemoryDisk } from '@ringset/server/storage/memory/memory-store.ts'
+} from '@ringset/core/raft'
+import type { MemoryDisk } from '@ringset/server/storage'
 import type { ClusterContext } from '../cluster/sim-process.ts'
 import type { Site } from '../tampering.ts'
 import { SimFailure } from './invariants.ts'

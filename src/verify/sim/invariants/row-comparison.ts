@@ -1,5 +1,5 @@
-import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
-import { readChunk } from '@ringset/server/storage/rows/snapshot-chunk.ts'
+import type { ReplicaApi } from '@ringset/core/raft'
+import { readChunk } from '@ringset/server/storage'
 import { arbiterGroup } from '../topology.ts'
 import type { World } from '../world.ts'
 import { SimFailure } from './invariants.ts'

@@ -1,4 +1,4 @@
-import { eraMessages } from '@ringset/core/protocol/eras.ts'
+import { eraMessages } from '@ringset/core/protocol'
 import { SimFailure } from '../invariants/invariants.ts'
 
 interface Stored {

@@ -1,12 +1,18 @@
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
-import type { RoleEnv } from '@ringset/core/protocol/role.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
-import { HistoryReads } from '@ringset/core/roles/route/history-reads.ts'
-import { OrderedAppends } from '@ringset/core/roles/route/ordered-appends.ts'
-import { RouteRole } from '@ringset/core/roles/route/route-role.ts'
-import type { RequestOptions } from '@ringset/core/roles/route/route-types.ts'
+import type { RingsetError } from '@ringset/core/base'
+import {
+  type AnswerKind,
+  firstKeyId,
+  type PayloadOf,
+  parseSession,
+  type RequestKind,
+  type RoleEnv
+} from '@ringset/core/protocol'
+import {
+  HistoryReads,
+  OrderedAppends,
+  type RequestOptions,
+  RouteRole
+} from '@ringset/core/roles/route'
 import { contentOf } from '../../check/message-content.ts'
 import type { UserContext } from '../context.ts'
 import { isFailure, recordedPage } from '../history.ts'

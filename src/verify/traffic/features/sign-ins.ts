@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import { Onboarding } from '@ringset/sdk/client/accounts/accounts.ts'
-import type { Credentials, TokenSource } from '@ringset/sdk/client/api.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { type Credentials, Onboarding, type TokenSource } from '@ringset/sdk/client/core'
+import type { ClusterConfig } from '@ringset/server/config'
 
 export interface SignInOptions {
   readonly config: ClusterConfig

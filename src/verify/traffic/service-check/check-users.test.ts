@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { refusal } from '@ringset/core/roles/route/message-refusal.ts'
+import { RingsetError } from '@ringset/core/base'
+import { refusal } from '@ringset/core/roles/route'
 import { describe, expect, it } from 'vitest'
 import { CheckUsers, refused } from './check-users.ts'
 

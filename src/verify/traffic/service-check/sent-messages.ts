@@ -1,4 +1,4 @@
-import type { BasicClient, Message, Sent } from '@ringset/sdk/client/api.ts'
+import type { BasicClient, Message, Sent } from '@ringset/sdk/client/core'
 
 const fields = ['from', 'deviceId', 'clientMsgId', 'type', 'text', 'atMs'] as const
 /** Characters of a value in a description. */

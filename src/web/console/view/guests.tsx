@@ -1,4 +1,4 @@
-import { apiAction, type ListedGuest } from '@ringset/operations/console/api/console-api.ts'
+import { apiAction, type ListedGuest } from '@ringset/operations/console/api'
 import { dayOf, endOfDay } from '../../chat/text/last-day.ts'
 import { moment } from '../model/format.ts'
 import { ActionButton, ask } from './actions.tsx'

@@ -1,10 +1,10 @@
-import type {
-  Overview,
-  Person,
-  Trace,
-  UserFacts
-} from '@ringset/operations/console/api/console-api.ts'
-import { apiAction } from '@ringset/operations/console/api/console-api.ts'
+import {
+  apiAction,
+  type Overview,
+  type Person,
+  type Trace,
+  type UserFacts
+} from '@ringset/operations/console/api'
 import { useEffect, useState } from 'preact/hooks'
 import { bytes, clock, duration, moment, number } from '../model/format.ts'
 import { ActionButton, act } from './actions.tsx'

@@ -1,13 +1,11 @@
-import { decodeMessage, encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
-import { breakAt } from '@ringset/core/protocol/eras.ts'
-import { messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
+import { breakAt, decodeMessage, encodeMessage, messageKinds } from '@ringset/core/protocol'
 import type {
   ArchivedPage,
   ArchiveQuery,
   SenderPage,
   SenderRange,
   SessionRange
-} from '@ringset/core/roles/router/leader/retention/archive.ts'
+} from '@ringset/core/roles/router'
 import type { Snapshot } from './archive.ts'
 import {
   explain,

@@ -1,13 +1,7 @@
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
-import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import type {
-  Archive as ArchivePort,
-  Inventory,
-  SessionRange
-} from '@ringset/core/roles/router/leader/retention/archive.ts'
+import { type Log, RingsetError, reasonOf } from '@ringset/core/base'
+import { parseSession } from '@ringset/core/protocol'
+import { isProduction, type TableView } from '@ringset/core/protocol/table'
+import type { Archive as ArchivePort, Inventory, SessionRange } from '@ringset/core/roles/router'
 import { Archive, type Snapshot } from './archive.ts'
 import { findSent, newestRows, readHistory } from './archive-history.ts'
 import { searchArchive } from './archive-search.ts'

@@ -1,9 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import type {
-  EventOutcome,
-  JournalEvent,
-  SinkProgress
-} from '@ringset/core/protocol/packets/event-kinds.ts'
+import type { EventOutcome, JournalEvent, SinkProgress } from '@ringset/core/protocol'
 import type { SinkConfig } from '#config/schema/events-schema.ts'
 import {
   type PublicEvent,

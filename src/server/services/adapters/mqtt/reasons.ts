@@ -1,6 +1,4 @@
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ErrorCode, errorCodes, RingsetError } from '@ringset/core/base'
 
 /** Reason codes of MQTT 5 (section 2.4). */
 export const reasons = {

@@ -1,8 +1,7 @@
-import { workOfDecoding } from '@ringset/core/protocol/content/content.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { type Message, workOfDecoding } from '@ringset/core/protocol'
+import type { Plain } from '@ringset/net/rpc'
 import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import type { Plain } from '@ringset/net/rpc/plain.ts'
-import { ReceivedMessage } from '@ringset/sdk/client/receiving/received-message.ts'
+import { ReceivedMessage } from '@ringset/sdk/client/core'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 
 /** Maps items that may take long, such as messages, and waits for the budget between them. */

@@ -1,5 +1,5 @@
-import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
-import { groupSession } from '@ringset/core/protocol/session.ts'
+import { ignoring, RingsetError } from '@ringset/core/base'
+import { groupSession } from '@ringset/core/protocol'
 import { defaultGroups } from '../../features/team/default-groups.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'

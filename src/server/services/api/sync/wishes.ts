@@ -1,7 +1,6 @@
-import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
-import { checkUid, parseSession } from '@ringset/core/protocol/session.ts'
+import { checkUid, type DeviceClass, parseSession } from '@ringset/core/protocol'
+import type { Plain } from '@ringset/net/rpc'
 import type { SyncRequest } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import type { Plain } from '@ringset/net/rpc/plain.ts'
 
 type Included = 'conversations' | 'typing' | 'presence' | 'profiles'
 

@@ -1,17 +1,15 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
-import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
+import { backoffMs, RingsetError, reasonOf } from '@ringset/core/base'
 import { pause } from '@ringset/core/base/wait.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Message } from '@ringset/core/protocol'
 import {
   type BotCommand,
   type BotDelivery,
   botRecords,
   type StoredBot
-} from '@ringset/core/protocol/records/bot-records.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
-import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
-import { HttpClient, PublicHttpClient } from '@ringset/net/http-client.ts'
+} from '@ringset/core/protocol/records'
+import { featureLevels, hasLevel, isProduction } from '@ringset/core/protocol/table'
+import { HttpClient, PublicHttpClient } from '@ringset/net'
 import { parseWebhookSecrets, webhookHeaders } from '#config/secrets.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import {

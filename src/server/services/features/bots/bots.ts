@@ -1,21 +1,21 @@
 import { randomBytes } from 'node:crypto'
-import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
-import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
-import {
-  type BotCommand,
-  type BotDelivery,
-  botRecords,
-  type StoredBot
-} from '@ringset/core/protocol/records/bot-records.ts'
+import { ignoring, RingsetError } from '@ringset/core/base'
 import {
   botSuffix,
   isBotUid,
   isUid,
   p2pSession,
-  parseSession
-} from '@ringset/core/protocol/session.ts'
-import { hashOfApiKey } from '@ringset/net/clients/token.ts'
-import { PublicHttpClient } from '@ringset/net/http-client.ts'
+  parseSession,
+  type RecordChange
+} from '@ringset/core/protocol'
+import {
+  type BotCommand,
+  type BotDelivery,
+  botRecords,
+  type StoredBot
+} from '@ringset/core/protocol/records'
+import { PublicHttpClient } from '@ringset/net'
+import { hashOfApiKey } from '@ringset/net/clients'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { UserCalls } from '../../foundation/context/user-calls.ts'
 import { checkedName, checkedStatus } from '../../foundation/directory/names.ts'

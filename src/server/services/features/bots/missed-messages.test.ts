@@ -1,5 +1,4 @@
-import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
-import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isBreak, lastBefore, type Message } from '@ringset/core/protocol'
 import { expect, it } from 'vitest'
 import { withoutOutdated } from './missed-messages.ts'
 

@@ -1,5 +1,10 @@
-import { breakAt, isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
-import type { HistoryPage, Message } from '@ringset/core/protocol/packets/layouts.ts'
+import {
+  breakAt,
+  type HistoryPage,
+  isBreak,
+  lastBefore,
+  type Message
+} from '@ringset/core/protocol'
 
 /** Reads the messages of a bot's periods of membership, also from the archive. */
 export type ReadReceived = (from: number, limit: number) => Promise<HistoryPage>

@@ -1,6 +1,6 @@
-import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
-import type { Subscription } from '@ringset/core/protocol/records/device-records.ts'
-import { type HttpAnswer, retryAfterMsOf } from '@ringset/net/http-client.ts'
+import type { PushPayload } from '@ringset/core/protocol'
+import type { Subscription } from '@ringset/core/protocol/records'
+import { type HttpAnswer, retryAfterMsOf } from '@ringset/net'
 import type { Outcome } from './send-queue.ts'
 
 export const requestLimits = { timeoutMs: 10_000, answerBytes: 16 * 1024 } as const

@@ -1,4 +1,4 @@
-import type { Metrics } from '@ringset/core/base/ports.ts'
+import type { Metrics } from '@ringset/core/base'
 
 /** Limits of the sender of a node: see docs/reference/limits.md. */
 export const queueLimits = {

@@ -1,15 +1,12 @@
 import { randomBytes, randomInt } from 'node:crypto'
-import type { Encoded } from '@ringset/core/protocol/content/content.ts'
-import type { Content } from '@ringset/core/protocol/content/content-types.ts'
-import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { type Content, type Encoded, parseSession, type RecordChange } from '@ringset/core/protocol'
 import {
   contentOfParts,
   partsPrefix,
   type ScheduledRecord,
   scheduleLimits,
   scheduleRecords
-} from '@ringset/core/protocol/records/schedule-records.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
+} from '@ringset/core/protocol/records'
 import type { Item } from '../../foundation/records/collection.ts'
 import { duePollMs, type Records } from '../../foundation/records/records.ts'
 

@@ -1,4 +1,4 @@
-import { timeUnits } from '@ringset/core/base/units/units.ts'
+import { timeUnits } from '@ringset/core/base'
 
 /** The statistics cover two years, also if one of them is a leap year. */
 export const statisticsDays = 731

@@ -1,5 +1,5 @@
-import { ignoring } from '@ringset/core/base/errors.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { ignoring } from '@ringset/core/base'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 
 /** Values by the names of their fields. */

@@ -1,15 +1,12 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { withAsciiDomain } from '@ringset/core/base/host-port.ts'
-import type { Clock, Log } from '@ringset/core/base/ports.ts'
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { type Clock, type Log, RingsetError, withAsciiDomain } from '@ringset/core/base'
+import { hardLimits, readUid } from '@ringset/core/protocol'
 import {
   type Account,
   accountRecords,
   type Passkey,
   type UserRole
-} from '@ringset/core/protocol/records/account-records.ts'
-import { readUid } from '@ringset/core/protocol/token-claim.ts'
+} from '@ringset/core/protocol/records'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'

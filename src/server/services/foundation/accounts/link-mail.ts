@@ -1,5 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { isLoopback, withAsciiDomain } from '@ringset/core/base/host-port.ts'
+import { isLoopback, RingsetError, withAsciiDomain } from '@ringset/core/base'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { addressOf } from '#config/secrets.ts'
 

@@ -1,8 +1,13 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { type Clock, type Metrics, noMetrics } from '@ringset/core/base/ports.ts'
-import { type Account, waitMaxMs } from '@ringset/core/limits/account.ts'
-import { Limiter, type LimiterEnv, limiterEnv } from '@ringset/core/limits/limiter.ts'
-import { SentBytes } from '@ringset/core/limits/sent-bytes.ts'
+import { type Clock, type Metrics, noMetrics } from '@ringset/core/base'
+import {
+  type Account,
+  Limiter,
+  type LimiterEnv,
+  limiterEnv,
+  SentBytes,
+  waitMaxMs
+} from '@ringset/core/limits'
 import { CallWork } from './call-work.ts'
 
 /** The first bytes of a request are part of the price of a call. */

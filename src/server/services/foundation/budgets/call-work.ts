@@ -1,9 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { Queue } from '@ringset/core/base/collections/queue.ts'
-import type { RingsetError } from '@ringset/core/base/errors.ts'
-import { type Account, type Waiter, waitMaxMs } from '@ringset/core/limits/account.ts'
-import type { Limiter } from '@ringset/core/limits/limiter.ts'
-import { type Effect, type WorkMeter, workOfValue } from '@ringset/core/protocol/work/work.ts'
+import { Queue, type RingsetError } from '@ringset/core/base'
+import { type Account, type Limiter, type Waiter, waitMaxMs } from '@ringset/core/limits'
+import { type Effect, type WorkMeter, workOfValue } from '@ringset/core/protocol'
 
 /** The price of a request of a service to a set, in addition to the work that its answer states. */
 export const stepBytes = 4 * 1024

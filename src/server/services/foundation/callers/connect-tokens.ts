@@ -1,8 +1,7 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock } from '@ringset/core/base/ports.ts'
-import { guestOrigin } from '@ringset/core/protocol/token-claim.ts'
-import { verifyToken } from '@ringset/net/clients/token.ts'
-import type { Current } from '@ringset/net/reloaded.ts'
+import { type Clock, RingsetError } from '@ringset/core/base'
+import { guestOrigin } from '@ringset/core/protocol'
+import type { Current } from '@ringset/net'
+import { verifyToken } from '@ringset/net/clients'
 import { RecentAnswers } from './recent-answers.ts'
 
 /** What the set of a user knows about the validity of the user's tokens. */

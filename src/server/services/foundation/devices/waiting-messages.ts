@@ -1,6 +1,6 @@
-import type { Message, Page } from '@ringset/core/protocol/packets/layouts.ts'
-import { pageBytes } from '@ringset/core/roles/transfer/delivery/pushes.ts'
-import type { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
+import type { Message, Page } from '@ringset/core/protocol'
+import { pageBytes } from '@ringset/core/roles/transfer'
+import type { Inbox } from '@ringset/sdk/client/core'
 
 /** Limit of the pages that wait for a slow client. Further messages are read again later. */
 const waitingBytesMax = 256 * 1024

@@ -1,5 +1,4 @@
-import { encodeBody } from '@ringset/core/protocol/content/content.ts'
-import type { EventFact } from '@ringset/core/protocol/packets/event-kinds.ts'
+import { type EventFact, encodeBody } from '@ringset/core/protocol'
 import { expect, it } from 'vitest'
 import { encodeEvent, messageEvent, parseEventId, passes, publicEvent } from './event-format.ts'
 

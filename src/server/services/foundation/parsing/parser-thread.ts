@@ -1,10 +1,9 @@
 import { join } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
 import { Worker } from 'node:worker_threads'
-import { FairQueue } from '@ringset/core/base/collections/fair-queue.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { FairQueue, RingsetError } from '@ringset/core/base'
 import { pause } from '@ringset/core/base/wait.ts'
-import { Limiter, type LimiterEnv } from '@ringset/core/limits/limiter.ts'
+import { Limiter, type LimiterEnv } from '@ringset/core/limits'
 import type { parsers } from './parsers.ts'
 import type { ParseAnswer, ParserTable } from './serve-parsers.ts'
 

@@ -1,6 +1,5 @@
 import { parentPort } from 'node:worker_threads'
-import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ErrorCode, RingsetError } from '@ringset/core/base'
 
 /** Functions without effects. Their arguments and results must survive `structuredClone`. */
 export type ParserTable = Readonly<Record<string, (input: Buffer, ...args: never[]) => unknown>>

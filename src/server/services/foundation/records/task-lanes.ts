@@ -1,4 +1,4 @@
-import { FairQueue } from '@ringset/core/base/collections/fair-queue.ts'
+import { FairQueue } from '@ringset/core/base'
 
 /** Tasks of one lane that run at once. */
 const dueConcurrency = 8

@@ -1,14 +1,13 @@
 import { createHmac } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Log } from '@ringset/core/base/ports.ts'
-import { signInLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { type Log, RingsetError } from '@ringset/core/base'
+import { signInLimits } from '@ringset/core/protocol'
 import {
   accountRecords,
   type Generation,
   type StoredSignIn,
   type UserRole
-} from '@ringset/core/protocol/records/account-records.ts'
-import { createToken, verifyToken } from '@ringset/net/clients/token.ts'
+} from '@ringset/core/protocol/records'
+import { createToken, verifyToken } from '@ringset/net/clients'
 import { z } from 'zod'
 import type { Caller, CallerOptions } from '../callers/callers.ts'
 import { refusalOf, type UserAccess } from '../callers/connect-tokens.ts'

@@ -1,5 +1,5 @@
-import { userDataPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
-import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
+import { userDataPage } from '@ringset/core/protocol'
+import { probePrefix } from '@ringset/core/protocol/records'
 import type { ServiceContext } from '../context/context.ts'
 
 /** A uid without an account may still have a role, a ban, or conversations, as a bot does. */

@@ -1,5 +1,4 @@
-import type { Call } from '@ringset/sdk/client/calls.ts'
-import { searchMessages, withOpenGroups } from '@ringset/sdk/client/conversations/search.ts'
+import { type Call, searchMessages, withOpenGroups } from '@ringset/sdk/client/core'
 import { far, GroupWorld, near } from '@ringset/test/support/group-world.ts'
 import { expect, test } from 'vitest'
 import { blankChange } from '#protocol/packets/group-layouts.ts'

@@ -1,6 +1,4 @@
-import { Account, Onboarding } from '@ringset/sdk/client/accounts/accounts.ts'
-import { SecondFactor } from '@ringset/sdk/client/accounts/second-factor.ts'
-import { EntryApi } from '@ringset/sdk/client/connection/entry-api.ts'
+import { Account, EntryApi, Onboarding, SecondFactor } from '@ringset/sdk/client/core'
 import { EntryHarness, get, post } from '@ringset/test/support/entry-harness.ts'
 import { TOTP } from 'otpauth'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'

@@ -1,10 +1,11 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import type {
-  Account,
-  Factor,
-  FactorSecrets
-} from '@ringset/core/protocol/records/account-records.ts'
-import { accountRecords, type TicketFacts } from '@ringset/core/protocol/records/account-records.ts'
+import { RingsetError } from '@ringset/core/base'
+import {
+  type Account,
+  accountRecords,
+  type Factor,
+  type FactorSecrets,
+  type TicketFacts
+} from '@ringset/core/protocol/records'
 import type { Caller } from '../../callers/callers.ts'
 import type { Collection } from '../../records/collection.ts'
 import type { EntryContext } from '../../routes/service.ts'

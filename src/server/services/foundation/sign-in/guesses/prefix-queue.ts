@@ -1,5 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { networkOf } from '@ringset/core/base/network-of.ts'
+import { networkOf, RingsetError } from '@ringset/core/base'
 import { LRUCache } from 'lru-cache'
 
 /** The groups to which a request belongs, the widest first. */

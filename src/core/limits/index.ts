@@ -1,0 +1,8 @@
+/** The interface of rate limits, concurrency limits, and the ranking of gateways. */
+
+export { type Account, type Waiter, waitMaxMs } from './account.ts'
+export { gatewayRank, gatewayRanks } from './gateway-rank.ts'
+export { LimitedCallers } from './limited-callers.ts'
+export { Limiter, type LimiterEnv, limiterEnv } from './limiter.ts'
+export { type Congestion, LinkWindow } from './link-window.ts'
+export { SentBytes, type SentRates } from './sent-bytes.ts'

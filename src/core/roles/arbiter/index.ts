@@ -1,0 +1,13 @@
+/** The interface of the arbiter role, and of the commands that change the routing table. */
+
+export { Arbiter } from './arbiter.ts'
+export type { PlacedReplica, SetChange } from './arbiter-commands.ts'
+export { storedTable, tableFormat, tableRow } from './arbiter-machine.ts'
+export { codeOfRefusal } from './callers.ts'
+export { type BootstrapPlan, firstTable } from './first-table.ts'
+export { withMoves } from './moves.ts'
+export { type Order, type TenantOrder, withOrder } from './orders.ts'
+export type { Pinned } from './pins.ts'
+export { skippedEpochs } from './recovery.ts'
+export { arbiterGroupId } from './replicas.ts'
+export { commentBytes, type SettingsRevision } from './settings.ts'

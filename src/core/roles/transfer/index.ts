@@ -1,0 +1,16 @@
+/** The interface of the gateway role, for the process that runs it. */
+
+export { pageBytes } from './delivery/pushes.ts'
+export { signalsPerSecond } from './delivery/signals.ts'
+export { addressesOf } from './gateway-addresses.ts'
+export type { HandlerInstance } from './handlers/handler-instance.ts'
+export type { HandlerRequests } from './handlers/handler-requests.ts'
+export { LogicCaller, type LogicRequest } from './requests/logic-caller.ts'
+export { withinTenant } from './requests/tenant-isolation.ts'
+export { Transfer } from './transfer.ts'
+export {
+  defaultTransferLimits,
+  defaultTransferTimes,
+  signInsPerCore,
+  type VerifyToken
+} from './transfer-options.ts'

@@ -1,0 +1,3 @@
+/** The interface of the traffic that probes a cluster. */
+
+export { Probe, type Proof } from './probe.ts'
