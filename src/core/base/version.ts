@@ -1,2 +1,2 @@
 /** Version of the program, as in package.json (checked by a test). */
-export const version = '2.1.1'
+export const version = '2.2.0'

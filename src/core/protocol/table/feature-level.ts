@@ -48,7 +48,7 @@ export const featureLevels = {
   /** The group setting `reading`. */
   reading: 6,
 
-  // Unreleased.
+  // Version 2.2.0.
   /** Outdated sets are fenced, and a recovery reads the copies of all sets. */
   fencing: 7,
   /** CONVERSATIONS reads given sessions, and routers accept the signals of users from services. */
