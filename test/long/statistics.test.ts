@@ -12,8 +12,8 @@ import { TestCluster, threeNodes, withEntryPoint } from '../support/test-cluster
 
 const dayCount = 60
 const [failoverDay, setAddDay] = [20, 40]
-/** A node that starts has the real time at first, so the test uses only later days. */
-const firstDay = dayOf(Date.now()) + 2
+/** A node that starts has the real time at first, so no month of the test includes the real day. */
+const firstDay = dayOf(Date.now()) + 32
 const patiently = { timeout: 60_000, interval: 100 }
 
 let test: TestCluster
@@ -83,6 +83,8 @@ async function liveThrough(day: number): Promise<void> {
   }
   const all = clients.length
   await expect.poll(saved, patiently).toMatchObject({ messages: all, peakConnections: all })
+  // The sets are added up at the end of each five minutes.
+  await setClock(day, 8 + (minutes + 5) / 60)
   await Promise.all(clients.map(client => client.close()))
   // The last report of a gateway would otherwise count for the next day, which begins at once.
   await expect.poll(reportedConnections, patiently).toBe(0)

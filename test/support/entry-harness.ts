@@ -35,6 +35,7 @@ export class EntryHarness {
     exemptNetworks: ['127.0.0.1']
   }
   notBeforeMs = (_uid: string): Promise<number> => Promise.resolve(0)
+  readonly guests = new Set<string>()
   readonly store = new MemoryRecords(() => this.wallMs)
   readonly logged: LogFacts[] = []
   readonly gauges = new Map<string, number>()
@@ -85,6 +86,7 @@ export class EntryHarness {
       guestScopes: { requireReadable: () => Promise.reject(new Error('there are no guests')) },
       accessOf: async uid => ({
         bannedSinceMs: 0,
+        guest: this.guests.has(uid) ? 'active' : undefined,
         notBeforeMs: await this.notBeforeMs(uid),
         endedSignIns: this.#ended.get(uid)
       }),

@@ -230,7 +230,14 @@ export {
 export { sketchError, UserSketch } from './statistics/user-sketch.ts'
 export { type Policies, policyFor, stricterJournal, stricterPolicy } from './stricter-limits.ts'
 export { stallMs, TickPlan } from './tick-plan.ts'
-export { claimedUid, guestOrigin, readUid, tokenLayout } from './token-claim.ts'
+export {
+  claimedUid,
+  guestOrigin,
+  isGuestOrigin,
+  issuedGuestOrigin,
+  readUid,
+  tokenLayout
+} from './token-claim.ts'
 export { batchLimits, batchShare, inBatches } from './work/batch-sizes.ts'
 export { afterEffect, noteEffect } from './work/effects.ts'
 export { EmptySlots } from './work/empty-slots.ts'

@@ -26,8 +26,15 @@ export function readUid(part: string): string | undefined {
   return platformBytes.isUtf8(bytes) && isUid(uid) ? uid : undefined
 }
 
-/**
- * The origin of the tokens from the sign-in of a guest. Such a token counts only while its user is
- * a guest. Otherwise a restore from before the invitation would make its holder an ordinary user.
- */
+/** The origin of the tokens from the sign-in of a guest. */
 export const guestOrigin = 'guest'
+
+/** The origin of the tokens that the server API issues for a guest. */
+export const issuedGuestOrigin = 'guest-issued'
+
+/**
+ * Whether a token counts only while its user is a guest. Otherwise a restore from before the
+ * invitation would make its holder an ordinary user.
+ */
+export const isGuestOrigin = (origin: string | undefined): boolean =>
+  origin === guestOrigin || origin === issuedGuestOrigin

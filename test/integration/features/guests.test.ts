@@ -215,10 +215,17 @@ describe('the end of the status', () => {
     const { token } = await call('login', { user: 'uma', password })
     const client = await connect({ entry: url, ...signedIn })
     onTestFinished(() => client.close())
+    const issued = await api.issueToken({ uid: 'uma' })
+    await (await connect({ entry: url, uid: 'uma', token: issued.token })).close()
     await api.promoteGuest({ uid: 'uma' })
     await eventually(async () => (await call('list-people', {}, token)).code).toBe('TOKEN_EXPIRED')
     await eventually(() => codeOf(new Directory(client).list())).toBe('done')
-    expect(await codeOf(connect({ entry: url, uid: 'uma', token }))).toBe('TOKEN_EXPIRED')
+    for (const one of [token, issued.token]) {
+      expect(await codeOf(connect({ entry: url, uid: 'uma', token: one }))).toBe('TOKEN_EXPIRED')
+      await eventually(async () => (await call('profiles', { uids: [] }, one)).code).toBe(
+        'TOKEN_EXPIRED'
+      )
+    }
   })
 
   it('the export has the status, and the erasure removes it', async () => {

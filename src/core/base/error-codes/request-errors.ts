@@ -97,7 +97,7 @@ export const requestErrors = {
   FORBIDDEN: refusal(
     43,
     'The caller is not a member of the session or not allowed to do this.',
-    'Use the uid of a member of the session.'
+    'Use a user who has this permission, such as a member of the session.'
   ),
   WRONG_CLUSTER: refusal(
     44,

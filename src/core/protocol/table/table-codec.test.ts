@@ -275,6 +275,18 @@ describe('a table that follows another one', () => {
     }
   }
 
+  it('is decoded as it is alone, whichever set has a new text', () => {
+    fc.assert(
+      fc.property(arbitraryTable, fc.nat(), (table, at) => {
+        const earlier = decodeTable(encodeTable(table))
+        const changed = at % table.sets.length
+        const sets = table.sets.map((set, i) => (i === changed ? { ...set, zone: 'new' } : set))
+        const encoded = encodeTable({ ...table, sets })
+        expect(decodeTable(encoded, earlier)).toEqual(decodeTable(encoded))
+      })
+    )
+  })
+
   it('is decoded, or refused, as it is alone, whichever byte has changed', () => {
     fc.assert(
       fc.property(arbitraryTable, fc.nat(), fc.nat(3), (table, at, bit) => {

@@ -22,43 +22,55 @@ import { type Additions, joinAdditions, separateAdditions } from './tenants/addi
 
 /** A set, the runs or the pins of a decoded table. */
 interface TablePart {
-  readonly name: string
   readonly bytes: Buffer
   /** The texts that occur here for the first time. */
   readonly texts: readonly string[]
+  /** The bytes have their meaning only if this many texts keep their numbers. */
+  readonly neededTexts: number
   readonly value: unknown
 }
 
-const partsOf = new WeakMap<RoutingTable, readonly TablePart[]>()
+/** What a later table can share with a decoded one. */
+interface DecodedParts {
+  /** By the name of a part, followed by its position among the parts of that name. */
+  readonly parts: ReadonlyMap<string, TablePart>
+  readonly texts: readonly string[]
+}
+
+const partsOf = new WeakMap<RoutingTable, DecodedParts>()
 
 /**
  * The texts of one table. Each distinct text is written once: 0 and the text the first time, then
  * its number (1 = the first text). Node ids, addresses and versions repeat for the processes of a
  * node.
  */
-class StringPool {
+class StringPool implements DecodedParts {
+  readonly texts: string[] = []
+  readonly parts = new Map<string, TablePart>()
   readonly #numbers = new Map<string, number>()
-  readonly #texts: string[] = []
-  /** The large parts that were read, in their order. */
-  readonly parts: TablePart[] = []
-  /** Those of an earlier table, while both tables have numbered the same texts. */
-  #earlier: readonly TablePart[]
+  readonly #earlier: DecodedParts | undefined
+  /** The number of texts at the beginning that the earlier table has too. */
+  #sharedTexts = 0
+  /** The highest number of a text that the present part has used. */
+  #highestNumber = 0
   readonly #reused = new Map<unknown, TablePart>()
   readonly #encoded: Buffer
 
   /** The arguments are only for reading. */
-  constructor(encoded: Buffer = Buffer.alloc(0), earlier: readonly TablePart[] = []) {
+  constructor(encoded: Buffer = Buffer.alloc(0), earlier?: DecodedParts) {
     this.#encoded = encoded
     this.#earlier = earlier
   }
 
   /** A field that is neither decoded nor encoded again if the earlier table had the same bytes. */
   part<T>(name: string, field: Field<T>): Field<T> {
+    let position = 0
     return {
       ...field,
       read: reader => {
-        const part = this.#reuse(reader, name) ?? this.#decode(reader, name, field)
-        this.parts.push(part)
+        const key = `${name} ${position++}`
+        const part = this.#reuse(reader, key) ?? this.#decode(reader, field)
+        this.parts.set(key, part)
         return part.value as T
       },
       write: (writer, value) => {
@@ -70,26 +82,31 @@ class StringPool {
     }
   }
 
-  #reuse(reader: ByteReader, name: string): TablePart | undefined {
-    const part = this.#earlier[this.parts.length]
+  #reuse(reader: ByteReader, key: string): TablePart | undefined {
+    const part = this.#earlier?.parts.get(key)
     const at = reader.position
-    if (part?.name !== name) return undefined
+    if (part === undefined || this.#sharedTexts < part.neededTexts) return undefined
+    if (part.texts.length > 0 && this.texts.length !== part.neededTexts) return undefined
     if (!part.bytes.equals(this.#encoded.subarray(at, at + part.bytes.length))) return undefined
     reader.skip(part.bytes.length)
-    for (const text of part.texts) this.#texts.push(text)
+    for (const text of part.texts) this.#add(text)
     this.#reused.set(part.value, part)
     return part
   }
 
-  #decode<T>(reader: ByteReader, name: string, field: Field<T>): TablePart {
+  #decode<T>(reader: ByteReader, field: Field<T>): TablePart {
     const start = reader.position
-    const known = this.#texts.length
+    const known = this.texts.length
+    this.#highestNumber = 0
     const value = field.read(reader)
-    const texts = this.#texts.slice(known)
-    const earlier = this.#earlier[this.parts.length]?.texts
-    if (earlier?.length !== texts.length || texts.some((text, i) => text !== earlier[i]))
-      this.#earlier = []
-    return { name, bytes: Buffer.from(reader.since(start)), texts, value }
+    const texts = this.texts.slice(known)
+    const neededTexts = texts.length > 0 ? known : this.#highestNumber
+    return { bytes: Buffer.from(reader.since(start)), texts, neededTexts, value }
+  }
+
+  #add(text: string): void {
+    const at = this.texts.push(text) - 1
+    if (this.#sharedTexts === at && this.#earlier?.texts[at] === text) this.#sharedTexts++
   }
 
   /**
@@ -109,8 +126,9 @@ class StringPool {
       },
       read: reader => {
         const number = reader.varint()
-        if (number === 0) this.#texts.push(plain.read(reader))
-        const value = number === 0 ? this.#texts.at(-1) : this.#texts[number - 1]
+        if (number === 0) this.#add(plain.read(reader))
+        this.#highestNumber = Math.max(this.#highestNumber, number)
+        const value = number === 0 ? this.texts.at(-1) : this.texts[number - 1]
         if (value === undefined) throw new RingsetError('BAD_PACKET', 'an unknown string number')
         return value
       }
@@ -277,7 +295,7 @@ export function decodeTable(encoded: Buffer, earlier?: RoutingTable): RoutingTab
   if (!write(table, pool).finish().equals(encoded.subarray(0, reader.position))) {
     throw new RingsetError('BAD_PACKET', 'a routing table is not in canonical form')
   }
-  partsOf.set(table, pool.parts)
+  partsOf.set(table, { parts: pool.parts, texts: pool.texts })
   return table
 }
 
@@ -297,6 +315,16 @@ export function peekTable(encoded: Buffer): TableLabel {
   const at = encoded.length - hashBytes
   const hash = encoded.readUInt32BE(at) * 0x1_0000_0000 + encoded.readUInt32BE(at + 4)
   return { ...head, contentHash: hash }
+}
+
+/** Whether two encoded tables of one cluster differ at most in their epochs. */
+export function hasSameContent(a: Buffer, b: Buffer): boolean {
+  const contentOf = (encoded: Buffer): Buffer => {
+    const reader = new ByteReader(encoded)
+    readHead(reader)
+    return encoded.subarray(reader.position, -hashBytes)
+  }
+  return contentOf(a).equals(contentOf(b))
 }
 
 function readHead(reader: ByteReader): Pick<RoutingTable, 'clusterId' | 'epoch'> {

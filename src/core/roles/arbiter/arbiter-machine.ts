@@ -4,8 +4,7 @@ import { highestLevel, levelFault } from '#protocol/table/feature-level.ts'
 import { withStableChanges } from '#protocol/table/handlers/stable-versions.ts'
 import { withReplacement, withTakeover } from '#protocol/table/lineage.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
-import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
-import { tableFault } from '#protocol/table/table-rules.ts'
+import { decodeTable, encodeTable, hasSameContent } from '#protocol/table/table-codec.ts'
 import {
   decodeRow,
   encodeRow,
@@ -119,21 +118,16 @@ export class ArbiterMachine implements StateMachine {
         results.push('done')
       }
     }
-    if (table !== undefined && table !== before && !this.#inForce(table, rows)) {
-      this.#table = { ...table, epoch: Math.max(epoch, table.epoch) }
-      rows.put(tableRow, storedRow(tableFormat, encodeTable(this.#table)))
-    }
+    if (table === undefined || table === before) return results
+    const next = { ...table, epoch: Math.max(epoch, table.epoch) }
+    const encoded = encodeTable(next)
+    // The commands of one entry may cancel each other.
+    const isSame =
+      table.epoch === before?.epoch && hasSameContent(storedTable(key => rows.get(key))!, encoded)
+    if (isSame) return results
+    this.#table = next
+    rows.put(tableRow, storedRow(tableFormat, encoded))
     return results
-  }
-
-  /**
-   * Whether `table`, still with the current epoch, is equal to the stored one: commands of one
-   * entry may cancel each other.
-   */
-  #inForce(table: RoutingTable, rows: Rows): boolean {
-    // A move that this entry started belongs to the next epoch.
-    if (tableFault(table) !== undefined) return false
-    return storedTable(key => rows.get(key))?.equals(encodeTable(table)) ?? false
   }
 }
 

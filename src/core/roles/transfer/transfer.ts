@@ -13,7 +13,7 @@ import type { Device, EvictionReason, Route } from '#protocol/packets/layouts.ts
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import { isGroup } from '#protocol/session.ts'
-import { guestOrigin } from '#protocol/token-claim.ts'
+import { isGuestOrigin } from '#protocol/token-claim.ts'
 import { RouteClient } from '../route/route-client.ts'
 import { announcementOf, loadOf, welcomeOf } from './announcement.ts'
 import { Connection } from './connections/connection.ts'
@@ -343,7 +343,7 @@ export class Transfer implements TransferRole {
       return
     }
     connection.uid = uid
-    connection.isGuest = admission.origin === guestOrigin
+    connection.isGuest = isGuestOrigin(admission.origin)
     this.#tokens.begin(connection, expiresAtMs)
     connection.slot = view.slotOf(uid)
     connection.route = routeOf(admission, {

@@ -18,7 +18,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "TOO_MANY_CONNECTIONS": (28, False, True, "The gateway has reached its limit of connections, in total or from the address of the client.", "Connect to another gateway. If many clients share an address, raise the limits for addresses."),
     "BAD_TOKEN": (40, False, False, "The connect token is malformed or its signature is wrong.", "Get a new token from your auth service (`ringset token UID`)."),
     "TOKEN_EXPIRED": (41, False, False, "The connect token has expired.", "Get a new token."),
-    "FORBIDDEN": (43, False, False, "The caller is not a member of the session or not allowed to do this.", "Use the uid of a member of the session."),
+    "FORBIDDEN": (43, False, False, "The caller is not a member of the session or not allowed to do this.", "Use a user who has this permission, such as a member of the session."),
     "WRONG_CLUSTER": (44, False, False, "The peer belongs to another cluster.", "Check `--data` / `--connect`; cluster ids must match. After a restore, restart the back ends that use a logic client."),
     "BANNED": (47, False, False, "The user is banned and may not connect.", "An operator can unban the user: `ringset user unban UID`."),
     "SIGN_IN_REFUSED": (49, False, False, "The sign-in was refused: the user is unknown, or the credentials are wrong.", "Ask the user to sign in again."),

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { loadConfig } from '#config/config.ts'
+import { configurationId } from '#config/promises/configuration.ts'
 import { ConfigWatch } from './config-watch.ts'
 
 it('names the changes that need a restart of this node, and no others', () => {
@@ -15,7 +16,7 @@ it('names the changes that need a restart of this node, and no others', () => {
   const config = loadConfig(configFile)
   const [own, other] = config.nodes
   const watch = new ConfigWatch({ config, nodeId: own!.id, configFile, secretsDirectory: folder })
-  const { id } = watch.present()
+  const id = configurationId(text)
   const after = (edited: string) => {
     writeFileSync(configFile, edited)
     return watch.present(true)

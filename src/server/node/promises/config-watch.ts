@@ -7,6 +7,7 @@ import { describeProblem, readYaml } from '#config/checked-yaml.ts'
 import { checkConfigText } from '#config/config.ts'
 import { installed } from '#config/data-folder.ts'
 import { changedFields, configurationId, contentId } from '#config/promises/configuration.ts'
+import { isDeployment } from '#config/promises/promises.ts'
 import { homeZoneOf } from '#config/rules/zone-rules.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 
@@ -14,6 +15,7 @@ import type { ClusterConfig } from '#config/schema/schema.ts'
 export interface PresentFile {
   /** The configuration in the file, or that of the node's start if the file cannot be used. */
   readonly config: ClusterConfig
+  /** Identifies the content. Only that of a deployment is needed, and is always known. */
   readonly id: string
   readonly unusable?: string
   /** The fields and files whose changes need a restart of this node. */
@@ -53,7 +55,8 @@ export class ConfigWatch {
     this.#codeFiles = new Map(paths.map(path => [path, contentOf(path)]))
     this.#parsed = { config, id: '', changed: [] }
     // If the text never changes, it is not checked a second time.
-    this.#readFile(text => ({ ...this.#parsed, id: configurationId(text) }))
+    const idOf = (text: string): string => (isDeployment(config) ? configurationId(text) : '')
+    this.#readFile(text => ({ ...this.#parsed, id: idOf(text) }))
   }
 
   /** Reads the files at most once a second, unless `isUrgent`. */

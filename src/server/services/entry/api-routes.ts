@@ -130,7 +130,7 @@ async function requireCondition(
     if (settings.accounts.secondFactor !== 'optional') throw error
     return true
   })
-  if (!isMet) throw new RingsetError('TOKEN_REVOKED', 'sign in again, with a second factor')
+  if (!isMet) throw new RingsetError('TOKEN_REVOKED', 'this sign-in has ended: sign in again')
 }
 
 /** The group is created on request, so that a cluster without visitors remains empty. */

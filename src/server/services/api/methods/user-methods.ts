@@ -1,5 +1,5 @@
 import { counted, RingsetError } from '@ringset/core/base'
-import { isBotUid, type UserChange } from '@ringset/core/protocol'
+import { isBotUid, issuedGuestOrigin, type UserChange } from '@ringset/core/protocol'
 import { createToken, operatorOrigin } from '@ringset/net/clients'
 import type { ApiResponse } from '@ringset/net/rpc'
 import { Bots } from '../../features/bots/bots.ts'
@@ -143,7 +143,9 @@ export const userMethods = {
       const wantedMs = nowMs + inRange('ttlSeconds', ttlSeconds, 1, ttlSecondsMax) * 1_000
       const expiresAtMs = Math.min(wantedMs, caller.key?.expiresAtMs || wantedMs)
       // Without a sign-in method, such a token carries the role of its user in the console.
-      const origin = caller.via === 'control' ? operatorOrigin : undefined
+      const usualOrigin = caller.via === 'control' ? operatorOrigin : undefined
+      const isGuest = call.config.entry.signIn === 'accounts' && (await new Guests(call).has(uid))
+      const origin = isGuest ? issuedGuestOrigin : usualOrigin
       const token = createToken(tokenKeys.value[0]!, uid, expiresAtMs, nowMs, origin)
       return { token, expiresAtMs }
     }

@@ -1,5 +1,5 @@
 import { type Clock, RingsetError } from '@ringset/core/base'
-import { guestOrigin } from '@ringset/core/protocol'
+import { isGuestOrigin } from '@ringset/core/protocol'
 import type { Current } from '@ringset/net'
 import { verifyToken } from '@ringset/net/clients'
 import { RecentAnswers } from './recent-answers.ts'
@@ -64,8 +64,7 @@ export class ConnectTokens {
 
   /** Rejects with TOKEN_EXPIRED for the token of a guest who is none any more. */
   async checkOrigin({ uid, origin }: { uid: string; origin?: string }): Promise<void> {
-    if (origin === guestOrigin && !(await this.isGuest(uid)))
-      throw new RingsetError('TOKEN_EXPIRED')
+    if (isGuestOrigin(origin) && !(await this.isGuest(uid))) throw new RingsetError('TOKEN_EXPIRED')
   }
 
   #accessOf(uid: string): Promise<UserAccess> {

@@ -15,11 +15,11 @@ import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 import { deviceNameOf } from './device-name.ts'
 import {
-  generationText,
   isReplaced,
   isSettled,
   newGeneration,
-  parseGeneration
+  parseRenewalOrigin,
+  renewalOrigin
 } from './rotation.ts'
 import type { SignInHooks } from './sign-in-hooks.ts'
 import type { VerifiedUser } from './user-verifier.ts'
@@ -49,7 +49,7 @@ export interface SignInClaim extends Caller {
   readonly generation?: Generation
   /** Replaces `entry.tokenMs`. */
   readonly tokenMs?: number
-  /** Whether the user is a guest. Undefined also if the set of the user has not answered. */
+  /** Whether the user is a guest. While the set does not answer, the renewal secret says it. */
   readonly isGuest?: boolean | undefined
 }
 
@@ -145,10 +145,11 @@ export class Devices {
    * ended, or if its first renewal secret has been replaced.
    */
   async unusedSignIn(uid: string, signInId: number): Promise<SignInClaim | undefined> {
-    if (refusalOf(await this.#options.accessOf(uid), signInId) !== undefined) return undefined
+    const access = await this.#options.accessOf(uid)
+    if (refusalOf(access, signInId) !== undefined) return undefined
     const item = await this.#list.get(uid, `${signInId}`)
     if (item === undefined || hasEnded(item.value) || item.value.used) return undefined
-    return { uid, signInId, untilMs: item.dueAtMs }
+    return { uid, signInId, untilMs: item.dueAtMs, isGuest: access.guest && true }
   }
 
   /**
@@ -161,7 +162,7 @@ export class Devices {
     const given = this.claimOf(renewal)
     const { uid, signInId, generation } = given
     const access = await this.#options.accessOf(uid).catch(() => undefined)
-    const isGuest = access?.guest && true
+    const isGuest = access ? access.guest && true : given.isGuest
     const claim = { ...given, isGuest }
     const unchecked = { ...claim, tokenMs: uncheckedTokenMs }
     if (access === undefined) return unchecked
@@ -221,7 +222,8 @@ export class Devices {
     await this.#list.update(uid, `${signInId}`, before => before && { ...before, ...change })
     const item = await this.#list.get(uid, `${signInId}`)
     if (!isSignedIn || item?.value.used === undefined) return undefined
-    return this.renewalOf({ uid, signInId, untilMs: item.dueAtMs, generation })
+    const isGuest = (await this.#options.accessOf(uid)).guest && true
+    return this.renewalOf({ uid, signInId, untilMs: item.dueAtMs, generation, isGuest })
   }
 
   /** Ends the sign-ins up to `untilMs`: those of one session at the identity provider, or all. */
@@ -241,12 +243,13 @@ export class Devices {
     const { uid, issuedAtMs: signInId, expiresAtMs, origin } = claim
     const untilMs = Math.min(expiresAtMs, signInId + settings.signInMaxMs)
     if (clock.wallMs() >= untilMs) throw new RingsetError('TOKEN_EXPIRED')
-    return { uid, signInId, untilMs, generation: parseGeneration(origin) }
+    return { uid, signInId, untilMs, ...parseRenewalOrigin(origin) }
   }
 
   /** The renewal secret of a sign-in. */
-  renewalOf({ uid, signInId, untilMs, generation }: SignInClaim): string {
-    return createToken(this.#renewalKeys()[0]!, uid, untilMs, signInId, generationText(generation))
+  renewalOf({ uid, signInId, untilMs, generation, isGuest }: SignInClaim): string {
+    const origin = renewalOrigin(generation, isGuest)
+    return createToken(this.#renewalKeys()[0]!, uid, untilMs, signInId, origin)
   }
 
   /** For new credentials: a copy of a token of this sign-in cannot be told from the original. */

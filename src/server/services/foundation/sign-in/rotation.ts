@@ -22,13 +22,19 @@ export function isReplaced(given: Generation, used = firstGeneration): boolean {
   return given.step <= used.step && given.id !== used.id
 }
 
-/** The first secret has no such text. */
-export function generationText({ step, id, atMs } = firstGeneration): string | undefined {
+/** The origin of a renewal secret. The first secret of a user who is no guest has none. */
+export function renewalOrigin({ step, id, atMs } = firstGeneration, isGuest = false) {
+  if (isGuest) return `${step}-${id}-${atMs}-guest`
   return step === 0 ? undefined : `${step}-${id}-${atMs}`
 }
 
-export function parseGeneration(text: string | undefined): Generation {
-  if (text === undefined) return firstGeneration
-  const [step, id = '', atMs] = text.split('-')
-  return { step: Number(step), id, atMs: Number(atMs) }
+/** The inverse of `renewalOrigin`. */
+export function parseRenewalOrigin(text: string | undefined): {
+  generation: Generation
+  isGuest?: true
+} {
+  if (text === undefined) return { generation: firstGeneration }
+  const [step, id = '', atMs, mark] = text.split('-')
+  const generation = { step: Number(step), id, atMs: Number(atMs) }
+  return { generation, ...(mark === 'guest' && { isGuest: true }) }
 }

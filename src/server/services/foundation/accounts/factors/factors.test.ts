@@ -1,3 +1,4 @@
+import { verifyToken } from '@ringset/net/clients'
 import { Account, EntryApi, Onboarding, SecondFactor } from '@ringset/sdk/client/core'
 import { EntryHarness, get, post } from '@ringset/test/support/entry-harness.ts'
 import { TOTP } from 'otpauth'
@@ -74,6 +75,29 @@ it('a password or a reset link neither signs in nor changes the factors', async 
   expect(await fresh.state()).toMatchObject({ factors: [], recoveryCodesLeft: 0 })
   await test.store.erase('ann')
   expect([...test.store.stored.keys()]).toEqual([])
+})
+
+it.each(['none', 'invited', 'accepted'])(
+  'a sign-in ends with the account that a restore has removed; the next account: %s',
+  async state => {
+    const uid = `lost-${state}`
+    const former = await join(uid)
+    await test.store.erase(uid)
+    test.wallMs += 60_000
+    if (state === 'invited') await accounts.invite(uid, {}, linkMs)
+    if (state === 'accepted') expect(await join(uid)).toMatchObject({ uid })
+    expect(await renew(former)).toMatchObject({ code: 'TOKEN_REVOKED' })
+    await test.store.erase(uid)
+  }
+)
+
+it('a guest gets only tokens of a guest, also while the set does not respond', async () => {
+  test.guests.add('gus')
+  const { renewal } = await join('gus')
+  const { notBeforeMs } = test
+  test.notBeforeMs = () => Promise.reject(new Error('the set is down'))
+  const { token } = await renew({ renewal }).finally(() => Object.assign(test, { notBeforeMs }))
+  expect(verifyToken([test.secret], token, test.wallMs)).toMatchObject({ origin: 'guest' })
 })
 
 it('a code works once, and wrong ones pause the app but not the recovery codes', async () => {
