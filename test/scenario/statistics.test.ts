@@ -176,7 +176,16 @@ describe('60 days with failovers, outages, a new tenant, and a set that comes an
   it('days without a set are partial, and days without any have no figures', async () => {
     const { days } = await world.read()
     const partial = [...days.keys()].filter(day => days[day]!.isPartial)
-    expect(partial).toEqual([...events.clusterDown, events.secondSetDown, dayCount - 1])
+    const afterOutage = events.clusterDown.at(-1)! + 1
+    expect(partial).toEqual([
+      0,
+      ...events.clusterDown,
+      afterOutage,
+      events.secondSetDown,
+      dayCount - 1
+    ])
+    const restored = await world.read({ restoredDay: world.firstDay + 3 })
+    expect(restored.days.slice(2, 5).map(day => day.isPartial)).toEqual([false, true, false])
     const lines = csvOf(days).split('\r\n')
     expect(lines[0]).toBe(
       'date,dailyActiveUsers,weeklyActiveUsers,monthlyActiveUsers,newUsers,messages,peakConnections,databaseBytes,fileBytes,isPartial'

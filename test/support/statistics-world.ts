@@ -133,7 +133,7 @@ export class StatisticsWorld {
   }
 
   /** The days from `firstDay` to the present one. */
-  read(filter: Pick<StatisticsQuery, 'setId' | 'tenant'> = {}) {
+  read(filter: Pick<StatisticsQuery, 'setId' | 'tenant' | 'restoredDay'> = {}) {
     const today = dayOf(this.#wallMs())
     return readStatistics(this.records, {
       firstDay: this.firstDay,

@@ -40,6 +40,6 @@ export function statisticsLines({
     `These are estimates with a standard error of ${error}.`,
     'new: users with their first conversation. peak: simultaneous connections.',
     'database: one replica, without up to 16 MiB of recent writes.',
-    '* The day has not ended, or the figures of a set are missing. - is unknown.'
+    '* The day has not ended, or a part of its figures is missing. - is unknown.'
   ]
 }

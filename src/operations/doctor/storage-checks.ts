@@ -69,6 +69,7 @@ export function diskOutlooks({ nodes }: ClusterSample): DiskOutlook[] {
 function forecastText(metrics: NodeStatus['metrics']): string {
   const { disk_full_in_ms: fullInMs, disk_growth_bytes_per_day: growth } = metrics
   if (metrics.disk_nearly_full) return 'full'
+  if (fullInMs === 0) return 'too full for uploads'
   if (growth === undefined) return 'not measured for six days yet'
   if (fullInMs === undefined) return 'not full within two years'
   if (fullInMs < timeUnits.d) return 'full in less than a day'

@@ -19,7 +19,11 @@ function diskWith(...nodeIds: string[]) {
   }
   const start = (nodeId: string): DiskForecast => {
     mkdirSync(folder.nodeFolder(nodeId), { recursive: true })
-    const config = { retention }
+    const config = {
+      retention,
+      storage: { reserveBytes: 100 },
+      files: { reserveBytes: 400, s3: {} }
+    }
     return new DiskForecast({ folder, nodeId, config, log: silentLog, wallMs, space })
   }
   const nodes = nodeIds.map(start)
@@ -44,6 +48,13 @@ it('keeps its samples through a restart, and begins again after damage', async (
   nodes[0] = start('m1')
   await checkAt(6)
   expect(nodes[0].current).toMatchObject({ diskName: 'm1', fullInMs: undefined })
+})
+
+it('counts to the reserve for uploads if the files are on the disk', async () => {
+  const { folder, nodes, checkAt } = diskWith('m1')
+  mkdirSync(folder.filesFolder)
+  for (let day = 0; day <= 5; day++) await checkAt(day)
+  expect(nodes[0]!.current!.fullInMs).toBe(65 * timeUnits.d)
 })
 
 it('ignores space that is used for only a part of each day', async () => {

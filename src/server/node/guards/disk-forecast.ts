@@ -18,7 +18,15 @@ export interface DiskForecastOptions {
   readonly folder: DataFolder
   readonly nodeId: string
   /** Changes in place. */
-  readonly config: { readonly retention: Retention }
+  readonly config: {
+    readonly retention: Retention
+    readonly storage: { readonly reserveBytes: number }
+    readonly files: {
+      readonly reserveBytes: number
+      readonly folder?: string | undefined
+      readonly s3: { readonly url?: string | undefined }
+    }
+  }
   readonly log: Log
   wallMs(): number
   /**
@@ -52,6 +60,7 @@ export class DiskForecast {
   readonly #options: DiskForecastOptions
   #samples: readonly DiskSample[] | undefined
   #last: { diskId: number; diskName: string; retainedBytes: number } | undefined
+  #hasFiles = false
   #sampledAtMs = Number.NEGATIVE_INFINITY
   #isSampling = false
 
@@ -68,8 +77,12 @@ export class DiskForecast {
     if (this.#last === undefined || space === undefined) return undefined
     const { diskId, diskName, retainedBytes } = this.#last
     const samples = this.#samples ?? []
-    const retentionDays = retentionMsOf(this.#options.config.retention) / timeUnits.d
-    const days = daysUntilFull(samples, { ...space, retainedBytes, retentionDays })
+    const { retention, files, storage } = this.#options.config
+    const retentionDays = retentionMsOf(retention) / timeUnits.d
+    // Uploads have a reserve of their own, and usually stop before messages do.
+    const moreReserveBytes = this.#hasFiles ? files.reserveBytes - storage.reserveBytes : 0
+    const spareBytes = space.spareBytes - Math.max(moreReserveBytes, 0)
+    const days = daysUntilFull(samples, { spareBytes, retainedBytes, retentionDays })
     return {
       diskId,
       diskName,
@@ -110,6 +123,9 @@ export class DiskForecast {
   async #sample(atMs: number, usedBytes: number, ownBytes: number): Promise<void> {
     const { folder, nodeId } = this.#options
     const diskId = await diskIdOf(folder.nodeFolder(nodeId))
+    const { files } = this.#options.config
+    const diskOfFiles = await diskIdOf(files.folder ?? folder.filesFolder).catch(() => undefined)
+    this.#hasFiles = !files.s3.url && diskOfFiles === diskId
     const others = await this.#othersOn(diskId, atMs)
     const retainedBytes = others.reduce((sum, other) => sum + other.ownBytes, ownBytes)
     const day = dayOf(atMs)

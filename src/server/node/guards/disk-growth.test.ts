@@ -52,6 +52,15 @@ describe('the forecast for a disk', () => {
     expect(forecasts(21, { sizeBytes: 1_000, written: () => 20, other })[20]).toBe(30)
   })
 
+  it('keeps the warning during four holidays', () => {
+    const days = forecasts(26, { sizeBytes: 330, written: day => (day >= 20 && day < 24 ? 0 : 10) })
+    expect(Math.max(...days.slice(20))).toBeLessThan(20)
+  })
+
+  it('is now for a full disk, which no longer grows', () => {
+    expect(forecasts(30, { sizeBytes: 50, written: day => (day < 5 ? 10 : 0) })[29]).toBe(0)
+  })
+
   it('follows a lasting rise within two weeks', () => {
     const days = forecasts(32, { sizeBytes: 1_000, written: day => (day < 20 ? 1 : 40) })
     expect(days[26]).toBeLessThan(45)

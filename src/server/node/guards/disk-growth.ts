@@ -13,10 +13,17 @@ export interface DiskSample {
 export const growthDays = 14
 /** With fewer changes, an import that lasts past midnight could decide the result. */
 const changesMin = 5
-/** A disk that has not grown in this many changes has stopped growing. A weekend has fewer. */
+/** Once messages expire, a disk that has not grown in this many changes has stopped growing. */
 const recentChanges = 4
 /** Messages stay a little longer than their policy says, and the growth is an estimate. */
 const plateauTolerance = 1.1
+
+type Figure = 'usedBytes' | 'retainedBytes'
+
+const dailyChanges = (samples: readonly DiskSample[], figure: Figure): number[] =>
+  samples
+    .slice(1)
+    .map((sample, i) => (sample[figure] - samples[i]![figure]) / (sample.day - samples[i]!.day))
 
 /**
  * The usual growth in bytes per day; undefined with too few samples. It is a winsorized mean of the
@@ -24,20 +31,14 @@ const plateauTolerance = 1.1
  * folder or a larger disk has no effect, but quiet weekends have.
  * @param samples ascending by day, at most one for each day.
  */
-export function growthPerDay(
-  samples: readonly DiskSample[],
-  figure: 'usedBytes' | 'retainedBytes'
-): number | undefined {
-  const changes = samples
-    .slice(1)
-    .map((sample, i) => (sample[figure] - samples[i]![figure]) / (sample.day - samples[i]!.day))
-    .slice(-growthDays)
+export function growthPerDay(samples: readonly DiskSample[], figure: Figure): number | undefined {
+  const changes = dailyChanges(samples, figure).slice(-growthDays)
   if (changes.length < changesMin) return undefined
   const sorted = changes.toSorted((a, b) => a - b)
   const outliers = changes.length < 12 ? 2 : 3
   const [lowest, highest] = [sorted[outliers]!, sorted.at(-1 - outliers)!]
   const sum = changes.reduce((all, one) => all + Math.min(Math.max(one, lowest), highest), 0)
-  return Math.min(sum / changes.length, Math.max(...changes.slice(-recentChanges)))
+  return sum / changes.length
 }
 
 export interface DiskState {
@@ -50,6 +51,7 @@ export interface DiskState {
 
 /** The days until the spare space is used up. Infinite if that is unknown, or never happens. */
 export function daysUntilFull(samples: readonly DiskSample[], now: DiskState): number {
+  if (now.spareBytes <= 0) return 0
   const growth = growthPerDay(samples, 'usedBytes') ?? 0
   if (growth <= 0) return Number.POSITIVE_INFINITY
   const unlimitedDays = now.spareBytes / growth
@@ -58,7 +60,10 @@ export function daysUntilFull(samples: readonly DiskSample[], now: DiskState): n
   // Data that grows steadily has the size of its age times its growth. If that age exceeds the
   // policy, messages expire already, and the measured growth is what remains despite that.
   const ageDays = now.retainedBytes / retainedGrowth
-  if (ageDays > plateauTolerance * now.retentionDays) return unlimitedDays
+  if (ageDays > plateauTolerance * now.retentionDays) {
+    const recentGrowth = Math.max(0, ...dailyChanges(samples, 'usedBytes').slice(-recentChanges))
+    return now.spareBytes / Math.min(growth, recentGrowth)
+  }
   const growingDays = Math.max(now.retentionDays - ageDays, 0)
   if (unlimitedDays <= growingDays) return unlimitedDays
   const otherGrowth = growth - retainedGrowth

@@ -150,7 +150,7 @@ function Charts({ statistics }: { readonly statistics: Statistics }) {
       <p class="note">
         Days are in UTC, and the last one has not ended. A gap in a line is a day without figures.
         {incomplete.length > 0 &&
-          ` The figures of a set are missing on ${counted(incomplete.length, 'day')}` +
+          ` Some figures may be missing on ${counted(incomplete.length, 'day')}` +
             `${incomplete.length > dates.length ? ', most recently' : ''}: ${dates.join(', ')}.`}
       </p>
       <div class="charts">

@@ -37,7 +37,10 @@ export const statisticsMethods = {
       const askedDay = lastDay - inRange('days', days, 1, statisticsDays) + 1
       const firstDay = Math.max(askedDay, today - statisticsDays + 1)
       call.caller.charge(Math.floor(days / monthDays))
-      const found = await readStatistics(call.records, { firstDay, lastDay, today, setId, tenant })
+      const { origin } = call.table().table!
+      const restoredDay = origin && dayOf(origin.backupAtMs)
+      const query = { firstDay, lastDay, today, restoredDay, setId, tenant }
+      const found = await readStatistics(call.records, query)
       if (found.days.length === 0 && !found.isPartial) refuseUnknown(call, setId, tenantId)
       return {
         days: format === 'csv' ? [] : found.days,

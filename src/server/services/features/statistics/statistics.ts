@@ -32,6 +32,8 @@ export interface StatisticsQuery {
   readonly lastDay: number
   /** The day that has not ended yet. */
   readonly today: number
+  /** The day of the backup from which the cluster was restored. Its later part is lost. */
+  readonly restoredDay?: number | undefined
   readonly setId?: string | undefined
   /**
    * Limits the statistics to one tenant. With `prefix`, a former tenant with this id and another
@@ -87,7 +89,8 @@ export async function readStatistics(
       ...unknownFigures,
       date: dateOf(day),
       ...(bySet && { ...activeUsersOn(day, users), ...totalsOf(bySet, setId) }),
-      isPartial: lacksSet || day >= today
+      // After a day without figures, the counting may have begun late.
+      isPartial: lacksSet || day >= today || day === query.restoredDay || !figures.has(day - 1)
     })
   }
   return { days, sets: [...setIds].sort(), isPartial: hasGaps }

@@ -292,7 +292,7 @@ function executeAppend(
   if (permit !== undefined) state.permits.use(entry, row, permit, msgid)
   if (kind === messageKinds.content) {
     state.history.count(rows, targetSets.length > 0)
-    state.dailyCounts.addMessage(entry, session)
+    state.dailyCounts.addMessage(entry, session, () => uidOf(sent))
   }
   state.dedup.add(seen, clientMsgId, msgid, order?.window ?? defaultWindow)
   if (order) advanceStream(streams, order, wallMs)

@@ -55,11 +55,14 @@ export class DailyCounts {
     return this.#table.peek(rows, partition).days
   }
 
-  /** Counts a content message at the home of its session. */
-  addMessage(entry: CountedEntry, session: string): void {
+  /**
+   * Counts a content message at the home of its session, for the partition of its sender.
+   * @param senderOf returns the uid, or an empty text for a message without a sender.
+   */
+  addMessage(entry: CountedEntry, session: string, senderOf: () => string): void {
     const { splits, tenants } = entry.space
     const hasPartitions = splits !== undefined || tenants.length > 0
-    this.#add(entry, hasPartitions ? routingKeyOf(session)! : '', 'messages')
+    this.#add(entry, hasPartitions ? senderOf() || routingKeyOf(session)! : '', 'messages')
   }
 
   /** Counts a user who has got a first conversation. */

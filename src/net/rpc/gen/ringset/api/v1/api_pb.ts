@@ -5653,7 +5653,7 @@ export type DayStatistics = Message$1<"ringset.api.v1.DayStatistics"> & {
   fileBytes?: bigint | undefined;
 
   /**
-   * The day has not ended, or the figures of a set are missing.
+   * The day has not ended, or a part of its figures may be missing.
    *
    * @generated from field: bool is_partial = 10;
    */
