@@ -21,6 +21,12 @@ export const linkHeadBytes = 10
 export const forwardedBytesMax = pollingHeadBytes + pollingDataBytes
 /** With this much unsent data, a link refuses further requests or responses. */
 const linkBacklogBytes = 16 * 1024 * 1024
+/**
+ * Requests above `smallRequestBytes` are refused at this backlog already. Their secrets are not
+ * checked yet, so anonymous uploads could otherwise displace the requests of users.
+ */
+const uploadBacklogBytes = 4 * 1024 * 1024
+const smallRequestBytes = 8 * 1024
 /** A link without a received frame for this time is unused, or its peer has failed. */
 const linkSilenceMs = pollingWaitMs + 10_000
 
@@ -68,6 +74,7 @@ interface OutgoingLink {
   stream: Duplex | undefined
   /** The requests that wait for the link to open, by their ids. */
   readonly unsent: Map<number, Buffer>
+  unsentBytes: number
 }
 
 /** The links of one gateway, in both directions. They open when they are needed. */
@@ -96,17 +103,20 @@ export class PollingLinks {
    */
   forward(gatewayId: string, request: Buffer, reply: PollingReply, onHeld: () => void): void {
     const link = this.#outgoing.get(gatewayId) ?? this.#open(gatewayId)
-    if ((link.stream?.writableLength ?? 0) > linkBacklogBytes) {
+    const limitBytes = request.length > smallRequestBytes ? uploadBacklogBytes : linkBacklogBytes
+    if ((link.stream?.writableLength ?? link.unsentBytes) > limitBytes) {
       reply.send(pollingStatuses.unreachable)
       return
     }
     this.#lastId = (this.#lastId + 1) % 2 ** 32
     const id = this.#lastId
     link.pending.set(id, { reply, onHeld })
-    if (link.stream === undefined) link.unsent.set(id, request)
-    else write(link.stream, id, linkCodes.request, request)
+    if (link.stream === undefined) {
+      link.unsent.set(id, request)
+      link.unsentBytes += request.length
+    } else write(link.stream, id, linkCodes.request, request)
     reply.onAborted = () => {
-      link.unsent.delete(id)
+      if (link.unsent.delete(id)) link.unsentBytes -= request.length
       if (link.pending.delete(id) && link.stream) write(link.stream, id, linkCodes.cancel)
     }
   }
@@ -150,7 +160,12 @@ export class PollingLinks {
   }
 
   #open(gatewayId: string): OutgoingLink {
-    const link: OutgoingLink = { pending: new Map(), stream: undefined, unsent: new Map() }
+    const link: OutgoingLink = {
+      pending: new Map(),
+      stream: undefined,
+      unsent: new Map(),
+      unsentBytes: 0
+    }
     const fail = (): void => {
       this.#outgoing.delete(gatewayId)
       for (const { reply } of link.pending.values()) reply.send(pollingStatuses.unreachable)

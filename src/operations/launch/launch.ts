@@ -12,7 +12,7 @@ import {
   loadConfig,
   parseConfig,
   readYaml,
-  replaceFile,
+  replaceConfigFile,
   textOf
 } from '@ringset/server/config'
 import type { NodePlace } from '@ringset/server/services/control'
@@ -52,7 +52,7 @@ export async function startCluster(options: StartOptions): Promise<RunningCluste
     refuseIfRunning(folder)
     refuseToForget(folder, text)
     await prepareSecrets(folder.root, checkConfigText(text).config!)
-    if (textOf(folder.configFile) !== text) replaceFile(folder.configFile, text)
+    if (textOf(folder.configFile) !== text) replaceConfigFile(folder.configFile, text)
     removeRecord(folder)
     await refuseUsedPorts(checkConfigText(text).config!, folder.configFile)
     const cluster = new RunningCluster(folder.root, options)

@@ -7,6 +7,7 @@ import {
   dataFolder,
   type NodeConfig,
   readYaml,
+  replaceConfigFile,
   replaceFile,
   setOfRole,
   withNode,
@@ -189,7 +190,7 @@ export function placeSet(cluster: RunningCluster, layout: SetLayout): Promise<vo
 async function editConfig(cluster: RunningCluster, edit: (text: string) => string): Promise<void> {
   const folder = dataFolder(cluster.dataDirectory)
   await withLaunchLock(folder, async () => {
-    replaceFile(folder.configFile, edit(readYaml(folder.configFile)))
+    replaceConfigFile(folder.configFile, edit(readYaml(folder.configFile)))
   })
   cluster.refresh()
 }

@@ -1,5 +1,6 @@
 import {
   accepted,
+  type CheckedYaml,
   type ConfigProblem,
   checkValue,
   checkYaml,
@@ -7,6 +8,7 @@ import {
   readYaml,
   type YamlRules
 } from './checked-yaml.ts'
+import { parsedCopyOf } from './parsed-copy.ts'
 import { fileWarnings } from './rules/file-rules.ts'
 import { violations } from './rules/rules.ts'
 import { zoneWarnings } from './rules/zone-rules.ts'
@@ -33,7 +35,15 @@ const rules: YamlRules<ClusterConfig> = {
  * problem.
  */
 export function loadConfig(path: string): ClusterConfig {
-  return accepted(path, checkYaml(readYaml(path), rules))
+  return accepted(path, checkConfigFile(path, readYaml(path)))
+}
+
+/** Checks the text of a configuration file without throwing. It uses the parsed copy if it can. */
+export function checkConfigFile(path: string, text: string): CheckedYaml<ClusterConfig> {
+  const content = parsedCopyOf(path, text)
+  const checked = content === undefined ? undefined : checkValue(content, rules)
+  // Only the text has the lines of the problems.
+  return checked?.value === undefined ? checkYaml(text, rules) : checked
 }
 
 /**

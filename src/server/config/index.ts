@@ -33,6 +33,7 @@ export {
   relayAddresses
 } from './node-ports.ts'
 export { packagePath } from './package-path.ts'
+export { replaceConfigFile } from './parsed-copy.ts'
 export { configuredPlacement, readPlacement, writePlacement } from './placement-file.ts'
 export {
   changedFields,

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { reasonOf } from '@ringset/core/base'
 import { describeProblem, readYaml } from '#config/checked-yaml.ts'
-import { checkConfigText } from '#config/config.ts'
+import { checkConfigFile } from '#config/config.ts'
 import { installed } from '#config/data-folder.ts'
 import { changedFields, configurationId, contentId } from '#config/promises/configuration.ts'
 import { isDeployment } from '#config/promises/promises.ts'
@@ -97,7 +97,7 @@ export class ConfigWatch {
 
   #compare(text: string): PresentFile {
     const { config: started, nodeId, configFile } = this.#options
-    const { config, problems, raw } = checkConfigText(text)
+    const { value: config, problems, raw } = checkConfigFile(configFile!, text)
     if (config === undefined) {
       const unusable = describeProblem(configFile!, problems[0]!)
       return { config: started, id: '', changed: [], unusable }
