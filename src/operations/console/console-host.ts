@@ -1,7 +1,7 @@
 import type { ApiCalls, ApiOperator } from '@ringset/net/rpc'
 import {
   type ClusterConfig,
-  checkConfigText,
+  checkConfigFile,
   dataFolder,
   readCredential,
   textOf
@@ -78,7 +78,8 @@ export class ConsoleHost {
   fileConfig(): ClusterConfig {
     const text = textOf(this.configFile)
     if (text !== undefined && text !== this.#read?.text) {
-      const { config = this.#read?.config ?? this.parts.config } = checkConfigText(text)
+      const { value } = checkConfigFile(this.configFile, text)
+      const config = value ?? this.#read?.config ?? this.parts.config
       this.#read = { text, config }
     }
     return this.#read?.config ?? this.parts.config

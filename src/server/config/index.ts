@@ -9,7 +9,7 @@ export {
   readYaml,
   type Violation
 } from './checked-yaml.ts'
-export { checkConfigText, loadConfig, parseConfig } from './config.ts'
+export { checkConfigFile, checkConfigText, loadConfig, parseConfig } from './config.ts'
 export {
   type DataFolder,
   dataFolder,

@@ -16,7 +16,7 @@ const { values, positionals: builds } = parseArgs({
     rounds: { type: 'string', default: '3' },
     slots: { type: 'string', default: '1024' },
     users: { type: 'string', default: '200000' },
-    seconds: { type: 'string', default: '20' }
+    seconds: { type: 'string', default: '35' }
   }
 })
 const settings = { slots: +values.slots, users: +values.users, seconds: +values.seconds }

@@ -125,7 +125,9 @@ function sourceOf(
 ): number {
   for (const from of [at + shift, blocks.get(wordAt(next, at)) ?? -1]) {
     if (from < 0 || from + blockBytes > base.length) continue
-    if (next.compare(base, from, from + blockBytes, at, at + blockBytes) === 0) return from
+    let same = 0
+    while (same < blockBytes && base[from + same] === next[at + same]) same++
+    if (same === blockBytes) return from
   }
   return -1
 }
