@@ -305,7 +305,7 @@ function drawFeatures(seed: number) {
     journal: new Prng(seed, 'journal').below(2) === 0,
     groups: new Prng(seed, 'groups').below(3) === 0,
     largeGroups: new Prng(seed, 'large').below(2) === 0,
-    guests: false,
+    guests: new Prng(seed, 'guests').below(3) === 0,
     amendments: new Prng(seed, 'amendments').below(3) === 0,
     retention: new Prng(seed, 'retention').below(3) === 0,
     keptMessages: pick(new Prng(seed, 'kept'), [0, 2, 8, 30])
