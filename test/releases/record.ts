@@ -16,6 +16,7 @@ import type { AddressInfo } from 'node:net'
 import { join, relative } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { version } from '@ringset/core/base'
+import { compileTable } from '@ringset/core/protocol/table'
 import { type ClusterConfigInput, storedFilePath } from '@ringset/server/config'
 import { Account, Files, Onboarding } from '../../src/sdk/client/sdk.ts'
 import { CommandLine } from '../support/command-line.ts'
@@ -53,10 +54,17 @@ import { addAccounts, addFactors, personalize, removeUsers } from './write-peopl
 
 /**
  * The kinds of rows, the collections and the commands that one process cannot write: they need a
- * failed set, a second entry point or a media server. The recording fails if it lacks any other.
+ * failed set, an earlier feature level, a second entry point or a media server. The recording fails
+ * if it lacks any other.
  */
 const unrecorded = [
+  'command appendDiverged',
+  'command beginBranch',
+  'command fence',
+  'command importCopies',
+  'command relisted',
   'command restateSome',
+  'command setUnchecked',
   'era',
   'postponed-erasures',
   'record dial-receipt',
@@ -159,16 +167,23 @@ async function operate({ test, apiUrl }: ReleaseSite): Promise<string> {
   await api.sendSms({ to: '+12025550100', text: 'hello' })
   const sink = { do: 'sink', name: 'crm', isNew: true, url: serviceUrl, types: [], prefixes: [] }
   await post(`${entry}/console/api/issue`, sink, await consoleHeaders('mei'))
-  // The webhook refuses it, so its event is set aside.
-  webhook.limitBytes = 20_000
-  await api.sendMessage({ from: 'sam', to: 'uma', text: 'long '.repeat(6_000) })
   return key
 }
 
 const isArchived = (session: string, msgid: number): boolean =>
   webhook.events.some(({ data }) => data.conversation === session && Number(data.first) > msgid)
 
+/** Moves a batch of slots without conversations, one of which has a row. */
+async function moveBatch({ test }: ReleaseSite): Promise<void> {
+  const { control } = test.cluster
+  await control.api.banUser({ uid: 'early' })
+  const slot = compileTable(await control.any(node => node.table())).slotOf('early')
+  const target = (await test.setOf('early')) === 's1' ? 's2' : 's1'
+  await cli.json('slot', 'move', `${Math.max(slot - 20, 0)}..${slot}`, target)
+}
+
 async function writeServices(site: ReleaseSite) {
+  await moveBatch(site)
   const [mei, raj] = await addAccounts(site)
   try {
     const apiKey = await operate(site)
@@ -189,6 +204,10 @@ async function writeServices(site: ReleaseSite) {
       (await site.test.setOf('mei')) === 's1' ? 's2' : 's1'
     )
     await cli.json('tenant', 'add', 'toms', '--prefix', 'tom')
+    // The webhook refuses it, so its event is set aside. That would have prevented `tenant add`.
+    webhook.limitBytes = 20_000
+    const long = { from: 'sam', to: 'uma', text: 'long '.repeat(6_000) }
+    await site.test.cluster.control.api.sendMessage(long)
     // The home of the group introduces her to the new set.
     await mei.send({ group: 'large' }, 'from another set')
     await new Account(raj).changePassword(teamPassword, `${teamPassword} again`)
