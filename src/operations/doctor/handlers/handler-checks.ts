@@ -1,4 +1,4 @@
-import { counted } from '@ringset/core/base'
+import { counted, getOrInsert } from '@ringset/core/base'
 import type { HandlerOutcome } from '@ringset/core/protocol'
 import {
   type ClusterSample,
@@ -11,6 +11,8 @@ import { type Finding, fail, orOk, warn } from '../finding.ts'
 const check = 'handlers'
 /** A handler is impaired from this number and this share of its recent requests. */
 const errorsMin = { count: 5, share: 0.05 } as const
+/** One key can create thousands of handlers, and each problem becomes a stored alert. */
+const problemsMax = 100
 const failures: readonly HandlerOutcome[] = ['failed', 'timeout', 'lost']
 
 export interface HandlerProblem {
@@ -38,14 +40,18 @@ const sum = (rows: readonly HandlerFigureView[], outcomes?: readonly string[]): 
     .flatMap(row => Object.entries(row.outcomes))
     .reduce((total, [name, count]) => total + (outcomes?.includes(name) === false ? 0 : count), 0)
 
-/** The handlers that are gone, failing or saturated, by what the gateways have seen in 30 s. */
+/**
+ * The handlers that are gone, failing or saturated, by what the gateways have seen in 30 s. Those
+ * with errors come first.
+ */
 export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
   const all = handlerFigureViews(sample).filter(({ name }) => name !== '')
   const serviceOf = ({ name, tenant }: HandlerFigureView) => `${tenant} ${name.split('.')[0]}`
   const running = new Set(all.filter(({ instances }) => instances > 0).map(serviceOf))
   const subjectOf = ({ name, tenant }: HandlerFigureView) => name + (tenant && ` of ${tenant}`)
-  return [...new Set(all.map(subjectOf))].flatMap((subject): HandlerProblem[] => {
-    const rows = all.filter(row => subjectOf(row) === subject)
+  const bySubject = new Map<string, HandlerFigureView[]>()
+  for (const row of all) getOrInsert(bySubject, subjectOf(row), () => []).push(row)
+  const problems = [...bySubject].flatMap(([subject, rows]): HandlerProblem[] => {
     const unserved = sum(rows, ['unavailable'])
     if (rows.every(({ instances }) => instances === 0)) {
       // A service that runs has only dropped this name, unless its users still call it.
@@ -65,6 +71,7 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
       })
     ]
   })
+  return problems.sort((a, b) => +b.hasErrors - +a.hasErrors).slice(0, problemsMax)
 }
 
 function impairment(

@@ -73,6 +73,15 @@ it('a key registers only the names of its scopes, and only while it is valid', (
   expect(h.offer(1, { key: 'a' })).toBe('API_KEY_INVALID')
 })
 
+it('the instances of one key have a limit of handlers, which leaves room for other keys', () => {
+  const h = new Harness()
+  h.keys({ name: 'a', scopes: ['handlers'] }, { name: 'b', scopes: ['handlers'] })
+  const names = Array.from({ length: 256 }, (_, i) => `orders.n${i}`)
+  const answers = Array.from({ length: 17 }, (_, i) => h.offer(i + 1, { key: 'a', names }))
+  expect(answers).toEqual([...Array(16).fill('ok'), 'OVERLOADED'])
+  expect(h.offer(18, { key: 'b', names })).toBe('ok')
+})
+
 it.for([['tokens'], ['handlers:bank']])('an instance ends when its key has only %s', scopes => {
   const h = new Harness()
   h.keys({ name: 'a', scopes: ['handlers'] })

@@ -13,6 +13,8 @@ import { StableWatch } from './stable-watch.ts'
 
 /** The limit of the instances with the same API key at one gateway. */
 const instancesPerKey = 256
+/** The limit of the handlers of these instances together. The status of the node lists them all. */
+const handlersPerKey = 4_096
 /** Above this number of users, the gateway forgets which instances do not know them. */
 const placesMax = 100_000
 /** The stable versions are checked at this interval, and after each change. */
@@ -88,6 +90,16 @@ export class Instances {
     const earlier = ofKey.find(({ instanceId }) => instanceId === offer.instanceId)
     if (earlier === undefined && ofKey.length >= instancesPerKey) {
       return new RingsetError('OVERLOADED', `${instancesPerKey} instances have this key`)
+    }
+    const names = ofKey.reduce(
+      (sum, other) => sum + (other === earlier ? 0 : other.names.length),
+      0
+    )
+    if (key !== undefined && names + offer.names.length > handlersPerKey) {
+      return new RingsetError(
+        'OVERLOADED',
+        `the instances of a key can have ${handlersPerKey} handlers together`
+      )
     }
     const admission = { endpoint, key, tenant: key?.tenant ?? tenant, nowMs }
     const instance = new HandlerInstance(offer, admission)

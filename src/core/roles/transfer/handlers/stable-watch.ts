@@ -11,6 +11,8 @@ import type { Pool } from './pool.ts'
 
 /** A stable version has this time to return, so that a restart does not replace it. */
 const returnMs = 60_000
+/** The stored versions of one tenant, so that it cannot take the room of the others. */
+const storedPerTenant = 512
 
 /** Numbers in a version are compared by their values: 1.9 precedes 1.10. */
 const sortable = (version: string): string =>
@@ -73,13 +75,18 @@ export class StableWatch {
     const nowMs = this.#env.nowMs()
     this.#noteAbsences(pools, nowMs)
     const changes: StableChange[] = []
+    const counts = new Map<string, number>()
+    const count = (tenant: string) => counts.set(tenant, (counts.get(tenant) ?? 0) + 1)
+    for (const { tenant } of this.#stored.values()) count(tenant)
     for (const [id, pool] of pools) {
       const { tenant, name, version } = pool.members
       const from = this.#stored.get(id)?.version ?? ''
       if (from === version || pool.isLearning(nowMs)) continue
       const change = { tenant, name, from, to: version }
       const isDue = from === '' ? !this.#hasRule(version) : this.hasEnded(change, pools)
-      if (isDue && validStableVersion(pool.members)) changes.push(change)
+      if (!isDue || !validStableVersion(pool.members)) continue
+      if (from === '' && tenant !== '' && count(tenant).get(tenant)! > storedPerTenant) continue
+      changes.push(change)
     }
     if (changes.length === 0) return
     for (const arbiter of arbitersOf(view, [])) {

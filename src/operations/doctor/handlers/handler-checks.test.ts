@@ -1,0 +1,14 @@
+import type { ClusterSample } from '@ringset/server/services/control'
+import { expect, it } from 'vitest'
+import { handlerProblems } from './handler-checks.ts'
+
+it('examines many handlers in linear time, and reports a bounded number', () => {
+  // Quadratic work for this many would take hours, and exceed the timeout of the test.
+  const stableVersions = Array.from({ length: 40_000 }, (_, i) => {
+    return { tenant: 'acme', name: `orders.n${i}`, version: '1' }
+  })
+  const sample = { atMs: 0, nodes: [], table: { stableVersions } } as unknown as ClusterSample
+  const problems = handlerProblems(sample)
+  expect(problems).toHaveLength(100)
+  expect(problems[0]).toMatchObject({ kind: 'gone', subject: 'orders.n0 of acme' })
+})
