@@ -121,7 +121,7 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
       `${options.config} has no node ${id}; its nodes are ${known}`
     )
   }
-  const { limitHeapGrowth } = await import('@ringset/server/node')
+  const { tuneV8 } = await import('@ringset/server/node')
   const { runNode } = await import('@ringset/server/node')
   let exitCode = 0
   const restart = (): void => {
@@ -151,7 +151,7 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
   })
   channel('ringset:started').publish(id)
   // V8 accepts cached code only with the flags with which it was compiled.
-  limitHeapGrowth()
+  tuneV8()
   recordStart(dataFolder(options.data), own, options.config, options.secrets)
   const { stop, hurry } = new StopSignals()
   stop.addEventListener('abort', () => void node.stop().catch(() => {}))

@@ -56,6 +56,18 @@ class Harness {
 }
 
 describe('announcer', () => {
+  it('retries at once with a new table, if the arbiters have not known its set', () => {
+    const h = new Harness()
+    h.run(10)
+    h.refuse('SET_UNKNOWN', undefined, announceMs)
+    h.run(100)
+    expect(h.targets()).toEqual([])
+    const view = Object.create(h.env.table(), { epoch: { value: h.env.table().epoch + 1 } })
+    h.env.view = () => view
+    h.run(100)
+    expect(h.targets()).toHaveLength(1)
+  })
+
   it('announces all roles of a process in the same turn', () => {
     const secondAt = (startMs: number): number => {
       const harness = new Harness()

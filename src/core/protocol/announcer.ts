@@ -39,6 +39,8 @@ export class Announcer {
   #awaiting = false
   #followed = 0
   #failures = 0
+  /** The epoch at which the arbiters have not known the set; undefined after the next attempt. */
+  #refusedEpoch: number | undefined
   #dueMs = Number.NEGATIVE_INFINITY
   #acceptedMs = Number.NEGATIVE_INFINITY
 
@@ -59,7 +61,10 @@ export class Announcer {
   }
 
   tick(): void {
-    if (this.#env.nowMs() < this.#dueMs) return
+    // A newer table may list the set. Its processes then announce themselves in few epochs.
+    const mayBeListed =
+      this.#refusedEpoch !== undefined && this.#env.table().epoch > this.#refusedEpoch
+    if (this.#env.nowMs() < this.#dueMs && !mayBeListed) return
     if (this.#awaiting) this.#turnToNext()
     this.announceNow()
   }
@@ -112,6 +117,7 @@ export class Announcer {
     const elsewhere = code === errorCodes.NOT_LEADER.number || code === errorCodes.NO_LEADER.number
     if (elsewhere) this.#turnToNext()
     else this.#env.log.warn('announcer.refused', { arbiter: this.#arbiter, code })
+    if (code === errorCodes.SET_UNKNOWN.number) this.#refusedEpoch = this.#env.table().epoch
     // Exponential backoff limits the load while the arbiters have no majority.
     const waitMs = Math.max(
       backoffMs(this.#failures++, leastWaitMs, this.#announceMs),
@@ -121,6 +127,7 @@ export class Announcer {
   }
 
   #announce(): void {
+    this.#refusedEpoch = undefined
     this.#awaiting = false
     this.#sequence++
     const header = { bootId: this.#env.bootId, sequence: this.#sequence }

@@ -1,4 +1,4 @@
-import { getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { getHeapStatistics } from 'node:v8'
 import { isLoopback } from '@ringset/core/base'
 import type { ClusterConfig, NodeConfig } from '#config/schema/schema.ts'
 import { readHost } from './observe/host-meter.ts'
@@ -86,12 +86,4 @@ function defaultCacheBytes(memoryBytes: number, heapBytes: number): number {
 
 function routersOf({ roles }: NodeConfig): number {
   return roles.filter(({ role }) => role === 'router').length
-}
-
-/**
- * Makes V8 collect garbage when the heap has doubled. On a machine with much memory it would wait
- * for four times the live data, which includes the caches. This affects the whole process.
- */
-export function limitHeapGrowth(): void {
-  setFlagsFromString('--heap-growing-percent=100')
 }

@@ -50,8 +50,8 @@ const commands =
   (build, { slots, seconds }) =>
     withCluster(new BuiltCluster(build, 'local', slots), async cluster => {
       await cluster.run('send --as acme-ann --to bob hello')
-      // After a start, Node compiles the program, and the first evaluation of the alerts connects to
-      // all nodes after 30 s. Neither is a cost of a command.
+      // After a start, Node compiles the program, and the first evaluation of the alerts connects
+      // to all nodes after 30 s. Neither is a cost of a command.
       await sleep(seconds * 1_000)
       const figures: Figures = {}
       for (const [name, words] of Object.entries(all)) {
