@@ -19,7 +19,7 @@ export const scheduleErrors = {
   ),
   SCHEDULE_RESTORED: refusal(
     964,
-    'The scheduled message is from a backup, and may have been sent, changed or cancelled since.',
+    'The scheduled message is from a backup or a recovered set, and may have been sent, changed or cancelled since.',
     'Change it to confirm it, or cancel it.'
   )
 } as const

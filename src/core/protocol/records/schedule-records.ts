@@ -38,6 +38,9 @@ const item = z.looseObject({
   /** The cluster in which the user has last confirmed the item, and when. */
   clusterId: z.string(),
   writtenAtMs: z.number(),
+  /** The era of the last recovery of a set, and the epoch of the user's slot, at that time. */
+  recoveryEra: z.int().optional(),
+  slotEpoch: z.int().optional(),
   /** The last of the earlier messages with the same conversation and time, and their number. */
   after: z.object({ id: z.string(), count: z.int() }).optional(),
   /** The permit of the present attempt to send the item or, after a failure, its notice. */

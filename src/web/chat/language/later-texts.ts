@@ -42,7 +42,7 @@ const english = {
     SCHEDULED_NOT_FOUND: 'It no longer exists.',
     SCHEDULE_MISSED: 'The server could not send it within a day.',
     SCHEDULE_RESTORED:
-      'The server was restored from a backup. Check whether it should still be sent.',
+      'The server was restored from older data. Check whether it should still be sent.',
     STORAGE_QUOTA_EXCEEDED: 'You have too many reminders and scheduled messages.'
   }
 }
@@ -83,7 +83,7 @@ const chinese: typeof english = {
     ALREADY_SENT: '来不及了：它已经发送。',
     SCHEDULED_NOT_FOUND: '它已不存在。',
     SCHEDULE_MISSED: '服务器未能在一天内发送。',
-    SCHEDULE_RESTORED: '服务器已从备份恢复。请确认是否仍需发送。',
+    SCHEDULE_RESTORED: '服务器已从较早的数据恢复。请确认是否仍需发送。',
     STORAGE_QUOTA_EXCEEDED: '你的提醒和定时消息过多。'
   }
 }

@@ -11,6 +11,7 @@ import type { Item } from '../../foundation/records/collection.ts'
 import { duePollMs, type Records } from '../../foundation/records/records.ts'
 
 export type StoredItem = Item<ScheduledRecord>
+export type Confirmation = Pick<ScheduledRecord, 'clusterId' | 'recoveryEra' | 'slotEpoch'>
 
 /** A permit is examined at this interval, and is deleted once its item no longer has it. */
 const permitMs = 600_000
@@ -88,10 +89,8 @@ export class ScheduleStore {
   write(
     { owner, key }: Pick<StoredItem, 'owner' | 'key'>,
     before: StoredItem | undefined,
-    fields: Pick<
-      ScheduledRecord,
-      'kind' | 'atMs' | 'session' | 'about' | 'clusterId' | 'writtenAtMs' | 'after'
-    >,
+    fields: Confirmation &
+      Pick<ScheduledRecord, 'kind' | 'atMs' | 'session' | 'about' | 'writtenAtMs' | 'after'>,
     { type, body }: Encoded
   ): Promise<boolean> {
     const text = body.toString('base64')

@@ -8,10 +8,16 @@ import {
   scheduleNotices
 } from '@ringset/core/protocol'
 import { type ScheduledRecord, scheduleLimits } from '@ringset/core/protocol/records'
-import { isProduction, type RoutingTable } from '@ringset/core/protocol/table'
+import { isProduction, type TableView } from '@ringset/core/protocol/table'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { taskRetryMs } from '../../foundation/records/records.ts'
-import { hasEnded, ScheduleStore, type StoredItem, turnOf } from './schedule-store.ts'
+import {
+  type Confirmation,
+  hasEnded,
+  ScheduleStore,
+  type StoredItem,
+  turnOf
+} from './schedule-store.ts'
 
 /** A message is tried again for this time while the hook fails. */
 const hookPatienceMs = 600_000
@@ -20,9 +26,27 @@ const pauseMaxMs = 86_400_000
 /** The search for an earlier message passes at most this many that have been cancelled. */
 const predecessorsMax = 16
 
-/** Whether a message may have been sent, changed or cancelled since the backup of a restore. */
-export function isFromBackup(item: ScheduledRecord, table: RoutingTable | undefined): boolean {
-  return item.kind === 'message' && table !== undefined && item.clusterId !== table.clusterId
+/** The fields with which an item records the state of the cluster in which its user confirms it. */
+export function confirmationOf(uid: string, view: TableView): Confirmation {
+  const { clusterId, recovery } = view.table!
+  const { slotEpoch } = view.owner(view.slotOf(uid))!
+  return { clusterId, recoveryEra: recovery?.era ?? 0, slotEpoch }
+}
+
+/**
+ * Whether a message may come from older data, and so may have been sent, changed or cancelled: from
+ * a backup, or from the survivor of a lost set. The table does not list the recovered slots, so
+ * each slot counts that may have moved after a set was lost.
+ */
+export function mayBeOutdated({ owner, value }: StoredItem, view: TableView): boolean {
+  if (value.kind !== 'message' || view.table === undefined) return false
+  const { clusterId, recovery } = view.table
+  if (value.clusterId !== clusterId) return true
+  const { recoveryEra = 0, slotEpoch = 1 } = value
+  if (recovery === undefined || recovery.era <= recoveryEra) return false
+  // Only the epoch of the last recovery is known.
+  const lostEpoch = recovery.era === recoveryEra + 1 ? recovery.epoch : 0
+  return view.owner(view.slotOf(owner))!.slotEpoch > Math.max(slotEpoch, lostEpoch)
 }
 
 /** The notice of a reminder. It names the message, and has none of its text. */
@@ -77,7 +101,7 @@ export class ScheduleTasks {
 
   async #send(due: StoredItem, body: Content): Promise<void> {
     const { asUser, table, clock } = this.#context
-    if (isFromBackup(due.value, table().table)) return await this.#fail(due, 'SCHEDULE_RESTORED')
+    if (mayBeOutdated(due, table())) return await this.#fail(due, 'SCHEDULE_RESTORED')
     const lateMs = clock.wallMs() - due.value.atMs
     if (lateMs > scheduleLimits.lateMs) return await this.#fail(due, 'SCHEDULE_MISSED')
     if (await this.#followsAnother(due)) {

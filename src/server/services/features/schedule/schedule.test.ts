@@ -17,7 +17,14 @@ const hourMs = 3_600_000
 class World {
   nowMs = 1_000 * hourMs
   readonly memory = new MemoryRecords(() => this.nowMs)
-  readonly table = { level: highestLevel, clusterId: 'a', lineage: { mode: 'production' } }
+  readonly table = {
+    level: highestLevel,
+    clusterId: 'a',
+    lineage: { mode: 'production' },
+    recovery: undefined as { era: number; epoch: number } | undefined
+  }
+  /** The epoch of the table in which the slot of `ann` has last moved. */
+  slotEpoch = 1
   readonly stored: { session: string; text: string }[] = []
   /** By session. */
   readonly refusals = new Map<string, ErrorCode>()
@@ -34,7 +41,11 @@ class World {
       metrics: noMetrics,
       clock: { wallMs: () => this.nowMs },
       config: { limits: { bodyBytes: 65_536 }, files: { unsentMs: hourMs } },
-      table: () => ({ table: this.table }),
+      table: () => ({
+        table: this.table,
+        slotOf: () => 0,
+        owner: () => ({ slotEpoch: this.slotEpoch })
+      }),
       asUser: () => ({
         check: async () => {},
         append: (message: { session: string; body: Content }, fields: { permit: number }) =>
@@ -201,6 +212,35 @@ it('a trial sends nothing, and after the takeover a message needs a confirmation
   await world.schedule.change('ann', 'later', {})
   await world.pass(6 * hourMs)
   expect(world.textsIn(session)).toEqual(['later'])
+})
+
+it.each([
+  ['lose move add', 'sent'],
+  ['add move', 'sent'],
+  ['add lose', 'sent'],
+  ['add move lose', 'sent'],
+  ['move add lose lose', 'sent'],
+  ['lose add move', 'sent'],
+  ['add lose move confirm', 'sent'],
+  ['add lose move', 'held'],
+  ['add lose move lose', 'held'],
+  ['lose add loseToo move', 'held'],
+  ['add lose move confirm lose move', 'held']
+])('after the recovery of sets and moves of its slot (%s), a message is %s', async (steps, end) => {
+  const world = new World()
+  const { table, schedule } = world
+  for (const [i, step] of steps.split(' ').entries()) {
+    const [era, epoch] = [(table.recovery?.era ?? 0) + 1, i + 2]
+    if (step === 'add') await world.add('m')
+    else if (step === 'confirm') await schedule.change('ann', 'm', {})
+    else if (step === 'move') world.slotEpoch = epoch
+    else table.recovery = { era, epoch: step === 'loseToo' ? table.recovery!.epoch : epoch }
+  }
+  const [listed] = await schedule.list('ann')
+  await world.pass(hourMs)
+  expect([listed!.error, world.textsIn(session), world.textsIn(notes).length]).toEqual(
+    end === 'held' ? ['SCHEDULE_RESTORED', [], 1] : [undefined, ['m'], 0]
+  )
 })
 
 it('messages with one time keep their order, and a repeated request adds none', async () => {

@@ -15,7 +15,7 @@ import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
 import { hasEnded, ScheduleStore, type StoredItem } from './schedule-store.ts'
-import { isFromBackup, reminderContent } from './schedule-tasks.ts'
+import { confirmationOf, mayBeOutdated, reminderContent } from './schedule-tasks.ts'
 import { zonedTimeMs } from './zoned-time.ts'
 
 /** A request has `atMs`, or `localTime` and `timeZone`. */
@@ -200,8 +200,8 @@ export class Schedule {
       before?.value.atMs === fields.atMs
         ? { writtenAtMs: before.value.writtenAtMs, after: before.value.after }
         : { writtenAtMs, after: last && { id: last.key, count: earlier.length } }
-    const { clusterId } = this.#context.table().table!
-    return await this.#store.write(at, before, { ...fields, ...order, clusterId }, encoded)
+    const confirmation = confirmationOf(at.owner, this.#context.table())
+    return await this.#store.write(at, before, { ...fields, ...order, ...confirmation }, encoded)
   }
 
   /**
@@ -232,9 +232,10 @@ export class Schedule {
     }
   }
 
-  #shown({ key: id, value }: StoredItem, content: Content): Scheduled {
+  #shown(item: StoredItem, content: Content): Scheduled {
+    const { key: id, value } = item
     const { kind, atMs, session, about } = value
-    const isHeld = isFromBackup(value, this.#context.table().table)
+    const isHeld = mayBeOutdated(item, this.#context.table())
     const error = value.error ?? (isHeld ? 'SCHEDULE_RESTORED' : undefined)
     return { id, kind, state: error ? 'failed' : 'waiting', atMs, session, content, about, error }
   }

@@ -308,7 +308,8 @@ extension type const ErrorCode(String name) {
   /// The scheduled message could not be sent within a day after its time.
   static const scheduleMissed = ErrorCode('SCHEDULE_MISSED');
 
-  /// The scheduled message is from a backup, and may have been sent, changed or cancelled since.
+  /// The scheduled message is from a backup or a recovered set, and may have been sent, changed or
+  /// cancelled since.
   static const scheduleRestored = ErrorCode('SCHEDULE_RESTORED');
 
   /// The link was already used, has expired, or was replaced by a newer one.
