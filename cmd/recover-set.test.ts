@@ -23,6 +23,7 @@ const plan: RecoveryPlan = {
   avoided: [],
   survivor,
   others: [silent(1), silent(2)],
+  missingSlots: [],
   moves: [
     { slot: 4, from: 's2', to: 's1' },
     { slot: 5, from: 's2', to: 's1' },
@@ -31,14 +32,14 @@ const plan: RecoveryPlan = {
 }
 
 /** Runs the command on a fake cluster that records the calls. */
-async function ran(options: RecoverOptions, sets = ['s1', 's2'], removed = true) {
+async function ran(options: RecoverOptions, sets = ['s1', 's2'], removed = true, planned = plan) {
   const done: string[] = []
   const operator = {
     table: async () => ({ sets: sets.map(id => ({ id })) }),
     planRecovery: async (id: string, from?: number) => {
       done.push(`plan ${id} ${from}`)
       if (!sets.includes(id)) throw new RingsetError('SET_UNKNOWN')
-      return plan
+      return planned
     },
     recover: async () => {
       done.push('recover')
@@ -86,6 +87,25 @@ describe('ringset set recover', () => {
     expect(text).toMatch(/at least 40 acknowledged messages\. Lost: 10, .* other sets: 30\./)
     expect(text).toContain('accepted up to 7 messages after it was rolled back')
     expect(text).toContain('Set s3 has no leader')
+  })
+
+  it.each([
+    ['fenced', { witness: 's1', index: 900, messages: 0, uncopied: 0, accepted: 0 }],
+    ['lost', undefined]
+  ])('names the slots that the replica of a %s set lacks, and what to repeat', async (_, fence) => {
+    const run = (options: RecoverOptions) =>
+      ran(options, undefined, true, { ...plan, fence, missingSlots: [4, 5, 9] })
+    for (const options of [{}, { acceptLoss: true } as const]) {
+      const { out, err } = await run(options)
+      expect(out).toMatch(/lacks 3 slots of the set: 4\.\.5,9\. Everything of their users .* lost/)
+      expect(out).toContain('restore a backup instead')
+      expect(out).not.toMatch(/Lost: |at least 0/)
+      expect(out + err).toMatch(/removals from groups, and changes of guests, roles .* Repeat/)
+      expect(JSON.parse((await run({ ...options, json: true })).out).missingSlots).toEqual([
+        4, 5, 9
+      ])
+    }
+    expect((await ran({})).out).not.toContain('backup')
   })
 
   it('changes nothing without consent, and prints the possible loss', async () => {

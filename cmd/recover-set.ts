@@ -3,7 +3,8 @@ import {
   isBeyond,
   type LogEnd,
   type PlannedMove,
-  type RecoveryPlan
+  type RecoveryPlan,
+  slotsText
 } from '@ringset/operations/operators'
 import { leaveCluster, nodesToStop, type SetScene } from './leave-set.ts'
 import type { JsonOptions } from './options.ts'
@@ -14,8 +15,8 @@ export interface RecoverOptions extends JsonOptions {
   readonly acceptLoss?: true
 }
 
-const repeatRemovals =
-  'Repeat these actions after the recovery: the audit log of the console, and `operator_action` in the logs of the nodes, list those of operators.'
+const undoneRemovals =
+  'Bans, deactivations, erasures, removals from groups, and changes of guests, roles and passwords that the replica lacks may be undone, so that users regain their access. Repeat these actions after the recovery: the audit log of the console, and `operator_action` in the logs of the nodes, list those of operators. Ask the owners of groups to check their members.'
 const folders =
   'never start them again, but keep their folders: they may hold data that the other sets lack'
 
@@ -40,7 +41,7 @@ export async function recoverSet(
   }
   work.onWait?.(`reading the state of the routers of ${id}`)
   const plan = await operator.planRecovery(id, from)
-  const { survivor, others } = plan
+  const { survivor, others, missingSlots } = plan
   if (!acceptLoss) {
     const nodes = nodesToStop(scene, id)
     scene.endProgress()
@@ -50,11 +51,13 @@ export async function recoverSet(
     throw new RingsetError('LOSS_NOT_ACCEPTED', text, { set: id, from: survivor.replica })
   }
   note(`set ${id} is lost; its data is read from ${placeText(survivor)}, ${endsText(survivor)}`)
+  for (const text of missingTexts(plan)) note(text)
   const carried = await slowOperator.recover(plan, work)
   const again = `ringset set recover ${id} --from ${survivor.replica} --accept-loss`
-  const facts = { survivor, others }
-  if (plan.fence) note(`bans, deactivations and erasures in ${id} may be undone. ${repeatRemovals}`)
+  const facts = { survivor, others, missingSlots }
   await leaveCluster(scene, id, { startMs, again, carried, facts, folders }, options)
+  if (!json) for (const text of missingTexts(plan)) print(text)
+  note(undoneRemovals)
 }
 
 /** What a recovery of the set would do and lose. @param nodes the nodes that would be stopped. */
@@ -90,27 +93,48 @@ export function recoveryLines(plan: RecoveryPlan, nodes: readonly string[]): str
   ]
 }
 
-/** The loss is counted up to the last position that a witness knows, so it is a lower bound. */
-function countedLoss(fence: NonNullable<RecoveryPlan['fence']>): string[] {
-  const { messages, uncopied, accepted } = fence
-  const forked = `The set accepted up to ${counted(accepted, 'message')} after it was rolled back, possibly with numbers that it had used before. Devices that were connected to it since the older copy get a reset.`
+/** The loss of the slots that have moved into the set after the state of its survivor. */
+function missingTexts({ survivor, missingSlots }: RecoveryPlan): string[] {
+  if (missingSlots.length === 0) return []
+  const { replica, applied, lastIndex } = survivor
+  const unapplied = `Replica ${replica} has not applied its log after entry ${applied} yet, which may contain some of these slots.`
   return [
-    `The set lacks at least ${counted(messages, 'acknowledged message')}. Lost: ${uncopied}, in conversations without a member in another set. Taken from the copies in other sets: ${messages - uncopied}.`,
-    ...(accepted > 0 ? [forked] : []),
-    'Its other changes since the older copy are lost, such as read positions and new accounts.',
-    'Files that were sent since then can no longer be downloaded if their conversation is in this set, even if their messages are kept.',
-    `Its users who were banned, deactivated or erased since then can sign in again, and old passwords are valid again. ${repeatRemovals}`
+    `Replica ${replica} lacks ${counted(missingSlots.length, 'slot')} of the set: ${slotsText(missingSlots)}. Everything of their users and groups is lost, however old it is: accounts, notes, conversations and files. Only copies in other sets remain, and the data from an earlier stay of a slot in this set.`,
+    ...(applied < lastIndex ? [unapplied] : []),
+    'To keep the data of these slots, restore a backup instead: see docs/operate/backup.md.'
   ]
 }
 
-function lossTexts({ lost, fence, survivor, others }: RecoveryPlan): string[] {
+/**
+ * The loss is counted up to the last position that a witness knows, so it is a lower bound.
+ * @param lacksSlots the counts omit the past of such slots, and would understate the loss.
+ */
+function countedLoss(fence: NonNullable<RecoveryPlan['fence']>, lacksSlots: boolean): string[] {
+  const { messages, uncopied, accepted } = fence
+  const forked = `The set accepted up to ${counted(accepted, 'message')} after it was rolled back, possibly with numbers that it had used before. Devices that were connected to it since the older copy get a reset.`
+  const further = `, and includes at least ${uncopied} that the set has acknowledged since the older copy`
+  return [
+    lacksSlots
+      ? `The number of lost messages is unknown${uncopied > 0 ? further : ''}.`
+      : `The set lacks at least ${counted(messages, 'acknowledged message')}. Lost: ${uncopied}, in conversations without a member in another set. Taken from the copies in other sets: ${messages - uncopied}.`,
+    ...(accepted > 0 ? [forked] : []),
+    'Its other changes since the older copy are lost, such as read positions and new accounts.',
+    'Files that were sent since then can no longer be downloaded if their conversation is in this set, even if their messages are kept.'
+  ]
+}
+
+function lossTexts(plan: RecoveryPlan): string[] {
+  const { lost, fence, survivor, others, missingSlots } = plan
   const silent = others.filter(({ state }) => state === 'unreachable')
   const empty = survivor.lastIndex === 0
   const gone = [
     ...(empty
       ? ['All data of the set: no reachable replica holds any. The other sets keep their copies.']
       : []),
-    ...(fence ? countedLoss(fence) : []),
+    ...missingTexts(plan),
+    ...(fence ? countedLoss(fence, missingSlots.length > 0) : []),
+    undoneRemovals,
+    'Scheduled messages of its users are not sent until their authors confirm them.',
     `Acknowledged messages that neither replica ${survivor.replica} nor another set has are lost. Their senders do not send them again.`,
     'Senders retry unacknowledged messages. These may appear twice.',
     'The message numbers of conversations, and other sequence numbers, have a gap.'

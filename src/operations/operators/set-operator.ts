@@ -169,7 +169,9 @@ export class SetOperator {
     const open = withClosed(table, avoided)
     mustLeave(open, id)
     const facts = { set: id, lost: set.state === 'lost', fence: reports.fence, awaited, avoided }
-    return { ...facts, ...reports.choose(from), moves: drainOf(open, id) }
+    const chosen = reports.choose(from)
+    const missingSlots = reports.missingSlots(chosen.survivor.replica, table)
+    return { ...facts, ...chosen, missingSlots, moves: drainOf(open, id) }
   }
 
   /**

@@ -33,6 +33,8 @@ class FakeCluster implements SetCluster {
   looks = 0
   /** The sets that report a fence. Other sets than s2 report it on n9. */
   fenced: string[] = []
+  /** The slots that the replicas of s2 lack, in their order. */
+  missing: number[][] = []
 
   constructor(said: Said[], change: Partial<SetEntry> = {}) {
     this.said = said
@@ -82,6 +84,7 @@ class FakeCluster implements SetCluster {
         {
           set: 's2',
           raft: { ...plain, replica: i + 1, ...own },
+          missingSlots: this.missing[i] ?? [],
           ...(this.fenced.includes('s2') && { fence })
         }
       ]
@@ -144,6 +147,24 @@ describe('the surviving replica of a set without a majority', () => {
     expect(plan.moves.every(({ from, to }) => from === 's2' && to !== 's2')).toBe(true)
     expect(plan.moves).toHaveLength(ownersOf(cluster.table.runs).filter(id => id === 's2').length)
     expect(cluster.orders).toEqual([])
+  })
+
+  it('lacks the slots that it reports, and those that arrived after its table', async () => {
+    const cluster = new FakeCluster([end(90, quarantined), end(100), null])
+    const { table } = cluster
+    const slotsOf = (id: string) =>
+      ownersOf(table.runs).flatMap((owner, slot) => (owner === id ? [slot] : []))
+    const [[one, other], [foreign]] = [slotsOf('s2'), slotsOf('s1')]
+    cluster.missing = [[one!, other!], [other!]]
+    expect((await new SetOperator(cluster, 0).planRecovery('s2')).missingSlots).toEqual([other])
+    const reports = new ReplicaReports(table.sets[1]!)
+    reports.add(await cluster.sample())
+    const owners = new Map([
+      [foreign!, 's2'],
+      [other!, 's1']
+    ])
+    const runs = assignRuns(table.runs, owners, table.epoch + 1)
+    expect(reports.missingSlots(2, { ...table, runs })).toEqual([foreign])
   })
 
   const five = { voters: [1, 2, 3, 4, 5] }

@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/core/base'
-import type { SetEntry } from '@ringset/core/protocol/table'
+import type { RoutingTable, SetEntry } from '@ringset/core/protocol/table'
 import type { ClusterSample, ReplicaStatus, SetFence } from '@ringset/server/services/control'
 import type { PlannedMove } from './move-sizes.ts'
 
@@ -32,6 +32,11 @@ export interface RecoveryPlan {
   /** The replica whose data is read. */
   readonly survivor: LogEnd
   readonly others: readonly LogEnd[]
+  /**
+   * The slots of the set whose arrival the survivor lacks, ascending. Their whole past is lost,
+   * except for copies in other sets, and the fence does not count it.
+   */
+  readonly missingSlots: readonly number[]
   /** The slots of the set and their targets. */
   readonly moves: readonly PlannedMove[]
 }
@@ -45,6 +50,8 @@ export class ReplicaReports {
   fence: SetFence | undefined
   readonly #set: SetEntry
   readonly #said = new Map<number, { readonly node: string; readonly raft: ReplicaStatus }>()
+  /** Replica → the slots that it lacks according to the table of this epoch. */
+  readonly #missing = new Map<number, { readonly epoch: number; readonly slots: Set<number> }>()
 
   constructor(set: SetEntry) {
     this.#set = set
@@ -56,9 +63,10 @@ export class ReplicaReports {
    */
   add({ nodes }: ClusterSample): void {
     for (const { status } of nodes) {
-      for (const { set, raft, fence } of status?.routers ?? []) {
+      for (const { set, raft, fence, missingSlots } of status?.routers ?? []) {
         if (set !== this.#set.id || raft === undefined) continue
         this.#said.set(raft.replica, { node: status!.nodeId, raft })
+        this.#missing.set(raft.replica, { epoch: status!.epoch, slots: new Set(missingSlots) })
         if (raft.role === 'leader' || this.fence === undefined) this.fence = fence
       }
     }
@@ -95,6 +103,22 @@ export class ReplicaReports {
       throw noSurvivor(id, 'the routing table has no router of the set')
     if (state !== 'lost') mustBeReadable(id, named, best, from !== undefined)
     return { survivor: named, others: ends.filter(end => end !== named) }
+  }
+
+  /**
+   * The slots of the set that a replica lacks; none if it has not responded. A slot counts too if
+   * it has arrived after the newest table of the replica's node.
+   */
+  missingSlots(replica: number, { runs }: RoutingTable): number[] {
+    const missing = this.#missing.get(replica)
+    if (missing === undefined) return []
+    return runs
+      .filter(({ setId }) => setId === this.#set.id)
+      .flatMap(({ first, count, slotEpoch }) =>
+        Array.from({ length: count }, (_, i) => first + i).filter(
+          slot => slotEpoch > missing.epoch || missing.slots.has(slot)
+        )
+      )
   }
 
   /** Throws unless the group certainly cannot elect a leader. */

@@ -332,6 +332,13 @@ export class Router implements Role {
     return this.#machine.ownership.unsettled({ get: key => this.#replica.getRow(key) })
   }
 
+  /** The slots that the table gives to the set, and whose arrival this replica has not applied. */
+  missingSlots(): number[] {
+    const { runs = [] } = this.#env.table().table ?? {}
+    const own = runs.filter(({ setId }) => setId === this.#options.setId)
+    return this.#machine.ownership.missing({ get: key => this.#replica.getRow(key) }, own)
+  }
+
   /** The state of the sinks; empty unless this replica leads. */
   sinks(): SinkStatus[] {
     return this.#ledTerm === 0 ? [] : this.#leader.events.status()

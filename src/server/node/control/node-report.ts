@@ -96,6 +96,7 @@ export class NodeReport {
         leaving,
         routeEpoch,
         fence,
+        missingSlots: role.missingSlots(),
         ...role.deletions(),
         leases: role.gatewayLeases(),
         sinks: role.sinks().map(status => ({

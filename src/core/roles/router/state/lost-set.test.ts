@@ -1,3 +1,4 @@
+import { codeOf } from '@ringset/test/support/codes.ts'
 import { route } from '@ringset/test/support/router-entries.ts'
 import { routerTable, uidsOf } from '@ringset/test/support/router-table.ts'
 import { appendPayload, RouterWorld } from '@ringset/test/support/router-world.ts'
@@ -440,6 +441,42 @@ describe('the recovery of a set that has gone back in time', () => {
     restore()
     recovery.lose('s1', () => 's3')
     expect(listed(recovery, ann)).toEqual(all)
+  })
+
+  it('knows the slots that have arrived or returned since, also in a replica that is behind', () => {
+    const recovery = new Recovery()
+    const { world } = recovery
+    const missing = (replicaId: number) => world.node('s1', replicaId).router.missingSlots()
+    recovery.move([21], () => 's1')
+    recovery.goDeaf()
+    const restore = world.snapshot('s1')
+    recovery.move([1, 2], () => 's2')
+    world.pass(3_000)
+    recovery.move([2, 22, 41], () => 's1')
+    expect([missing(1), missing(3)]).toEqual([[], [2, 22, 41]])
+    restore()
+    expect(missing(1)).toEqual([2, 22, 41])
+  })
+
+  it('keeps the removal of a member from a group of which only the set of that member knows', () => {
+    const recovery = new Recovery()
+    const { world } = recovery
+    const session = groupSession(bob)
+    const home = () => world.leader(world.view.owner(world.view.slotOf(bob))!.setId).endpoint
+    const change = (action: 'create' | 'remove', id: number): void => {
+      const request = { uid: ann, session, id, change: { ...blankChange, action, uids: [cleo] } }
+      world.ask(home(), 'GROUP_CHANGE', request, world.routedBy(bob))
+      world.pass(1_000)
+    }
+    const write = (id: number) =>
+      world.ask(home(), 'APPEND', { ...appendPayload(cleo, ann, id), session }, world.routedBy(bob))
+    change('create', 1)
+    expect(write(1).kind).toBe('APPEND_OK')
+    const restore = world.snapshot('s1')
+    change('remove', 2)
+    restore()
+    recovery.lose('s1', () => 's3')
+    expect(codeOf(write(2))).toBe('NOT_MEMBER')
   })
 
   it('uses no msgid twice if the new set goes back to before the first recovery', () => {

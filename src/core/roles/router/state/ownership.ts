@@ -314,6 +314,23 @@ export class Ownership implements RowCache {
   }
 
   /**
+   * The slots of these runs whose last arrival is not in the log, ascending. The group has no data
+   * of them, or only a part, or that of an earlier stay.
+   */
+  missing(rows: RowReader, runs: readonly SlotRun[]): number[] {
+    const found: number[] = []
+    for (const { first, count, slotEpoch } of runs) {
+      for (let slot = first; slot < first + count; slot++) {
+        const state = this.state(rows, slot)
+        const isHere = state === 'owned' || state === 'sealed'
+        const hasArrived = isHere ? this.slotEpoch(rows, slot) >= slotEpoch : state === 'imported'
+        if (!hasArrived) found.push(slot)
+      }
+    }
+    return found
+  }
+
+  /**
    * Slots that are leaving or arriving, that have arrived and are not settled, or that have left
    * and are not forgotten.
    */
