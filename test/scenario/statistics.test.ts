@@ -235,6 +235,14 @@ describe('60 days with failovers, outages, a new tenant, and a set that comes an
     expect((await call({ until: '1999-12-31' })).days).toEqual([])
   })
 
+  it('the API counts the days back from a date in the future', async () => {
+    const { days } = await world.read()
+    const until = new Date(Date.parse(days.at(-1)!.date) + 86_400_000).toISOString().slice(0, 10)
+    expect((await call({ days: 3, until })).days).toEqual(days.slice(-2))
+    expect((await call({ days: 1, until })).days).toEqual([])
+    expect((await call({ days: 731, until: '9999-12-31' })).days).toEqual([])
+  })
+
   it('the API gives a key with a tenant only the figures of that tenant', async () => {
     const { days } = await world.read({ tenant: { id: 'acme' } })
     expect(await call({ days: 731 }, 'acme')).toMatchObject({ days, sets: [] })

@@ -454,6 +454,51 @@ describe('administration', () => {
     expect(await listed('accounts', all)).toContain('zoe')
   })
 
+  it('refuses at once to schedule a message that its user could not send', async () => {
+    const message = { from: 'till', text: 'x', atMs: Date.now() + 3_600_000 }
+    expect(await codeOf('schedule-message', { ...message, to: 'buyer' })).toBe('USER_UNKNOWN')
+    await call('schedule-message', { ...message, to: 'till' })
+    await call('send-message', { from: 'till', to: 'buyer', text: 'x' })
+    await call('schedule-message', { ...message, to: 'buyer' })
+  })
+
+  it('names the limit and the remedy when the schedule of a user is full', async () => {
+    const message = { from: 'hoarder', to: 'hoarder', text: 'x'.repeat(60_000) }
+    const add = () => post('schedule-message', { ...message, atMs: Date.now() + 3_600_000 })
+    for (let i = 0; i < 15; i++) await add()
+    expect((await add()).body).toMatchObject({
+      code: 'STORAGE_QUOTA_EXCEEDED',
+      detail: expect.stringMatching(/300 .*CancelScheduled/)
+    })
+  })
+
+  it('gives a key that acts as a guest the limits of that guest', async () => {
+    const uid = 'visitor'
+    await call('invite-account', { uid: 'hidden' })
+    await call('create-group', { group: 'visited', owner: 'host' })
+    expect((await post('invite-guest', { uid, groups: ['visited', 'typo'] })).body).toMatchObject({
+      code: 'GROUP_NOT_FOUND',
+      detail: expect.stringContaining('typo')
+    })
+    await call('invite-guest', { uid, groups: ['visited'] })
+    const settings = { joining: 'open', history: 'all', reading: 'anyone' }
+    await call('create-group', { group: 'plaza', owner: 'host', settings })
+    const { token } = await call('issue-token', { uid })
+    const later = { text: 'x', atMs: Date.now() + 3_600_000 }
+    for (const [method, request, code] of [
+      ['request', { uid, device: 'd', name: 'orders.get' }, 'FORBIDDEN'],
+      ['send-typing', { uid, to: 'hidden' }, 'USER_UNKNOWN'],
+      ['update-conversation', { uid, to: 'hidden', settings: { pinned: true } }, 'USER_UNKNOWN'],
+      ['mark-read', { uid, to: 'hidden', msgid: 1 }, 'USER_UNKNOWN'],
+      ['follow-thread', { uid, group: 'plaza', thread: 1 }, 'NOT_MEMBER'],
+      ['schedule-message', { from: uid, to: 'hidden', ...later }, 'USER_UNKNOWN'],
+      ['schedule-message', { from: uid, group: 'plaza', ...later }, 'NOT_MEMBER']
+    ] as const) {
+      for (const key of [token, admin])
+        expect(await codeOf(method, request, key), method).toBe(code)
+    }
+  })
+
   it('adds, lists and removes reactions', async () => {
     const { msgid, session } = await call('send-message', { from: 'rita', to: 'rob', text: 'x' })
     const reaction = { uid: 'rob', session, msgid, emoji: '👍' }
@@ -555,6 +600,23 @@ describe('a key', () => {
     const request = { uid: 'acme-b', pageToken: first.nextPageToken }
     const second = await call('list-conversations', request, tenant)
     expect(second.conversations).toMatchObject([{ peer: 'acme-a' }])
+  })
+
+  it('with a tenant gets no scheduled item about other conversations', async () => {
+    const uid = 'acme-e'
+    const atMs = Date.now() + 3_600_000
+    for (const to of ['acme-f', 'alien']) {
+      const { session, msgid } = await call('send-message', { from: uid, to, text: 'x' })
+      await call('schedule-message', { from: uid, to, text: `for ${to}`, atMs })
+      await call('create-reminder', { uid, text: `about ${to}`, about: { session, msgid }, atMs })
+    }
+    for (const method of ['list-scheduled', 'export-user']) {
+      const textOf = async (key: string) => JSON.stringify(await call(method, { uid }, key))
+      const found = async (key: string) => (await textOf(key)).match(/(for|about) a[\w-]+/g)?.sort()
+      expect(await found(admin), method).toHaveLength(4)
+      expect(await found(tenant), method).toEqual(['about acme-f', 'for acme-f'])
+      expect(await textOf(tenant), method).not.toContain('alien')
+    }
   })
 
   it('with a tenant cannot tell whether a word occurs outside it', async () => {

@@ -56,6 +56,7 @@ export class Filler {
     await this.#api.updateRoom({ room: room.name, keep: 50, ban, exact: true })
     await this.#addContacts()
     await this.#addSchedule()
+    await this.#addForeignContact()
     await this.#api.sendMessage({ from: blocked.uid, to: victim, text: 'hello' })
     await this.#victim.block(blocked.uid)
     await Promise.all([pair, ...groups].map(place => this.#writeMessages(place)))
@@ -163,6 +164,16 @@ export class Filler {
     await schedule.remind({ text: this.#mark('scheduled', 'reminder'), about }, time)
     ids.changed = (await schedule.send(pair.session, 'a', time)).id
     ids.cancelled = (await schedule.remind({ text: 'a' }, time)).id
+  }
+
+  /** A back end can write across the border of isolated tenants. */
+  async #addForeignContact(): Promise<void> {
+    const from = `beta-${this.#mark('foreign', 'contact in another tenant')}`
+    const { session, msgid } = await this.#api.sendMessage({ from, to: victim, text: 'hello' })
+    await new Personal(this.#victim).save({ session, msgid })
+    const text = this.#mark('foreign', 'reminder about another tenant')
+    const time = { atMs: Date.now() + 86_400_000 }
+    await new Schedule(this.#victim).remind({ text, about: { session, msgid } }, time)
   }
 
   async #addMqttSession(): Promise<void> {

@@ -144,6 +144,8 @@ const rules = {
   personal: { user: () => false, scopes: [...ofUsers, 'users:read'] },
   /** A reminder, or a message before its time. Its later readers must not see it yet. */
   scheduled: { user: () => false, scopes: [...ofUsers, 'messages:read'] },
+  /** What the victim keeps about another tenant. A key gets it only by acting as the victim. */
+  foreign: { user: () => false, scopes: ['tokens'] },
   botAddress: { user: () => false, scopes: ['bots'] },
   /** Keys, links, passwords and renewal secrets, and recalled texts. No answer has them again. */
   secret: { user: () => false, scopes: [] },

@@ -180,6 +180,17 @@ export function ownsSession({ caller }: Call, session: string): boolean {
   return caller.actsAs !== undefined || namesOfSession(session).every(name => caller.owns(name))
 }
 
+/** An item of a user that may belong to a conversation, and may refer to a message of another. */
+interface PlacedItem {
+  readonly session?: string | undefined
+  readonly about?: { readonly session: string } | undefined
+}
+
+/** Whether a list may show the item to the caller. Throws BAD_SESSION. */
+export function ownsItem(call: Call, { session, about }: PlacedItem): boolean {
+  return [session, about?.session].every(one => one === undefined || ownsSession(call, one))
+}
+
 /** `names` of a request about one conversation. @param uid may be empty in a group. */
 export function namesAt(uid: string, place: ConversationFields): readonly string[] {
   return [...namesOfSession(sessionAt(uid, place)), ...(uid === '' ? [] : [uid])]

@@ -1,4 +1,4 @@
-import { ignoring, RingsetError } from '@ringset/core/base'
+import { ignoring, isFinalRefusal, RingsetError } from '@ringset/core/base'
 import { groupSession } from '@ringset/core/protocol'
 import { defaultGroups } from '../../features/team/default-groups.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
@@ -39,28 +39,36 @@ function checkExpiry({ clock }: Call, untilMs: number): void {
 
 /**
  * Rejects unless the caller may add the guest to all groups. The holder of the link can read them,
- * so an administrator on the chat page needs the permission of a member.
+ * so an administrator on the chat page needs the permission of a member. A refusal names its group.
  * @returns the member who adds the guest; empty for an operator or a key.
  */
 async function checkGroups(call: Call, { uid, groups }: OfGuest): Promise<string> {
-  const { asBackend, caller, config, directory } = call
+  const { caller } = call
   if (groups.length > 0 && !caller.hasScope('groups:write')) {
     throw new RingsetError('SCOPE_MISSING', 'adding a guest to groups needs the scope groups:write')
   }
   const by = caller.isOnChatPage ? caller.uid! : ''
   for (const name of groups) {
     groupSession(name)
-    if (config.cluster.isolateTenants && directory.prefixOf(name) !== directory.prefixOf(uid)) {
-      throw new RingsetError('OUTSIDE_TENANT')
-    }
-    const group = asBackend().group(name, { uid: by || undefined })
-    const { adding, dissolved, role, state, status } = await group.info()
-    if (by && state !== 'member') throw new RingsetError('NOT_MEMBER')
-    if (by && role === 'member' && adding !== 'members') throw new RingsetError('NOT_ADMIN')
-    if (dissolved) throw new RingsetError('GROUP_DISSOLVED')
-    if (status === 'archived') throw new RingsetError('GROUP_ARCHIVED')
+    await checkGroup(call, uid, name, by).catch(error => {
+      if (!isFinalRefusal(error)) throw error
+      throw new RingsetError(error.code, `group ${name}: ${error.message}`, error.facts)
+    })
   }
   return by
+}
+
+async function checkGroup(call: Call, uid: string, name: string, by: string): Promise<void> {
+  const { asBackend, config, directory } = call
+  if (config.cluster.isolateTenants && directory.prefixOf(name) !== directory.prefixOf(uid)) {
+    throw new RingsetError('OUTSIDE_TENANT')
+  }
+  const group = asBackend().group(name, { uid: by || undefined })
+  const { adding, dissolved, role, state, status } = await group.info()
+  if (by && state !== 'member') throw new RingsetError('NOT_MEMBER')
+  if (by && role === 'member' && adding !== 'members') throw new RingsetError('NOT_ADMIN')
+  if (dissolved) throw new RingsetError('GROUP_DISSOLVED')
+  if (status === 'archived') throw new RingsetError('GROUP_ARCHIVED')
 }
 
 export const guestMethods = {

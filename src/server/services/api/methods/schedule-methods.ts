@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { checkUid, namesOfSession } from '@ringset/core/protocol'
 import { Schedule, type Visibility } from '../../features/schedule/schedule.ts'
-import { type Call, type Methods, namesAt, oneOf, ownsSession, sessionAt } from '../method.ts'
+import { type Call, type Methods, namesAt, oneOf, ownsItem, sessionAt } from '../method.ts'
 
 /**
  * The id of a new item. Each retry of a call with an `Idempotency-Key` has the same id, at any
@@ -15,8 +15,8 @@ function newId({ idempotency }: Call): string {
 /** A key with a tenant gets only the items within that tenant. */
 const visibleTo =
   (call: Call): Visibility =>
-  ({ session, about }) =>
-    ownsSession(call, session) && (about === undefined || ownsSession(call, about.session))
+  item =>
+    ownsItem(call, item)
 
 export const scheduleMethods = {
   scheduleMessage: {

@@ -31,11 +31,13 @@ export const statisticsMethods = {
       if (setId !== undefined && !seesSets)
         throw new RingsetError('SCOPE_MISSING', '`set` needs a key without a tenant')
       const today = dayOf(call.clock.wallMs())
-      const lastDay = until === undefined ? today : Math.min(dayOfDate(until), today)
-      if (Number.isNaN(lastDay))
+      const untilDay = until === undefined ? today : dayOfDate(until)
+      if (Number.isNaN(untilDay))
         throw new RingsetError('BAD_REQUEST', 'until must be a date such as 2027-03-31')
-      const askedDay = lastDay - inRange('days', days, 1, statisticsDays) + 1
-      const firstDay = Math.max(askedDay, today - statisticsDays + 1)
+      const askedDay = untilDay - inRange('days', days, 1, statisticsDays) + 1
+      // The days after today count for `days`, and have no rows.
+      const firstDay = Math.min(Math.max(askedDay, today - statisticsDays + 1), today + 1)
+      const lastDay = Math.min(untilDay, today)
       call.caller.charge(Math.floor(days / monthDays))
       const { origin } = call.table().table!
       const restoredDay = origin && dayOf(origin.backupAtMs)

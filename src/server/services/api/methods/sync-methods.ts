@@ -5,7 +5,7 @@ import { createToken } from '@ringset/net/clients'
 import { type Attempt, requestHandler } from '@ringset/sdk/client/core'
 import { httpPrefix } from '../../foundation/devices/stored-session.ts'
 import { isToken } from '../callers.ts'
-import { inRange, type Methods, requireIsolation, requireLevel } from '../method.ts'
+import { type Call, inRange, type Methods, requireIsolation, requireLevel } from '../method.ts'
 import { wishesOf } from '../sync/wishes.ts'
 
 const waitSecondsDefault = 50
@@ -19,6 +19,17 @@ const tokenMs = 3_600_000
 function checkDevice(device: string, field = 'device'): void {
   if (/^[\w.-]{1,48}$/.test(device)) return
   throw new RingsetError('BAD_REQUEST', `${field} has 1 to 48 letters, digits, ., _ and -`)
+}
+
+/**
+ * A gateway passes on the request of a server of the API without a check of its user. Rejects with
+ * BANNED, and with FORBIDDEN for a guest.
+ */
+async function requireHandlerAccess({ asBackend }: Call, uid: string): Promise<void> {
+  const { users } = await asBackend().request(uid, 'LOOKUP', { uids: [uid] })
+  const { bannedSinceMs, guest } = users[0]!
+  if (bannedSinceMs > 0 || guest === 'expired') throw new RingsetError('BANNED')
+  if (guest !== undefined) throw new RingsetError('FORBIDDEN', 'a guest cannot call handlers')
 }
 
 /** What a client by HTTP does in place of a connection. */
@@ -64,9 +75,9 @@ export const syncMethods = {
       inRange('timeoutMs', timeoutMs, 1, handlerLimits.timeoutMs)
       if (!hasLevel(call.table().table, featureLevels.handlers))
         throw new RingsetError('FEATURE_DISABLED')
-      // The token of a user has been checked against bans.
+      // The dispatcher has checked the token of a user against bans and the rules for guests.
       const isChecked = call.caller.actsAs !== undefined && call.caller.bot === undefined
-      if (!isChecked && (await call.asBackend().isBanned(uid))) throw new RingsetError('BANNED')
+      if (!isChecked) await requireHandlerAccess(call, uid)
       const attempt: Attempt = request => call.askGateway(uid, httpPrefix + device, request)
       const options = { key: call.idempotency?.given, timeoutMs }
       return { result: await requestHandler(attempt, name, data, options) }

@@ -7,7 +7,7 @@ import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { KeyCaller } from '../callers.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
-import { type Call, inRange, type Methods, ownsSession, requireIsolation } from '../method.ts'
+import { type Call, inRange, type Methods, ownsItem, requireIsolation } from '../method.ts'
 import { checkUser } from '../mistaken-uids.ts'
 import { namePage } from '../name-pages.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
@@ -116,6 +116,17 @@ async function usersOf({ asBackend }: Call, uids: readonly string[]) {
   }))
 }
 
+/**
+ * The fields of an exported user. Each collection can add a list, so all lists are filtered by the
+ * conversations that their items name.
+ */
+function withoutForeignItems(call: Call, user: object): object {
+  if (!call.caller.key?.tenant) return user
+  const own = (value: unknown) =>
+    Array.isArray(value) ? value.filter(item => ownsItem(call, item)) : value
+  return Object.fromEntries(Object.entries(user).map(([field, value]) => [field, own(value)]))
+}
+
 export const userMethods = {
   getKey: {
     names: () => [],
@@ -185,14 +196,17 @@ export const userMethods = {
     targets: ({ uid, pageToken }) => (pageToken ? [] : [uid]),
     async run({ uid, pageToken }, call) {
       const owns = (name: string): boolean => call.caller.owns(name)
-      const inTenant = ({ session }: { session: string }): boolean => ownsSession(call, session)
+      const inTenant = (item: { session: string }): boolean => ownsItem(call, item)
       // Only the first page is audited, so the token must not fit the export of another user.
       const list = `export ${uid}`
       const page = await call
         .asBackend()
         .exportUser(uid, positionOf(call, pageToken, list), call.caller.tenant)
       return {
-        user: page.user && { ...page.user, blocked: page.user.blocked.filter(owns) },
+        user: page.user && {
+          ...withoutForeignItems(call, page.user),
+          blocked: page.user.blocked.filter(owns)
+        },
         conversations: page.conversations.filter(inTenant),
         messages: page.messages.filter(inTenant),
         roomMessages: page.roomMessages.filter(({ room }) => owns(room)),

@@ -1,4 +1,5 @@
 import { randomBytes, randomInt } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base'
 import { type Content, type Encoded, parseSession, type RecordChange } from '@ringset/core/protocol'
 import {
   contentOfParts,
@@ -33,6 +34,17 @@ const permitOwnerOf = ({ owner, value }: StoredItem): string =>
 
 const partKey = (id: string, value: ScheduledRecord, index: number): string =>
   partsPrefix(id, value) + `${index}`.padStart(2, '0')
+
+/** The routers refuse a write over either quota without saying which. */
+function explainQuota(error: unknown): never {
+  if (!(error instanceof RingsetError) || error.code !== 'STORAGE_QUOTA_EXCEEDED') throw error
+  const { parts, partBytes, items } = scheduleLimits
+  const text =
+    `a user can have ${parts} reminders and scheduled messages that wait or have failed ` +
+    `(each further ${partBytes} bytes count as one more): remove some with CancelScheduled. ` +
+    `With those that have ended within a day, the limit is ${items}`
+  throw new RingsetError(error.code, text, error.facts)
+}
 
 /**
  * The records of reminders and scheduled messages (ADR 380). Each write of an item is conditional
@@ -97,7 +109,7 @@ export class ScheduleStore {
     const parts = Math.max(Math.ceil(text.length / partLength), 1)
     const revision = randomBytes(6).toString('hex')
     const value = { ...fields, state: 'waiting', type, parts, revision } as const
-    return this.#records.write(owner, [
+    const changes = [
       this.items.putting(key, value, { version: before?.version ?? 0, dueAtMs: turnOf(value) }),
       ...(before ? this.#deletingParts(before) : []),
       ...Array.from({ length: parts }, (_, i) =>
@@ -106,7 +118,8 @@ export class ScheduleStore {
           text.slice(i * partLength, (i + 1) * partLength)
         )
       )
-    ])
+    ]
+    return this.#records.write(owner, changes).catch(explainQuota)
   }
 
   /**

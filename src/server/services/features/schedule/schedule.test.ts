@@ -48,6 +48,7 @@ class World {
       }),
       asUser: () => ({
         check: async () => {},
+        checkRecipient: async () => false,
         append: (message: { session: string; body: Content }, fields: { permit: number }) =>
           this.#append(message.session, message.body, fields.permit)
       }),

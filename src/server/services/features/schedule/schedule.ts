@@ -176,8 +176,10 @@ export class Schedule {
       kind === 'message' ? encoded : encodeBody(reminderContent(key, fields, content), '')
     const limitBytes = Math.min(this.#context.config.limits.bodyBytes, scheduleLimits.bodyBytes)
     if (sent.body.length > limitBytes) throw new RingsetError('BODY_TOO_LARGE')
-    // These two refusals may have ended by the time of the message.
-    await this.#context.asUser(owner).check(session).catch(ignoring('SLOW_MODE', 'MEMBER_MUTED'))
+    const user = this.#context.asUser(owner)
+    // These refusals may have ended by the time of the message.
+    await user.check(session).catch(ignoring('SLOW_MODE', 'MEMBER_MUTED'))
+    if (kind === 'message') await user.checkRecipient(session).catch(ignoring('SET_UNAVAILABLE'))
     await this.#keepFiles(owner, session, content, atMs + scheduleLimits.filesMs)
     return encoded
   }

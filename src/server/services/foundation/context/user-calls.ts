@@ -125,12 +125,24 @@ export class UserCalls {
     // The refusal of the home could show a guest that a name exists, so it comes second.
     await this.#gateway.admit(uid, packet('APPEND_CHECK', message))
     await backend.request(parts.routingKey, 'APPEND_CHECK', message)
-    const peer = peerOf(parts, uid)
-    if (body === undefined || peer === undefined) return
-    if ((await backend.latest([session]))[0]!.msgid > 0) return
+    if (body !== undefined && (await this.checkRecipient(session))) {
+      await backend.request(uid, 'QUOTA', { uid, session })
+    }
+  }
+
+  /**
+   * Resolves with true if a message would begin a conversation of two. Rejects with USER_UNKNOWN if
+   * the directory would refuse its recipient. `check` must come first, because it confines guests.
+   */
+  async checkRecipient(session: string): Promise<boolean> {
+    const { backend } = this.#gateway.ports
+    const uid = this.#uid
+    const peer = peerOf(parseSession(session), uid)
+    if (peer === undefined || (await backend.latest([session]))[0]!.msgid > 0) return false
+    if (peer === uid) return true
     const { unknown } = await backend.request(peer, 'MAY_ADD', { by: uid, uids: [peer] })
-    if (unknown?.length) throw new RingsetError('USER_UNKNOWN')
-    await backend.request(uid, 'QUOTA', { uid, session })
+    if (!unknown?.length) return true
+    throw new RingsetError('USER_UNKNOWN', `the directory does not know ${peer}`)
   }
 
   /**

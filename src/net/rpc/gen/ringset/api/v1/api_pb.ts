@@ -5499,7 +5499,7 @@ export type GetStatisticsRequest = Message$1<"ringset.api.v1.GetStatisticsReques
   days?: number | undefined;
 
   /**
-   * The last day, such as `2027-03-31`; default today.
+   * The last day, such as `2027-03-31`; default today. Future days count, but have no rows.
    *
    * @generated from field: optional string until = 2;
    */
