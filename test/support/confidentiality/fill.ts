@@ -56,7 +56,7 @@ export class Filler {
     await this.#api.updateRoom({ room: room.name, keep: 50, ban, exact: true })
     await this.#addContacts()
     await this.#addSchedule()
-    await this.#addForeignContact()
+    await this.#addForeignReferences()
     await this.#api.sendMessage({ from: blocked.uid, to: victim, text: 'hello' })
     await this.#victim.block(blocked.uid)
     await Promise.all([pair, ...groups].map(place => this.#writeMessages(place)))
@@ -166,10 +166,10 @@ export class Filler {
     ids.cancelled = (await schedule.remind({ text: 'a' }, time)).id
   }
 
-  /** A back end can write across the border of isolated tenants. */
-  async #addForeignContact(): Promise<void> {
-    const from = `beta-${this.#mark('foreign', 'contact in another tenant')}`
-    const { session, msgid } = await this.#api.sendMessage({ from, to: victim, text: 'hello' })
+  /** The group does not exist, because the key of its own tenant could list it. */
+  async #addForeignReferences(): Promise<void> {
+    const session = `group/beta-${this.#mark('foreign', 'group of another tenant')}`
+    const msgid = 1
     await new Personal(this.#victim).save({ session, msgid })
     const text = this.#mark('foreign', 'reminder about another tenant')
     const time = { atMs: Date.now() + 86_400_000 }
