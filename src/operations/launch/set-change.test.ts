@@ -22,10 +22,14 @@ const config = parseConfig({
   }))
 })
 
-it('starts the stopped nodes of a set, one at a time', async () => {
+it.each([
+  [1, ['n1 starts', 'n1 runs', 'n3 starts', 'n3 runs']],
+  [0, ['n1 starts', 'n3 starts', 'n1 runs', 'n3 runs']]
+])('starts the stopped nodes of a set, with %i connections', async (connections, expected) => {
   const seen: string[] = []
   const cluster = {
     config,
+    control: { sample: async () => ({ nodes: [{ status: { transfers: [{ connections }] } }] }) },
     isRunning: (id: string) => id === 'n2',
     startNode: async (id: string) => {
       seen.push(`${id} starts`)
@@ -34,7 +38,7 @@ it('starts the stopped nodes of a set, one at a time', async () => {
     }
   }
   await startSet(cluster as unknown as RunningCluster, 's1')
-  expect(seen).toEqual(['n1 starts', 'n1 runs', 'n3 starts', 'n3 runs'])
+  expect(seen).toEqual(expected)
 })
 
 it('stores the name of an unfinished `set add`, regardless of other sets', () => {

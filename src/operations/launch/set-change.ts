@@ -16,6 +16,7 @@ import {
   withSet
 } from '@ringset/server/config'
 import { type ClusterControl, ownSlowdown } from '@ringset/server/services/control'
+import pMap from 'p-map'
 import type { CarriedSlots, NewSet, SetOperator, SetWork } from '../operators/set-operator.ts'
 import { withLaunchLock } from './launch-lock.ts'
 import { readiness } from './readiness.ts'
@@ -211,13 +212,16 @@ export async function retireNode(cluster: RunningCluster, id: string): Promise<v
 }
 
 /**
- * Starts the stopped nodes of a set, one at a time, because each start takes a CPU for a second and
- * the cluster has users. Throws NODE_FAILED, TIMEOUT.
+ * Starts the stopped nodes of a set. While users are connected, it starts one at a time, because
+ * each start takes a CPU for a second. Throws NODE_FAILED, TIMEOUT.
  */
 export async function startSet(cluster: RunningCluster, setId: string): Promise<void> {
-  for (const { id } of nodesOf(cluster.config, setId)) {
-    if (!cluster.isRunning(id)) await cluster.startNode(id)
-  }
+  const stopped = nodesOf(cluster.config, setId).filter(({ id }) => !cluster.isRunning(id))
+  if (stopped.length === 0) return
+  const { nodes } = await cluster.control.sample({ isBrief: true })
+  const gateways = nodes.flatMap(({ status }) => status?.transfers ?? [])
+  const concurrency = gateways.some(({ connections }) => connections > 0) ? 1 : stopped.length
+  await pMap(stopped, ({ id }) => cluster.startNode(id), { concurrency })
 }
 
 export interface RetiredSet {
