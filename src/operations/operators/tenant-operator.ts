@@ -31,6 +31,9 @@ import {
   targetsOf
 } from './slot-operator.ts'
 
+/** The settings whose entries can name a tenant, and would apply to a later one of that name. */
+const tenantSettings = ['entry.rules', 'handlers.endpoints']
+
 type TenantNode = Callable<
   'changeTenant' | 'visitTenant' | 'getSettings' | 'moveSlots' | 'abortMoves' | 'measureSlots'
 >
@@ -235,10 +238,16 @@ export class TenantOperator {
     const hasRetention = retention.tenants.some(({ tenant }) => tenant === id)
     const joins = !exists(table) && exists(next)
     const leaves = exists(table) && !exists(next)
-    const rules: { tenant?: string }[] = setting('entry.rules')
+    const namingSettings = tenantSettings.filter(name => {
+      // A node of an earlier version lacks the later settings.
+      const entries: { tenant?: string }[] = settings.some(one => one.name === name)
+        ? setting(name)
+        : []
+      return entries.some(({ tenant }) => tenant === id)
+    })
     const idleSettings = [
       hasRetention && 'retention.tenants',
-      rules.some(({ tenant }) => tenant === id) && 'entry.rules',
+      ...namingSettings,
       isIsolated && next.tenants.length === 0 && 'cluster.isolateTenants'
     ].filter(name => name !== false)
     const finds = { findsDividedGroups: joins && isIsolated, findsTakenHandles: leaves }
@@ -249,7 +258,7 @@ export class TenantOperator {
     const webhooks: { id: string; prefixes: string[] }[] = setting('events.webhooks')
     const overlaps = (other: string) => other.startsWith(prefix) || prefix.startsWith(other)
     const inheritedSettings = [
-      ...(rules.some(({ tenant }) => tenant === id) ? ['entry.rules'] : []),
+      ...namingSettings,
       ...webhooks.flatMap(hook => (hook.prefixes.some(overlaps) ? `webhook ${hook.id}` : []))
     ]
     return {

@@ -41,6 +41,8 @@ const item = z.looseObject({
   /** The era of the last recovery of a set, and the epoch of the user's slot, at that time. */
   recoveryEra: z.int().optional(),
   slotEpoch: z.int().optional(),
+  /** The epoch of the last takeover then, or 0. Missing unless the cluster was in production. */
+  takeoverEpoch: z.int().optional(),
   /** The last of the earlier messages with the same conversation and time, and their number. */
   after: z.object({ id: z.string(), count: z.int() }).optional(),
   /** The permit of the present attempt to send the item or, after a failure, its notice. */

@@ -148,6 +148,16 @@ const dependencies: readonly Dependency[] = [
       )
   },
   {
+    field: 'handlers.endpoints',
+    isSerious: true,
+    missing: ({ handlers }, tenants) =>
+      unknown(
+        'tenant',
+        handlers.endpoints.map(({ tenant }) => tenant),
+        tenants
+      )
+  },
+  {
     field: 'entry.oidc.',
     among: fieldNames,
     missing: ({ entry }) => entry.signIn !== 'oidc' && `\`entry.signIn\` is ${entry.signIn}`

@@ -1,4 +1,5 @@
 import { type EndpointId, isHttpEndpoint, type RoleEnv } from '@ringset/core/protocol'
+import { isProduction } from '@ringset/core/protocol/table'
 import type { Transfer } from '@ringset/core/roles/transfer'
 import type { HttpEndpoints } from '#services/adapters/handlers/http-endpoints.ts'
 import type { NodeParts } from '../node-parts.ts'
@@ -40,14 +41,15 @@ export class HandlerEndpoints {
   }
 
   async #start(gateway: Transfer): Promise<void> {
-    const { config, settings, runner, log } = this.#parts
+    const { config, keeper, settings, runner, log } = this.#parts
     const { HttpEndpoints } = await import('#services/adapters/handlers/http-endpoints.ts')
     const { handlers } = gateway
     const input = (event: () => unknown): void => runner.run(gateway, event)
     const ports: ConstructorParameters<typeof HttpEndpoints>[2] = {
       offer: (from, offer, tenant) => input(() => handlers.offer(from, offer, tenant)),
       deliver: (from, sent) => input(() => gateway.onPacket(from, sent)),
-      remove: (from: EndpointId) => input(() => handlers.instances.remove(from))
+      remove: (from: EndpointId) => input(() => handlers.instances.remove(from)),
+      isProduction: () => isProduction(keeper.view().table)
     }
     this.#endpoints = new HttpEndpoints(config, settings.file, ports, log)
   }

@@ -14,11 +14,13 @@ import type { HandlerEndpoint } from '#config/schema/handlers-schema.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { HttpHandler } from './http-handler.ts'
 
-/** What the endpoints do to their gateway. Each call is an input of that role. */
+/** What the endpoints need of their gateway. Each call that changes it is an input of that role. */
 export interface GatewayPorts {
   offer(from: EndpointId, offer: PayloadOf<'OFFER'>, tenant: string): void
   deliver(from: EndpointId, sent: Packet): void
   remove(from: EndpointId): void
+  /** Whether the cluster may change other systems, which a trial restore may not. */
+  isProduction(): boolean
 }
 
 interface Served {
@@ -72,7 +74,8 @@ export class HttpEndpoints {
 
   /** An endpoint that is down, changed or removed stays an instance until its requests end. */
   #offer(): void {
-    const listed = this.#config.handlers.endpoints.map((config, i) => this.#servedOf(config, i))
+    const endpoints = this.#gateway.isProduction() ? this.#config.handlers.endpoints : []
+    const listed = endpoints.map((config, i) => this.#servedOf(config, i))
     for (const [from, served] of this.#served) {
       const { config, instanceId, position, handler, runs } = served
       const wasStopping = served.isStopping

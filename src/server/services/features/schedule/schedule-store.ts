@@ -12,7 +12,10 @@ import type { Item } from '../../foundation/records/collection.ts'
 import { duePollMs, type Records } from '../../foundation/records/records.ts'
 
 export type StoredItem = Item<ScheduledRecord>
-export type Confirmation = Pick<ScheduledRecord, 'clusterId' | 'recoveryEra' | 'slotEpoch'>
+export type Confirmation = Pick<
+  ScheduledRecord,
+  'clusterId' | 'recoveryEra' | 'slotEpoch' | 'takeoverEpoch'
+>
 
 /** A permit is examined at this interval, and is deleted once its item no longer has it. */
 const permitMs = 600_000

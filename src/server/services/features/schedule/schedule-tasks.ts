@@ -28,9 +28,10 @@ const predecessorsMax = 16
 
 /** The fields with which an item records the state of the cluster in which its user confirms it. */
 export function confirmationOf(uid: string, view: TableView): Confirmation {
-  const { clusterId, recovery } = view.table!
+  const { clusterId, recovery, lineage } = view.table!
   const { slotEpoch } = view.owner(view.slotOf(uid))!
-  return { clusterId, recoveryEra: recovery?.era ?? 0, slotEpoch }
+  const takeoverEpoch = isProduction(view.table) ? (lineage?.takeoverEpoch ?? 0) : undefined
+  return { clusterId, recoveryEra: recovery?.era ?? 0, slotEpoch, takeoverEpoch }
 }
 
 /**
@@ -40,8 +41,10 @@ export function confirmationOf(uid: string, view: TableView): Confirmation {
  */
 export function mayBeOutdated({ owner, value }: StoredItem, view: TableView): boolean {
   if (value.kind !== 'message' || view.table === undefined) return false
-  const { clusterId, recovery } = view.table
+  const { clusterId, recovery, lineage } = view.table
   if (value.clusterId !== clusterId) return true
+  // This cluster has taken over again, so another one may have served the user meanwhile.
+  if ((value.takeoverEpoch ?? Infinity) < (lineage?.takeoverEpoch ?? 0)) return true
   const { recoveryEra = 0, slotEpoch = 1 } = value
   if (recovery === undefined || recovery.era <= recoveryEra) return false
   // Only the epoch of the last recovery is known.

@@ -215,6 +215,16 @@ it('a trial sends nothing, and after the takeover a message needs a confirmation
   expect(world.textsIn(session)).toEqual(['later'])
 })
 
+it('a message needs a confirmation after the former cluster has taken over again', async () => {
+  const world = new World()
+  await world.add('before')
+  Object.assign(world.table, { lineage: { mode: 'production', takeoverEpoch: 9 } })
+  await world.add('after')
+  await world.pass(2 * hourMs)
+  expect(world.textsIn(session)).toEqual(['after'])
+  expect(await world.schedule.list('ann')).toMatchObject([{ error: 'SCHEDULE_RESTORED' }])
+})
+
 it.each([
   ['lose move add', 'sent'],
   ['add move', 'sent'],
