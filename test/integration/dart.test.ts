@@ -79,7 +79,7 @@ it('the package and the programs of its README are formatted, and have no findin
 })
 
 it('passes its tests of the store', async () => {
-  expect(await dart(['test/store_test.dart'])).toMatch(/^(ok .*\n){9}$/)
+  expect(await dart(['test/store_test.dart'])).toMatch(/^(ok .*\n){10}$/)
 })
 
 it('passes its tests against a cluster', async () => {

@@ -110,6 +110,22 @@ void checkRandomHistory(Random random) {
 }
 
 void main() => runTests({
+  'no replaced or deleted value stays in the file': (folder) async {
+    final (store, random, live) = (await sqliteIn(folder), Random(1), <String, String>{});
+    for (var round = 0; round < 60; round++) {
+      final changes = <String, String?>{};
+      for (var i = 0; i < 40; i++) {
+        final (key, text) = ('m/${random.nextInt(300)}', '<text $round.$i>');
+        changes[key] = random.nextInt(3) == 0 ? null : text.padLeft(100 + random.nextInt(200));
+        live[key] = changes[key] == null ? '' : text;
+      }
+      await store.write(changes);
+      final file = latin1.decode(File('${folder.path}/a.db').readAsBytesSync());
+      final found = {for (final match in RegExp('<text [0-9.]+>').allMatches(file)) match[0]};
+      same(found.difference({...live.values}).toList(), [], 'round $round');
+    }
+    await store.close();
+  },
   'both stores keep their contract': (folder) async {
     await checkContract(MemoryStore());
     await checkContract(await sqliteIn(folder));

@@ -219,7 +219,7 @@ it('a message needs a confirmation after the former cluster has taken over again
   const world = new World()
   await world.add('before')
   Object.assign(world.table, { lineage: { mode: 'production', takeoverEpoch: 9 } })
-  await world.add('after')
+  await world.add('after', 'after', 2 * hourMs)
   await world.pass(2 * hourMs)
   expect(world.textsIn(session)).toEqual(['after'])
   expect(await world.schedule.list('ann')).toMatchObject([{ error: 'SCHEDULE_RESTORED' }])

@@ -16,6 +16,10 @@ abstract interface class SqliteBinding {
   Future<void> close();
 }
 
+/// Each row begins with a page of padding, so that its value lies in overflow pages. SQLite leaves
+/// old copies of other content behind when it balances its tree, also with `secure_delete`.
+const _pageBytes = 512;
+
 /// Keeps the data of a client in the table `ringset` of an SQLite database.
 ///
 /// It locks the database for its lifetime, and makes SQLite overwrite deleted content. So give it a
@@ -34,12 +38,15 @@ final class SqliteStore implements Store {
       'journal_mode = TRUNCATE',
       'synchronous = FULL',
       'secure_delete = ON',
+      'page_size = $_pageBytes',
     ]) {
       await _sqlite.query('PRAGMA $pragma', const []);
     }
-    await _sqlite.transaction(const [
-      ('CREATE TABLE IF NOT EXISTS ringset (key TEXT PRIMARY KEY, value TEXT NOT NULL)', []),
-    ]);
+    // A binding may have created the file with another size of pages.
+    final [[pageBytes]] = await _sqlite.query('PRAGMA page_size', const []);
+    if ('$pageBytes' != '$_pageBytes') await _sqlite.query('VACUUM', const []);
+    const columns = 'key TEXT PRIMARY KEY, padding BLOB, value TEXT NOT NULL';
+    await _sqlite.transaction(const [('CREATE TABLE IF NOT EXISTS ringset ($columns)', [])]);
   }
 
   @override
@@ -62,7 +69,7 @@ final class SqliteStore implements Store {
       for (final MapEntry(:key, :value) in changes.entries)
         value == null
             ? ('DELETE FROM ringset WHERE key = ?', [key])
-            : ('INSERT OR REPLACE INTO ringset VALUES (?, ?)', [key, value]),
+            : ('INSERT OR REPLACE INTO ringset VALUES (?, zeroblob($_pageBytes), ?)', [key, value]),
     ]);
   }
 
