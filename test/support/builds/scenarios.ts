@@ -42,7 +42,7 @@ async function costsOf(cluster: BuiltCluster, name: string, words = name): Promi
 }
 
 /** The pause before a command, in which the cluster deletes moved slots. */
-const restMs = 4_000
+const restMsFor = (slots: number): number => Math.max(4_000, slots)
 
 /** Runs commands on the cluster of the README's tour, which has one message. */
 const commands =
@@ -55,7 +55,7 @@ const commands =
       await sleep(seconds * 1_000)
       const figures: Figures = {}
       for (const [name, words] of Object.entries(all)) {
-        await sleep(restMs)
+        await sleep(restMsFor(slots))
         Object.assign(figures, await costsOf(cluster, name, words))
       }
       return figures
