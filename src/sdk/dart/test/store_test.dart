@@ -114,9 +114,9 @@ void main() => runTests({
     final (store, random, live) = (await sqliteIn(folder), Random(1), <String, String>{});
     for (var round = 0; round < 60; round++) {
       final changes = <String, String?>{};
-      for (var i = 0; i < 40; i++) {
-        final (key, text) = ('m/${random.nextInt(300)}', '<text $round.$i>');
-        changes[key] = random.nextInt(3) == 0 ? null : text.padLeft(100 + random.nextInt(200));
+      for (var i = 0; i < 200; i++) {
+        final (key, text) = ('m/${random.nextInt(2000)}', '<text $round.$i>');
+        changes[key] = random.nextInt(3) == 0 ? null : text.padLeft(80).padRight(100 + i);
         live[key] = changes[key] == null ? '' : text;
       }
       await store.write(changes);

@@ -168,7 +168,9 @@ export class Devices {
     if (access === undefined) return unchecked
     requireValid({ ...access, bannedSinceMs: 0 }, signInId)
     const item = await this.#list.get(uid, `${signInId}`).catch(() => null)
-    if (item === null) return unchecked
+    if (item === null) return { ...unchecked, isGuest: isGuest ?? given.isGuest }
+    // A promoted guest has the record. Without it, a restore has brought back another user.
+    if (given.isGuest && !isGuest && item === undefined) throw new RingsetError('TOKEN_REVOKED')
     const use = this.#useOf(request)
     const before: StoredSignIn = item?.value ?? { ...use, role: 'none' }
     if (hasEnded(before)) throw new RingsetError('TOKEN_REVOKED')

@@ -43,3 +43,14 @@ export async function* conversationsOf(
     if (conversations.length < userDataPage) return
   }
 }
+
+/**
+ * Signs a uid out before it gets its first account after a restore or a recovery. The older data
+ * may lack a former user of that name, whose tokens would otherwise work for the new one.
+ */
+export async function revokeFormerTokens(context: ServiceContext, uid: string): Promise<void> {
+  const { origin, lineage, recovery } = context.table().table ?? {}
+  if ((origin ?? lineage ?? recovery) === undefined) return
+  if ((await context.accounts.get(uid)) !== undefined) return
+  await context.asBackend().signOut(uid)
+}

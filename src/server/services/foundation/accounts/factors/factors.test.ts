@@ -100,6 +100,19 @@ it('a guest gets only tokens of a guest, also while the set does not respond', a
   expect(verifyToken([test.secret], token, test.wallMs)).toMatchObject({ origin: 'guest' })
 })
 
+it('the secret of a guest does not sign in an older account that a restore brings back', async () => {
+  await join('pat')
+  const backup = new Map(test.store.stored)
+  await test.store.erase('pat')
+  test.wallMs += 60_000
+  test.guests.add('pat')
+  const guest = await join('pat')
+  test.guests.delete('pat')
+  test.store.stored.clear()
+  for (const [key, record] of backup) test.store.stored.set(key, record)
+  expect(await renew(guest)).toMatchObject({ code: 'TOKEN_REVOKED' })
+})
+
 it('a code works once, and wrong ones pause the app but not the recovery codes', async () => {
   const { secret, recoveryCodes } = await newAdministrator('bob')
   const one = await secondStep('login', { user: 'bob' })
