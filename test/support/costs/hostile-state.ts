@@ -1,4 +1,5 @@
 import { connect, type Socket } from 'node:net'
+import { setTimeout as pause } from 'node:timers/promises'
 import { packet } from '@ringset/core/protocol'
 import { apiScopes } from '@ringset/core/protocol/table'
 import { KeyOperator } from '@ringset/operations/operators'
@@ -61,6 +62,7 @@ export async function startTarget(program: string, settings: Partial<ClusterConf
     const echo: Handler = ({ data }) => data
     await test.logicClient().serve({ a: echo, 'orders.cancel': echo })
     const target: Target = { ports, botKey, token: test.token(attacker) }
+    await addScheduled(target)
     for (let n = 0; n < devices; n++) sockets.push(...connectDevices(target, n))
     return { test, target, close }
   } catch (error) {
@@ -117,6 +119,26 @@ async function addConversations(logic: LogicClient): Promise<void> {
     const body = n < conversations - 200 ? 'a' : fields
     return logic.append({ uid: peerOf(n), to: attacker, body })
   })
+}
+
+/** Fills the quota with the items that have the most values, and leaves room for a few more. */
+async function addScheduled({ ports, token }: Target): Promise<void> {
+  const call = async (method: string, request: object) => {
+    const headers = { authorization: `Bearer ${token}` }
+    const init = { method: 'POST', headers, body: JSON.stringify(request) }
+    const answer = await fetch(`http://127.0.0.1:${ports.api}/v1/${method}`, init)
+    return (await answer.json()) as { id?: string; code?: string }
+  }
+  const content = { text: 'a', fields: wideFields(1_000) }
+  const item = { from: attacker, group: 'fields', content, atMs: Date.now() + 86_400_000 }
+  for (let lastId: string | undefined; ; ) {
+    const { id, code } = await call('schedule-message', item)
+    if (code === 'STORAGE_QUOTA_EXCEEDED')
+      return void (await call('cancel-scheduled', { uid: attacker, id: lastId }))
+    if (code === 'RATE_LIMITED') await pause(100)
+    else if (code !== undefined) throw new Error(`schedule-message: ${code}`)
+    lastId = id ?? lastId
+  }
 }
 
 /** Two devices that read everything, and acknowledge nothing. */

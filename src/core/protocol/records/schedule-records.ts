@@ -12,6 +12,8 @@ export const scheduleLimits = {
   /** The limit of the content parts of one user. Each item that has not ended has at least one. */
   parts: 300,
   partBytes: 3_000,
+  /** The values of structured content in one part. A list of the items decodes all of them. */
+  partValues: 100,
   bodyBytes: 65_536,
   aheadMs: 366 * 86_400_000,
   /** A message that could not be sent within this time after its own fails. */

@@ -1,6 +1,13 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { RingsetError } from '@ringset/core/base'
-import { type Content, type Encoded, parseSession, type RecordChange } from '@ringset/core/protocol'
+import {
+  type Content,
+  type Encoded,
+  parseSession,
+  prices,
+  type RecordChange,
+  workOfDecoding
+} from '@ringset/core/protocol'
 import {
   contentOfParts,
   partsPrefix,
@@ -41,10 +48,11 @@ const partKey = (id: string, value: ScheduledRecord, index: number): string =>
 /** The routers refuse a write over either quota without saying which. */
 function explainQuota(error: unknown): never {
   if (!(error instanceof RingsetError) || error.code !== 'STORAGE_QUOTA_EXCEEDED') throw error
-  const { parts, partBytes, items } = scheduleLimits
+  const { parts, partBytes, partValues, items } = scheduleLimits
   const text =
     `a user can have ${parts} reminders and scheduled messages that wait or have failed ` +
-    `(each further ${partBytes} bytes count as one more): remove some with CancelScheduled. ` +
+    `(each further ${partBytes} bytes or ${partValues} values count as one more): ` +
+    'remove some with CancelScheduled. ' +
     `With those that have ended within a day, the limit is ${items}`
   throw new RingsetError(error.code, text, error.facts)
 }
@@ -109,7 +117,11 @@ export class ScheduleStore {
     { type, body }: Encoded
   ): Promise<boolean> {
     const text = body.toString('base64')
-    const parts = Math.max(Math.ceil(text.length / partLength), 1)
+    const values = workOfDecoding({ type, body }) / prices.value
+    // A content with many small values ends in empty parts, which only count for the quota.
+    const parts = Math.ceil(
+      Math.max(text.length / partLength, values / scheduleLimits.partValues, 1)
+    )
     const revision = randomBytes(6).toString('hex')
     const value = { ...fields, state: 'waiting', type, parts, revision } as const
     const changes = [

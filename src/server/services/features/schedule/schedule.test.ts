@@ -279,3 +279,14 @@ it('keeps the files of a message until a week after its time, or until its cance
   await world.schedule.cancel('ann', 'm')
   expect(await hoursLeft()).toBe(1)
 })
+
+it('a short content with many values takes several parts of the quota', async () => {
+  const world = new World()
+  const body = { text: 'a', fields: { list: Array.from({ length: 950 }, () => ({})) } }
+  await world.schedule.add('ann', 'a', { kind: 'message', session, body, atMs: world.nowMs })
+  const parts = [...world.memory.stored.keys()].filter(key =>
+    key.includes(keyIn(scheduleRecords.part, 'a/'))
+  )
+  expect(parts).toHaveLength(10)
+  expect(await world.schedule.list('ann')).toMatchObject([{ content: body }])
+})
