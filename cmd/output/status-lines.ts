@@ -12,7 +12,7 @@ import {
   type SinkView
 } from '@ringset/server/services/control'
 import { withProgram } from '../invocation.ts'
-import { figureLines, runningText } from './handlers/handler-lines.ts'
+import { busiestFigureLines, runningText } from './handlers/handler-lines.ts'
 import type { Picture, SetRates } from './rates.ts'
 import { bytesText, type Colour, clean, durationText, paint, tableLines } from './terminal.ts'
 import { columnsOf, wrapLines } from './wrap.ts'
@@ -44,7 +44,7 @@ export function statusLines(picture: Picture, withRates: boolean): string[] {
     ...(status.sinks.length > 0 ? ['', ...sinkLines(status.sinks)] : []),
     ...(status.relays ? ['', ...relayLines(status.relays)] : []),
     ...(status.handlers ? ['', ...handlerLines(status.handlers)] : []),
-    ...(status.handlerFigures ? ['', ...figureLines(status.handlerFigures)] : []),
+    ...(status.handlerFigures ? ['', ...busiestFigureLines(status.handlerFigures)] : []),
     '',
     ...nodeLines(picture, shown)
   ]

@@ -2,6 +2,7 @@ import type { HandlerFigureView, HandlerView } from '@ringset/server/services/co
 import { clean, paint, tableLines } from '../terminal.ts'
 
 const errorOutcomes = ['failed', 'timeout', 'lost', 'overloaded', 'unavailable']
+const busiestRows = 30
 
 /** The handlers that an instance runs now, and how many it may run. */
 export const runningText = ({ pending, concurrency }: HandlerView): string =>
@@ -29,6 +30,15 @@ export function figureLines(
     ]
   })
   return tableLines([...head, 'errors', 'p50', 'p99'], rows)
+}
+
+/** Like `figureLines`, but omits the handlers with the fewest requests from a long table. */
+export function busiestFigureLines(figures: readonly HandlerFigureView[]): string[] {
+  const ranked = figures.toSorted((a, b) => b.perSecond - a.perSecond || b.instances - a.instances)
+  const shown = new Set(ranked.slice(0, busiestRows))
+  const omitted = figures.length - shown.size
+  const lines = figureLines(figures.filter(row => shown.has(row)))
+  return omitted === 0 ? lines : [...lines, `and ${omitted} more: \`ringset grey list\` shows all`]
 }
 
 function errorsText({ outcomes }: HandlerFigureView): string {

@@ -44,6 +44,7 @@ export const limitTable = {
   delivery: perSecond('the work for events to a user by HTTP and MQTT', 2_000, workSetting),
   handlerWork: perSecond('the requests of a user to handlers', 2_000, workSetting),
   handlerBytes: perSecond('the bytes that a user sends to handlers', 2_000, workSetting),
+  handlerStarts: perSecond('the new instances of handlers with one API key', 96_000),
   keyCalls: perSecond('the calls of an API key', 2_000, 'api.callsPerSecond'),
   keyWork: perSecond('the unread answers of an API key', 2_000),
   userCalls: perSecond('the calls of a user or a bot to the server API', 2_000),

@@ -84,6 +84,11 @@ export class HandlerFigures {
     return series
   }
 
+  /** Creates the series before its first request, unless that would displace another one. */
+  prepare(labels: StableVersion, nowMs: number): void {
+    if (this.#series.size < seriesMax) this.of(labels, nowMs)
+  }
+
   #removeOldest(): void {
     const oldest = this.all().reduce((a, b) => (b.usedAtMs < a.usedAtMs ? b : a))
     this.#series.delete(idOf(oldest.labels))

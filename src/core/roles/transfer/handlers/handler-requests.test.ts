@@ -82,6 +82,24 @@ it('the instances of one key have a limit of handlers, which leaves room for oth
   expect(h.offer(18, { key: 'b', names })).toBe('ok')
 })
 
+it('a key whose instances change all the time is slowed, and displaces no figures', () => {
+  const h = new Harness()
+  h.keys({ name: 'a', scopes: ['handlers'] }, { name: 'b', scopes: ['handlers'] })
+  expect(h.offer(1, { key: 'b' })).toBe('ok')
+  const replace = (instanceId: number): string => {
+    const names = Array.from({ length: 256 }, (_, i) => `n${instanceId}-${i}`)
+    return h.offer(2, { key: 'a', instanceId, names })
+  }
+  const answers = Array.from({ length: 60 }, (_, i) => replace(10 + i))
+  expect(answers).toEqual([...Array(48).fill('ok'), ...Array(12).fill('RATE_LIMITED')])
+  expect(h.offer(3, { key: 'b' })).toBe('ok')
+  expect(h.transfer.handlers.figures.has({ tenant: '', name: 'orders.get', version: '' })).toBe(
+    true
+  )
+  h.pass(1_000)
+  expect(replace(100)).toBe('ok')
+})
+
 it.for([['tokens'], ['handlers:bank']])('an instance ends when its key has only %s', scopes => {
   const h = new Harness()
   h.keys({ name: 'a', scopes: ['handlers'] })

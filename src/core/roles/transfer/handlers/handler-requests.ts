@@ -205,7 +205,7 @@ export class HandlerRequests implements Ticking {
   #admitted({ tenant, names, version }: HandlerInstance): void {
     for (const name of names) {
       for (const one of [version, ''])
-        this.figures.of({ tenant, name, version: one }, this.#env.nowMs())
+        this.figures.prepare({ tenant, name, version: one }, this.#env.nowMs())
     }
   }
 

@@ -1,5 +1,6 @@
 import { getOrInsert } from '#base/collections/lookup.ts'
 import { RingsetError } from '#base/errors.ts'
+import { Limiter } from '#limits/limiter.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { isHandlerName } from '#protocol/handlers/handler-kinds.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
@@ -15,6 +16,12 @@ import { StableWatch } from './stable-watch.ts'
 const instancesPerKey = 256
 /** The limit of the handlers of these instances together. The status of the node lists them all. */
 const handlersPerKey = 4_096
+/**
+ * Each new instance makes the gateway index all pools again. The burst of this limit suffices for
+ * the return of all instances of a key.
+ */
+const startsPerSecond = 4
+const handlersPerStart = 32
 /** Above this number of users, the gateway forgets which instances do not know them. */
 const placesMax = 100_000
 /** The stable versions are checked at this interval, and after each change. */
@@ -36,6 +43,7 @@ export class Instances {
   readonly stable: StableWatch
   readonly #env: RoleEnv
   readonly #ports: InstancePorts
+  readonly #starts: Limiter
   readonly #byEndpoint = new Map<EndpointId, HandlerInstance>()
   #pools = new Map<string, Pool>()
   #isIndexed = true
@@ -47,6 +55,7 @@ export class Instances {
   constructor(env: RoleEnv, ports: InstancePorts) {
     this.#env = env
     this.#ports = ports
+    this.#starts = new Limiter('handlerStarts', env, startsPerSecond)
     this.stable = new StableWatch(env)
   }
 
@@ -88,19 +97,9 @@ export class Instances {
     const ofKey = this.all().filter(other => other.key?.hash === key?.hash)
     // An instance that has connected again has another endpoint.
     const earlier = ofKey.find(({ instanceId }) => instanceId === offer.instanceId)
-    if (earlier === undefined && ofKey.length >= instancesPerKey) {
-      return new RingsetError('OVERLOADED', `${instancesPerKey} instances have this key`)
-    }
-    const names = ofKey.reduce(
-      (sum, other) => sum + (other === earlier ? 0 : other.names.length),
-      0
-    )
-    if (key !== undefined && names + offer.names.length > handlersPerKey) {
-      return new RingsetError(
-        'OVERLOADED',
-        `the instances of a key can have ${handlersPerKey} handlers together`
-      )
-    }
+    const others = ofKey.filter(other => other !== earlier)
+    const refusal = this.#overLimit(key, others, offer.names.length)
+    if (refusal !== undefined) return refusal
     const admission = { endpoint, key, tenant: key?.tenant ?? tenant, nowMs }
     const instance = new HandlerInstance(offer, admission)
     this.#byEndpoint.set(endpoint, instance)
@@ -108,6 +107,26 @@ export class Instances {
     this.#ports.onAdmitted(instance)
     if (earlier !== undefined) this.remove(earlier.endpoint)
     return instance
+  }
+
+  /** Charges the key for a new instance, or returns the limit that the instance would exceed. */
+  #overLimit(
+    key: ApiKey | undefined,
+    others: readonly HandlerInstance[],
+    handlers: number
+  ): RingsetError | undefined {
+    if (others.length >= instancesPerKey) {
+      return new RingsetError('OVERLOADED', `${instancesPerKey} instances have this key`)
+    }
+    if (key === undefined) return undefined
+    if (others.reduce((sum, { names }) => sum + names.length, handlers) > handlersPerKey) {
+      const text = `the instances of a key can have ${handlersPerKey} handlers together`
+      return new RingsetError('OVERLOADED', text)
+    }
+    const account = this.#starts.of(`${key.name}\n${key.hash}`)
+    if (account.debtMs > 0) return account.refuse(account.debtMs)
+    account.charge(Math.max(handlers / handlersPerStart, 1))
+    return undefined
   }
 
   /** The link has checked that only an operator offers without a key. */
