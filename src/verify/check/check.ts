@@ -196,6 +196,7 @@ class HistoryChecker {
       case 'expiry': {
         const { session, msgid, first } = readExpiry(this.#ok(line), number)
         this.#messages.session(session).expired(msgid, first)
+        this.#readStates.expired(session)
         break
       }
       case 'member':

@@ -54,6 +54,13 @@ describe('the check of read states', () => {
     expect(failed(...first, ...settled)).toEqual([])
   })
 
+  it('expects an expiry in a settled list only if it came before the list', () => {
+    const value = { session, msgid: 5, first: 1 }
+    const expiry = { process: 'a/d', type: 'ok', f: 'expiry', key: session, value } as const
+    expect(failed(...first, ...settled, expiry)).toEqual([])
+    expect(failed(...first, expiry, ...settled)).toEqual(['read-state'])
+  })
+
   it.each<[string, Lines]>([
     ['a cursor that moves back', [...read(3, { readTo: 3, unread: 1 }), ...first]],
     ['a cursor without a request', read(1, { readTo: 2, unread: 2 })],

@@ -38,6 +38,8 @@ export class ReadStates {
   readonly #asked = new Map<string, Map<string, number>>()
   readonly #answers: Answered[] = []
   readonly #settled: Answered[] = []
+  /** The sessions with an expiry since the first settled list began; undefined before that. */
+  #lateExpiries: Set<string> | undefined
 
   constructor(messages: Messages) {
     this.#messages = messages
@@ -51,7 +53,13 @@ export class ReadStates {
   }
 
   invokedList(uid: string, request: ListRequest): StateRead {
+    if (request.settled) this.#lateExpiries ??= new Set()
     return { uid, request, known: new Map(this.#knownOf(uid)) }
+  }
+
+  /** A set announces an expiry when it chooses to, also after all clients have become idle. */
+  expired(session: string): void {
+    this.#lateExpiries?.add(session)
   }
 
   endedRead(read: StateRead, state: ReadState, line: number): void {
@@ -145,6 +153,7 @@ export class ReadStates {
   /** When all sets have settled, both members see the same, and everything. */
   #checkSettled({ uid, state, line }: Answered): void {
     const { session, latest, peerReadTo } = state
+    if (this.#lateExpiries?.has(session)) return
     const messages = this.#messages.session(session)
     const { newest } = messages
     if (latest < newest) this.#bad(uid, state, line, `ends at ${latest} instead of ${newest}`)
