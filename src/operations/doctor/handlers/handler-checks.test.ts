@@ -7,8 +7,10 @@ it('examines many handlers in linear time, and reports a bounded number', () => 
   const stableVersions = Array.from({ length: 40_000 }, (_, i) => {
     return { tenant: 'acme', name: `orders.n${i}`, version: '1' }
   })
+  stableVersions.push({ tenant: 'beta', name: 'other', version: '1' })
   const sample = { atMs: 0, nodes: [], table: { stableVersions } } as unknown as ClusterSample
   const problems = handlerProblems(sample)
   expect(problems).toHaveLength(100)
   expect(problems[0]).toMatchObject({ kind: 'gone', subject: 'orders.n0 of acme' })
+  expect(problems.at(-1)).toMatchObject({ subject: 'other of beta' })
 })

@@ -1,4 +1,4 @@
-import { counted, getOrInsert } from '@ringset/core/base'
+import { counted, getOrInsert, Tally } from '@ringset/core/base'
 import type { HandlerOutcome } from '@ringset/core/protocol'
 import {
   type ClusterSample,
@@ -51,7 +51,7 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
   const subjectOf = ({ name, tenant }: HandlerFigureView) => name + (tenant && ` of ${tenant}`)
   const bySubject = new Map<string, HandlerFigureView[]>()
   for (const row of all) getOrInsert(bySubject, subjectOf(row), () => []).push(row)
-  const problems = [...bySubject].flatMap(([subject, rows]): HandlerProblem[] => {
+  const problemsOf = (subject: string, rows: HandlerFigureView[]): HandlerProblem[] => {
     const unserved = sum(rows, ['unavailable'])
     if (rows.every(({ instances }) => instances === 0)) {
       // A service that runs has only dropped this name, unless its users still call it.
@@ -70,8 +70,17 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
         return impairment('failing', `${subject} ${row.version}`.trim(), [row], failures, what)
       })
     ]
-  })
-  return problems.sort((a, b) => +b.hasErrors - +a.hasErrors).slice(0, problemsMax)
+  }
+  const problems = [...bySubject].flatMap(([subject, rows]) =>
+    problemsOf(subject, rows).map(problem => ({ ...problem, tenant: rows[0]!.tenant }))
+  )
+  // The tenants take turns, so that the problems of one do not hide those of another.
+  const counts = new Tally()
+  const ranked = problems
+    .sort((a, b) => +b.hasErrors - +a.hasErrors)
+    .map(({ tenant, ...problem }) => ({ problem, turn: counts.add(tenant, 1) }))
+  const shown = new Set(ranked.toSorted((a, b) => a.turn - b.turn).slice(0, problemsMax))
+  return ranked.flatMap(one => (shown.has(one) ? one.problem : []))
 }
 
 function impairment(

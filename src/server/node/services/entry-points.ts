@@ -1,7 +1,7 @@
 import { version } from '@ringset/core/base'
 import { arbiterEndpoint } from '@ringset/core/protocol'
 import { callRecords, importRecords, scheduleRecords } from '@ringset/core/protocol/records'
-import type { TableView } from '@ringset/core/protocol/table'
+import { type TableView, tenantOf } from '@ringset/core/protocol/table'
 import type { AllowedPages } from '@ringset/net/clients'
 import { shareDescriptors } from '#config/descriptors.ts'
 import { listenHostOf } from '#config/node-ports.ts'
@@ -172,6 +172,7 @@ export class EntryPoints {
       log,
       tasks,
       setIds: () => setsWithRecords(keeper.view()),
+      tenantOf: owner => tenantOf(owner, keeper.view().table?.tenants ?? [])?.id ?? '',
       findDue: (setId, after) => routes.callSet(setId, 'RECORDS_DUE', { after })
     })
     this.#servers.push({ close: async () => stop() })

@@ -1,4 +1,5 @@
 import { Buckets } from '#base/collections/buckets.ts'
+import { Tally } from '#base/collections/tally.ts'
 import { type HandlerOutcome, handlerOutcomes } from '#protocol/handlers/handler-outcomes.ts'
 import type { StableVersion } from '#protocol/table/table.ts'
 import { poolIdOf } from '#protocol/table/table-rules.ts'
@@ -10,6 +11,8 @@ const recent = { periodMs: 10_000, periods: 3 } as const
  * used one is dropped.
  */
 const seriesMax = 2_000
+/** The same for one tenant, so that it cannot displace the series of the others. */
+const seriesPerTenant = 768
 
 /** Requests by their outcomes, and the latency of those that a handler has got. */
 export class Counts {
@@ -62,6 +65,7 @@ export class Series {
 /** The figures of a gateway. They do not depend on the connections of instances. */
 export class HandlerFigures {
   readonly #series = new Map<string, Series>()
+  readonly #ofTenants = new Tally()
 
   all(): Series[] {
     return [...this.#series.values()]
@@ -76,7 +80,10 @@ export class HandlerFigures {
     const labels = { tenant, name, version }
     let series = this.#series.get(idOf(labels))
     if (series === undefined) {
-      if (this.#series.size >= seriesMax) this.#removeOldest()
+      if (this.#isTenantFull(tenant)) {
+        this.#removeOldest(this.all().filter(other => other.labels.tenant === tenant))
+      } else if (this.#series.size >= seriesMax) this.#removeOldest(this.all())
+      this.#ofTenants.add(tenant, 1)
       series = new Series(labels, nowMs)
       this.#series.set(idOf(labels), series)
     }
@@ -86,12 +93,17 @@ export class HandlerFigures {
 
   /** Creates the series before its first request, unless that would displace another one. */
   prepare(labels: StableVersion, nowMs: number): void {
-    if (this.#series.size < seriesMax) this.of(labels, nowMs)
+    if (this.#series.size < seriesMax && !this.#isTenantFull(labels.tenant)) this.of(labels, nowMs)
   }
 
-  #removeOldest(): void {
-    const oldest = this.all().reduce((a, b) => (b.usedAtMs < a.usedAtMs ? b : a))
-    this.#series.delete(idOf(oldest.labels))
+  #isTenantFull(tenant: string): boolean {
+    return tenant !== '' && this.#ofTenants.get(tenant) >= seriesPerTenant
+  }
+
+  #removeOldest(candidates: readonly Series[]): void {
+    const { labels } = candidates.reduce((a, b) => (b.usedAtMs < a.usedAtMs ? b : a))
+    this.#series.delete(idOf(labels))
+    this.#ofTenants.add(labels.tenant, -1)
   }
 }
 

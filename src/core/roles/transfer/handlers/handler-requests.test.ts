@@ -100,6 +100,20 @@ it('a key whose instances change all the time is slowed, and displaces no figure
   expect(replace(100)).toBe('ok')
 })
 
+it('a tenant has a limit of handlers and of their series, whatever keys it has', () => {
+  const h = new Harness()
+  h.keys(...['a', 'b'].map(name => ({ name, scopes: ['handlers'], tenant: 'acme' })))
+  const names = Array.from({ length: 256 }, (_, i) => `orders.n${i}`)
+  const offer = (id: number, key: string, version: string) => h.offer(id, { key, names, version })
+  expect([offer(1, 'a', '1'), offer(2, 'a', '2'), offer(3, 'b', '2')]).toEqual(Array(3).fill('ok'))
+  expect(offer(4, 'b', '3')).toBe('OVERLOADED')
+  h.transfer.handlers.instances.remove('client/1')
+  expect(offer(4, 'b', '3')).toBe('ok')
+  const { figures } = h.transfer.handlers
+  figures.of({ tenant: 'acme', name: 'orders.n0', version: '3' }, h.env.nowMs())
+  expect(figures.all()).toHaveLength(768)
+})
+
 it.for([['tokens'], ['handlers:bank']])('an instance ends when its key has only %s', scopes => {
   const h = new Harness()
   h.keys({ name: 'a', scopes: ['handlers'] })

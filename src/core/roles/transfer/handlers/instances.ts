@@ -17,6 +17,11 @@ const instancesPerKey = 256
 /** The limit of the handlers of these instances together. The status of the node lists them all. */
 const handlersPerKey = 4_096
 /**
+ * The limit of the different pairs of a handler and a version in one tenant. Each pair has about 30
+ * series of metrics, which a node formats in one turn.
+ */
+const versionsPerTenant = 512
+/**
  * Each new instance makes the gateway index all pools again. The burst of this limit suffices for
  * the return of all instances of a key.
  */
@@ -98,7 +103,7 @@ export class Instances {
     // An instance that has connected again has another endpoint.
     const earlier = ofKey.find(({ instanceId }) => instanceId === offer.instanceId)
     const others = ofKey.filter(other => other !== earlier)
-    const refusal = this.#overLimit(key, others, offer.names.length)
+    const refusal = this.#overLimit(key, others, offer)
     if (refusal !== undefined) return refusal
     const admission = { endpoint, key, tenant: key?.tenant ?? tenant, nowMs }
     const instance = new HandlerInstance(offer, admission)
@@ -113,8 +118,9 @@ export class Instances {
   #overLimit(
     key: ApiKey | undefined,
     others: readonly HandlerInstance[],
-    handlers: number
+    offer: PayloadOf<'OFFER'>
   ): RingsetError | undefined {
+    const handlers = offer.names.length
     if (others.length >= instancesPerKey) {
       return new RingsetError('OVERLOADED', `${instancesPerKey} instances have this key`)
     }
@@ -126,7 +132,12 @@ export class Instances {
     const account = this.#starts.of(`${key.name}\n${key.hash}`)
     if (account.debtMs > 0) return account.refuse(account.debtMs)
     account.charge(Math.max(handlers / handlersPerStart, 1))
-    return undefined
+    if (key.tenant === '') return undefined
+    const ofTenant = [offer, ...this.all().filter(({ tenant }) => tenant === key.tenant)]
+    const pairs = ofTenant.flatMap(({ names, version }) => names.map(name => `${name} ${version}`))
+    if (new Set(pairs).size <= versionsPerTenant) return undefined
+    const text = `a tenant can run ${versionsPerTenant} handlers, counted once for each version`
+    return new RingsetError('OVERLOADED', text)
   }
 
   /** The link has checked that only an operator offers without a key. */

@@ -195,7 +195,9 @@ it('tasks that hang do not delay those of another collection, and are aborted', 
   for (let i = 0; i < 20; i++) await slow.put('ann', `${i}`, i, { dueAtMs: 1 })
   const due = () => [...stored.values()].filter(({ dueAtMs }) => dueAtMs <= Date.now())
   const findDue = async () => ({ records: due(), next: '' })
-  onTestFinished(records.start({ log: silentLog, setIds: () => ['s1'], findDue }))
+  onTestFinished(
+    records.start({ log: silentLog, setIds: () => ['s1'], tenantOf: () => '', findDue })
+  )
   await vi.advanceTimersByTimeAsync(duePollMs)
   await quick.put('ann', '', 0, { dueAtMs: 1 })
   await vi.advanceTimersByTimeAsync(duePollMs)

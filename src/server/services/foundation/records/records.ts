@@ -21,6 +21,8 @@ export interface DueSource {
   /** If set, this process runs only the tasks of these collections. */
   readonly tasks?: readonly string[] | undefined
   setIds(): readonly string[]
+  /** The id of the tenant of an owner; empty if it has none. */
+  tenantOf(owner: string): string
   findDue(setId: string, after: string): Promise<PayloadOf<'RECORDS_DUE_OK'>>
 }
 
@@ -119,7 +121,7 @@ export class Records {
   /** Handles the due records of all sets, until the returned function is called. */
   start(source: DueSource): () => void {
     const failures = new FailureLog(source.log, 'task_failed')
-    const lanes = new TaskLanes()
+    const lanes = new TaskLanes(owner => source.tenantOf(owner))
     /** For each set, the number of polls to skip. */
     const pauses = new Map<string, number>()
     let isStopped = false

@@ -1,37 +1,54 @@
-import { FairQueue } from '@ringset/core/base'
+import { FairQueue, getOrInsert } from '@ringset/core/base'
 
 /** Tasks of one lane that run at once. */
 const dueConcurrency = 8
-/** Running and waiting tasks of one lane. Further ones stay due, and are found again. */
+/**
+ * Running and waiting tasks of one tenant in one lane. Further ones stay due, and are found again.
+ */
 const laneTasksMax = 2_000
 
-interface Lane {
+/** The tasks of one tenant in a lane. */
+interface Share {
   /** Of the running and the waiting tasks. */
   readonly ids: Set<string>
-  /** The owners take turns, so that many tasks of one owner do not delay those of the others. */
   readonly waiting: FairQueue<() => Promise<void>>
+}
+
+interface Lane {
+  readonly shares: Map<string, Share>
+  /** Has one item for each waiting task. */
+  readonly turns: FairQueue<Share>
   readonly workers: Set<Promise<void>>
 }
 
-/** Runs tasks in independent queues, so that slow tasks delay only those of their own kind. */
+const newShare = (): Share => ({ ids: new Set(), waiting: new FairQueue(1) })
+const newLane = (): Lane => ({ shares: new Map(), turns: new FairQueue(1), workers: new Set() })
+
+/**
+ * Runs tasks in independent queues, so that slow tasks delay only those of their own kind. In a
+ * queue the tenants take turns, and so do the owners within a tenant.
+ */
 export class TaskLanes {
   readonly #lanes = new Map<string, Lane>()
+  readonly #tenantOf: (owner: string) => string
+
+  constructor(tenantOf = (_owner: string): string => '') {
+    this.#tenantOf = tenantOf
+  }
 
   /** Has no effect if the lane has this id, or is full. @param task never rejects. */
   add(name: string, owner: string, id: string, task: () => Promise<void>): void {
-    const lane: Lane = this.#lanes.get(name) ?? {
-      ids: new Set(),
-      waiting: new FairQueue(1),
-      workers: new Set()
-    }
-    const { ids, waiting, workers } = lane
-    this.#lanes.set(name, lane)
+    const { shares, turns, workers } = getOrInsert(this.#lanes, name, newLane)
+    const tenant = this.#tenantOf(owner)
+    const share = getOrInsert(shares, tenant, newShare)
+    const { ids, waiting } = share
     if (ids.has(id) || ids.size >= laneTasksMax) return
     ids.add(id)
     waiting.add(owner, () => task().finally(() => ids.delete(id)), 1)
+    turns.add(tenant, share, 1)
     if (workers.size === dueConcurrency) return
     const work = async (): Promise<void> => {
-      while (waiting.size > 0) await waiting.take()!()
+      while (turns.size > 0) await turns.take()!.waiting.take()!()
       workers.delete(worker)
     }
     const worker = work()
