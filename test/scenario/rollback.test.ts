@@ -1,3 +1,5 @@
+import { encodeValue, keyIn, scheduleRecords } from '@ringset/core/protocol/records'
+import type { RouteClient } from '@ringset/core/roles/route'
 import type { SimVerdict, Swarm } from '@ringset/verify/sim'
 import { describe, expect, it } from 'vitest'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'
@@ -76,4 +78,42 @@ it('a healthy set starts and serves while all its witnesses are down (I-5)', () 
   mustPass(verdict)
   expect(verdict.counts.set_serves_unchecked).toBeGreaterThan(0)
   expect(acks[1]).toBeGreaterThan(acks[0]!)
+})
+
+it('a set that has started without the arbiters holds scheduled messages until they answer', () => {
+  const due: (number | undefined)[] = []
+  const verdict = play({ seed: 1, seconds: 14, world: { sets: 1, permits: true } }, world => {
+    const { kernel } = world
+    const route = () => (world.scheduler as unknown as { route: RouteClient }).route
+    const content = { value: encodeValue({}), dueAtMs: 1, isTask: true }
+    const changes = [{ key: keyIn(scheduleRecords.item, 'a'), version: 0, content }]
+    const deadlineMs = 1_000
+    kernel.schedule(2_000, () => {
+      const write = { owner: 'ann', id: 1, changes }
+      route().request({ key: 'ann' }, 'RECORDS_WRITE', write, { deadlineMs, onDone() {} })
+    })
+    const groups = ['s1', arbiterGroup].map(group => nodesOf(world, group))
+    kernel.schedule(3_000, () => {
+      for (const node of groups.flat()) node.crash('powerLoss', 0)
+    })
+    for (const [i, atMs] of [3_500, 10_000].entries()) {
+      kernel.schedule(atMs, () => {
+        for (const node of groups[i]!) node.start()
+      })
+    }
+    const ask = (): void =>
+      void route().request(
+        { setId: 's1' },
+        'RECORDS_DUE',
+        { after: '' },
+        {
+          deadlineMs,
+          onDone: result =>
+            due.push('payload' in result ? result.payload.records.length : undefined)
+        }
+      )
+    for (const atMs of [2_500, 9_000, 13_500]) kernel.schedule(atMs, ask)
+  })
+  mustPass(verdict)
+  expect(due).toEqual([1, 0, 1])
 })

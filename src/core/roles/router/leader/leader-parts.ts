@@ -164,7 +164,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     policies: new SlotPolicies(shared),
     expiry: new Expiry(shared, groups),
     archiveWatch: new ArchiveWatch(parts, proposals),
-    records: new RecordRequests(shared),
+    records: new RecordRequests(shared, fencing.fence),
     rooms: new RoomHome(shared),
     notifier,
     events: new EventSource(shared),

@@ -130,6 +130,13 @@ export class Fence {
     return !this.#otherSets().includes(setId)
   }
 
+  /** Whether the set has served since a start, and the arbiters have not confirmed its log. */
+  get mayBeOutdated(): boolean {
+    const { machine, rows } = this.#ports.parts
+    if (this.#ofArbiters.hasAnswered) return false
+    return this.#hasGivenUp || machine.history.isUnchecked(rows)
+  }
+
   /** Takes WITNESS_OK of an arbiter. Each answer is checked, not only the first one of a term. */
   onArbiterAnswer(from: EndpointId, answer: Packet<'WITNESS_OK'>): void {
     if (!isFrom(from, 'arbiter') || !this.#branchStart.isWitnessed) return

@@ -12,6 +12,7 @@ import {
 import { quotaOf } from '#protocol/records/collections.ts'
 import { keyIn } from '#protocol/records/declaration.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
+import { scheduleRecords } from '#protocol/records/schedule-records.ts'
 import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { isDrainedService } from '#protocol/table/zones.ts'
 import type { RowPage } from '#raft/replica/store.ts'
@@ -24,6 +25,7 @@ import {
   slotRowName,
   sortable
 } from '../../state/rows/row-keys.ts'
+import type { Fence } from '../fence/fence.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import { checkRecordNames } from './record-reads.ts'
 
@@ -51,11 +53,13 @@ const followUpMs = 600_000
 /** Answers RECORDS_WRITE and RECORDS_DUE. */
 export class RecordRequests {
   readonly #ports: SharedPorts
+  readonly #fence: Pick<Fence, 'mayBeOutdated'>
   /** No record is due before this time, so the index need not be read. */
   #earliestMs = 0
 
-  constructor(ports: SharedPorts) {
+  constructor(ports: SharedPorts, fence: Pick<Fence, 'mayBeOutdated'>) {
     this.#ports = ports
+    this.#fence = fence
   }
 
   onLeadership(): void {
@@ -149,6 +153,10 @@ export class RecordRequests {
       if (isDrainedService(parts.env.table().table, from)) {
         const overdueAtMs = parts.env.wallMs() - drainedWaitMs
         due.records = due.records.filter(({ dueAtMs }) => dueAtMs <= overdueAtMs)
+      }
+      // An outdated set has the messages that were sent or cancelled after its state.
+      if (this.#fence.mayBeOutdated) {
+        due.records = due.records.filter(({ key }) => !key.startsWith(keyIn(scheduleRecords.item)))
       }
       replies.ok(from, request, 'RECORDS_DUE_OK', due)
     })
