@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { type SessionStore, StoredSession } from '../../foundation/devices/stored-session.ts'
-import { confirm, resume, revisionOf } from './confirmations.ts'
-import type { Position } from './position.ts'
+import { confirm, resume, revisionOf, skipSeen } from './confirmations.ts'
+import { claimedTimeMs, encodePosition, type Position } from './position.ts'
 
 const original = 1
 const restored = { clusterId: 2, restoredEra: 1, serverTimeMs: 9_000 }
@@ -37,4 +37,14 @@ it('a restored session skips what a client that is further may have processed', 
   const stored = backedUp()
   expect(resume(stored, positionAt(further, 3), restored)).toBe(false)
   expect([stored.cursorOf(session), stored.history.skipToMs]).toEqual([1, 5_000])
+})
+
+it('a new session skips what the client has got from a session that is lost', () => {
+  const kept = backedUp()
+  const seenMs = claimedTimeMs(encodePosition('lost', positionAt(kept, 2)))
+  const place = { uid: 'a', deviceId: 'http-x', seconds: 60 }
+  const fresh = new StoredSession({} as SessionStore, place, undefined)
+  for (const stored of [fresh, kept]) skipSeen(stored, seenMs, restored)
+  expect([fresh.history.skipToMs, kept.history.skipToMs]).toEqual([5_000, undefined])
+  expect(['a.b', 'MQ.b'].map(claimedTimeMs)).toEqual([0, 0])
 })

@@ -75,6 +75,16 @@ export function resume(
   return false
 }
 
+/**
+ * For a new session whose client has a position, because the former session was lost with its set.
+ * A recovery lists conversations late, and the new session would return those from their start.
+ * @param seenMs the time of the mark of that position.
+ */
+export function skipSeen(stored: StoredSession, seenMs: number, cluster: ConnectedCluster): void {
+  if (stored.isResumed || seenMs === 0) return
+  stored.setHistory({ skipToMs: Math.min(seenMs, cluster.serverTimeMs) })
+}
+
 function revisionAfter({ basis, cursors }: Position): Revision {
   const before = basis?.revision ?? firstRevision
   if (cursors.size === 0) return before

@@ -79,5 +79,15 @@ export function decodePosition(secret: string, given: string): Position | undefi
   }
 }
 
+/** The time of the mark that a position claims, without a check of its signature; 0 for none. */
+export function claimedTimeMs(given: string): number {
+  try {
+    const [, , , , , mark] = JSON.parse(Buffer.from(given.split('.')[0]!, 'base64url').toString())
+    return markOf(mark)?.atMs ?? 0
+  } catch {
+    return 0
+  }
+}
+
 const macOf = (secret: string, text: string): string =>
   createHmac('sha256', secret).update(text).digest('base64url').slice(0, 22)

@@ -30,7 +30,7 @@ import {
   type StoredSession
 } from '../../foundation/devices/stored-session.ts'
 import { WaitingMessages } from '../../foundation/devices/waiting-messages.ts'
-import { confirm, type Presented, resume, revisionOf } from './confirmations.ts'
+import { confirm, type Presented, resume, revisionOf, skipSeen } from './confirmations.ts'
 import { DeviceStates } from './device-states.ts'
 import { eventAt, eventOf, type SyncEvent } from './events.ts'
 import { linkGateway } from './gateway-link.ts'
@@ -51,6 +51,8 @@ export interface DeviceParts {
   readonly deviceId: string
   readonly stored: StoredSession
   readonly presented: Presented
+  /** See `skipSeen`. */
+  readonly seenMs: number
   readonly wishes: Wishes
   readonly poller: string | undefined
   /** The token or the key of the call that has opened the device. */
@@ -413,6 +415,7 @@ export class SyncDevice {
       return
     }
     this.#clusterId = cluster.clusterId
+    skipSeen(stored, this.#parts.seenMs, cluster)
     if (!resume(stored, presented, cluster)) this.#reset = 'due'
     else if (typeof presented !== 'string') this.#states?.resume(presented.states)
     if (typeof presented !== 'string') {

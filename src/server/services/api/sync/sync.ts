@@ -9,7 +9,7 @@ import {
 } from '../../foundation/devices/stored-session.ts'
 import type { EventStream } from './event-stream.ts'
 import type { SyncEvent } from './events.ts'
-import { checkPosition, decodePosition } from './position.ts'
+import { checkPosition, claimedTimeMs, decodePosition } from './position.ts'
 import { SyncDevice, takenOver } from './sync-device.ts'
 import type { Wishes } from './wishes.ts'
 
@@ -258,6 +258,7 @@ export class SyncDevices {
       wishes,
       presented:
         since === undefined ? 'nothing' : (decodePosition(stored.secret, since) ?? 'unknown'),
+      seenMs: since === undefined ? 0 : claimedTimeMs(since),
       secret,
       issue: call.key?.issue,
       onChange: () => client.turn?.wake(),
