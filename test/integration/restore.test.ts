@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { p2pSession } from '@ringset/core/protocol'
@@ -9,6 +9,7 @@ import { dataFolder } from '@ringset/server/config'
 import { expect, it, onTestFinished } from 'vitest'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { launchBrowser } from '../support/browser.ts'
+import { post } from '../support/entry-harness.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
@@ -91,6 +92,48 @@ it('a backup during slot moves has every acknowledged message for all members', 
     expect(received[i]!.get('group/team')).toEqual(received[0]!.get('group/team'))
   }
   expect(received[0]!.get('group/team')!.length).toBeGreaterThan(before.reduce((a, b) => a + b))
+})
+
+it('a sign-in counts in a restored cluster, but one of that cluster not in the original', async () => {
+  const layout = async () => {
+    const [config, [httpPort]] = await Promise.all([
+      layoutConfig({ layout: 'single' }),
+      freePorts(1)
+    ])
+    config.nodes[0]!.roles.push({ role: 'entry', id: 'e1', httpPort: httpPort! })
+    const call = async (path: string, body: object, token = '') =>
+      (
+        await post(`http://127.0.0.1:${httpPort}/v1/${path}`, body, {
+          authorization: `Bearer ${token}`
+        })
+      ).body
+    return { config: { ...config, entry: { signIn: 'demo' } } as const, call }
+  }
+  const [first, second] = [await layout(), await layout()]
+  const original = await TestCluster.start(first.config)
+  onTestFinished(() => original.close())
+  const [backupDirectory, dataDirectory] = [temporaryFolder(), temporaryFolder()]
+  await createBackup(original.cluster.control, backupDirectory)
+  const configFile = join(temporaryFolder(), 'trial.yaml')
+  writeFileSync(configFile, JSON.stringify(second.config))
+  const secretsDirectory = original.directory
+  await restoreBackup({ backupDirectory, configFile, dataDirectory, secretsDirectory })
+  const trial = await TestCluster.startIn(dataDirectory, configFile)
+  onTestFinished(() => trial.close())
+
+  const codesOf = async (issuer: typeof first, { call }: typeof first) => {
+    const { token, renewal } = await issuer.call('login', { user: 'ann' })
+    const answers = [await call('profiles', { uids: [] }, token), await call('token', { renewal })]
+    return answers.map(({ code }) => code)
+  }
+  expect(await codesOf(first, second)).toEqual([undefined, undefined])
+  expect(await codesOf(second, second)).toEqual([undefined, undefined])
+  expect(await codesOf(second, first)).toEqual(['TOKEN_EXPIRED', 'TOKEN_EXPIRED'])
+  const { token } = await trial.cluster.control.api.issueToken({ uid: 'ann' })
+  await expect(original.client('ann', { token }).connect()).rejects.toMatchObject({
+    code: 'TOKEN_EXPIRED'
+  })
+  await trial.client('ann', { token }).connect()
 })
 
 it('an open chat page continues in the restored cluster without a reload', async () => {

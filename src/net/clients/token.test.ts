@@ -53,6 +53,19 @@ describe('connect tokens', () => {
     }
   )
 
+  it.each([undefined, 'oidc'])('of origin %s that name a cluster need its family', origin => {
+    const token = createToken(secret, 'ann', 5_000, 0, origin, 'restored')
+    const inFamily = (...family: string[]) => verifyToken([secret], token, 0, family)
+    const claim = { uid: 'ann', issuedAtMs: 0, expiresAtMs: 5_000, origin }
+    expect(inFamily('original', 'restored')).toEqual(claim)
+    expect(inFamily('original', 'restored', 'later')).toEqual(claim)
+    expect([inFamily('original'), inFamily('original', 'other'), inFamily()]).toEqual([
+      'TOKEN_EXPIRED',
+      'TOKEN_EXPIRED',
+      'NO_TABLE'
+    ])
+  })
+
   it.each(['=', ' ', '\n', '.'])('are rejected with %j after them', end => {
     expect(verifyToken([secret], createToken(secret, 'ann', 5_000, 0) + end, 0)).toBe('BAD_TOKEN')
   })

@@ -4,13 +4,21 @@ import { checkUid, readUid, tokenLayout } from '@ringset/core/protocol'
 
 /** `rs2.<uid>.<issued>.<expiry>.<origin>.<mac>`. */
 const originLayout = 'rs2'
+/** `rs3.<uid>.<issued>.<expiry>.<origin>.<cluster id>.<mac>`. The origin may be empty. */
+const clusterLayout = 'rs3'
+/** The layouts by the number of their parts before the MAC. */
+const layouts: Readonly<Record<number, string>> = {
+  4: tokenLayout,
+  5: originLayout,
+  6: clusterLayout
+}
 /** The clock of an issuer may be ahead by this time. */
 const clockLeadMs = 30_000
 
 /** The origin of the tokens of the control interface. */
 export const operatorOrigin = 'operator'
 
-interface VerifiedToken {
+export interface VerifiedToken {
   readonly uid: string
   readonly issuedAtMs: number
   readonly expiresAtMs: number
@@ -22,18 +30,22 @@ interface VerifiedToken {
  *
  * @param issuedAtMs when the user was authenticated. A later sign-out revokes the token.
  * @param origin without dots: the sign-in method, or `operatorOrigin`. Back ends state none.
+ * @param clusterId limits the token to this cluster, and to those that are restored from it.
  */
 export function createToken(
   secret: Buffer | string,
   uid: string,
   expiresAtMs: number,
   issuedAtMs = Date.now(),
-  origin?: string
+  origin?: string,
+  clusterId?: string
 ): string {
   checkUid(uid)
   const uidPart = Buffer.from(uid, 'utf8').toString('base64url')
   const parts = [uidPart, Math.floor(issuedAtMs), Math.floor(expiresAtMs)]
-  const claim = (origin ? [originLayout, ...parts, origin] : [tokenLayout, ...parts]).join('.')
+  if (clusterId) parts.push(origin ?? '', clusterId)
+  else if (origin) parts.push(origin)
+  const claim = [layouts[parts.length + 1], ...parts].join('.')
   return `${claim}.${mac(secret, claim)}`
 }
 
@@ -42,18 +54,20 @@ export function createToken(
  * constant time. Only the set of the user knows whether the token is revoked.
  *
  * @param secrets the accepted secrets.
+ * @param family the ids of this cluster and of its ancestors; empty while they are unknown. The
+ *   result for a token that names a cluster is then NO_TABLE.
  */
 export function verifyToken(
   secrets: readonly (Buffer | string)[],
   token: string,
-  nowMs: number
+  nowMs: number,
+  family: readonly string[] = []
 ): VerifiedToken | ErrorCode {
   if (token.length > 1_024) return 'BAD_TOKEN'
   const parts = token.split('.')
   const macPart = parts.pop()!
-  const [layout, uidPart = '', issuedPart = '', expiryPart = '', origin] = parts
-  if (parts.length > 5 || layout !== (origin === undefined ? tokenLayout : originLayout))
-    return 'BAD_TOKEN'
+  const [layout, uidPart = '', issuedPart = '', expiryPart = '', origin, clusterId] = parts
+  if (layout === undefined || layout !== layouts[parts.length]) return 'BAD_TOKEN'
   if (!/^\d{1,15}$/.test(issuedPart) || !/^\d{1,16}$/.test(expiryPart)) return 'BAD_TOKEN'
   // As text: several texts decode to the same bytes, and only one of them is valid.
   const given = Buffer.from(macPart)
@@ -69,6 +83,9 @@ export function verifyToken(
   if (nowMs >= expiresAtMs) return 'TOKEN_EXPIRED'
   // A sign-out revokes by the time of issue.
   if (issuedAtMs > nowMs + clockLeadMs) return 'BAD_TOKEN'
+  // As after an expiry, the client gets another token, or signs in again.
+  if (clusterId && !family.includes(clusterId))
+    return family.length > 0 ? 'TOKEN_EXPIRED' : 'NO_TABLE'
   return { uid, issuedAtMs, expiresAtMs, ...(origin && { origin }) }
 }
 

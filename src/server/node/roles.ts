@@ -50,8 +50,8 @@ import {
   type ClientListener,
   type ClientPort,
   hashOfApiKey,
-  type Translate,
-  verifyToken
+  readToken,
+  type Translate
 } from '@ringset/net/clients'
 import type { RelayPort } from '@ringset/net/relay'
 import { shareDescriptors } from '#config/descriptors.ts'
@@ -423,10 +423,12 @@ class RoleBuilder implements NodeRoles {
       }))
     })
     const endpoints = new HandlerEndpoints(this.#parts)
+    const table = () => this.#parts.keeper.view()
+    const tokenCluster = { tokenKeys: secrets.tokenKeys, clock, table }
     const role = new Transfer(
       endpoints.envOf(this.#env(endpoint, counts)),
       listener,
-      token => verifyToken(secrets.tokenKeys.value, token, clock.wallMs()),
+      token => readToken(tokenCluster, token),
       {
         ...this.#identity(),
         id: config.id,

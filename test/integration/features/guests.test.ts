@@ -232,7 +232,19 @@ describe('the end of the status', () => {
     const { group } = await newGuest('tam')
     expect((await api.exportUser({ uid: 'tam' })).user).toMatchObject({ guest: { until: null } })
     await api.eraseUser({ uid: 'tam' })
+    // The erasure of a connected user takes at least 7 s.
+    expect(await codeOf(api.unbanUser({ uid: 'tam' }))).toBe('USAGE')
     await eventually(() => guestOf('tam')).toBeUndefined()
     expect(await marked(group)).toEqual([])
+    await api.unbanUser({ uid: 'tam' })
+    await api.inviteGuest({ uid: 'tam', groups: ['project'] })
+    await eventually(() => guestOf('tam')).toMatchObject({ state: 'invited', groups: ['project'] })
+  })
+
+  it('an erasure ends the connection of a guest whom a back end has unbanned meanwhile', async () => {
+    await newGuest('val')
+    await api.eraseUser({ uid: 'val' })
+    await test.logicClient().unban('val')
+    await endOf(await connected('val'))
   })
 })

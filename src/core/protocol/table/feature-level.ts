@@ -63,6 +63,8 @@ export const featureLevels = {
   guests: 7,
   /** Conferences of telephones, whose legs an older node would drop from the record. */
   dialOuts: 7,
+  /** The tokens of a restored cluster name it. An older node would refuse them. */
+  clusterTokens: 7,
   /** Routers count messages, new users and the bytes of files. */
   statistics: 7
 } as const

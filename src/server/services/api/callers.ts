@@ -221,10 +221,10 @@ export class UserCallers {
   constructor(ports: TokenPorts, limits: CallLimits) {
     this.#limits = limits
     this.#ports = ports
-    const { tokenKeys, clock } = ports
+    const { tokenKeys, clock, table } = ports
     const accessOf = async (uid: string) =>
       (await ports.asBackend().request(uid, 'LOOKUP', { uids: [uid] })).users[0]!
-    this.#tokens = new ConnectTokens({ tokenKeys, clock, accessOf })
+    this.#tokens = new ConnectTokens({ tokenKeys, clock, table, accessOf })
   }
 
   /**

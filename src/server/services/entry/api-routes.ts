@@ -1,7 +1,7 @@
 import { preferringTcp, RingsetError } from '@ringset/core/base'
 import { guestOrigin } from '@ringset/core/protocol'
 import type { TableView } from '@ringset/core/protocol/table'
-import { createToken, verifyToken } from '@ringset/net/clients'
+import { readToken, signToken } from '@ringset/net/clients'
 import type { FastifyInstance } from 'fastify'
 import { bearerOf } from '../foundation/callers/callers.ts'
 import type { EntryContext } from '../foundation/routes/service.ts'
@@ -50,7 +50,7 @@ export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
   const { routes, devices, verifier } = context
   const { app } = routes
   app.addHook('onRequest', async request => context.callers.limitAddress(request))
-  const { cluster, settings, tokenKeys, clock } = options
+  const { cluster, settings, clock } = options
 
   const choose = async (uid: string, facts: ClientFacts, address: string): Promise<Addresses> => {
     const client = { ...facts, uid, address, schemes: schemesOf(facts) }
@@ -74,13 +74,12 @@ export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
     if (nowMs >= untilMs) throw new RingsetError('TOKEN_EXPIRED')
     const renewal = devices.renewalOf(claim)
     const expiresInMs = Math.min(claim.tokenMs ?? settings.tokenMs, untilMs - nowMs)
-    const token = createToken(
-      tokenKeys.value[0]!,
+    const token = signToken(options, {
       uid,
-      nowMs + expiresInMs,
-      signInId,
-      claim.isGuest ? guestOrigin : settings.signIn
-    )
+      expiresAtMs: nowMs + expiresInMs,
+      issuedAtMs: signInId,
+      origin: claim.isGuest ? guestOrigin : settings.signIn
+    })
     const choice = await choose(uid, body, ip)
     return { uid, token, expiresInMs, renewal, renewableForMs: untilMs - nowMs, ...choice }
   }
@@ -113,8 +112,9 @@ export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
     '/gateways',
     { schema: routeSchemas.gateways },
     async request => {
-      const { uid } = claimOf(tokenKeys.value, bearerOf(request), clock.wallMs())
-      return choose(uid, request.query, request.ip)
+      const claim = readToken(options, bearerOf(request))
+      if (typeof claim === 'string') throw new RingsetError(claim)
+      return choose(claim.uid, request.query, request.ip)
     }
   )
   if (settings.signIn === 'demo') addDemoGroup(app, options)
@@ -143,10 +143,4 @@ function addDemoGroup(app: FastifyInstance, options: ApiOptions): void {
 
 function addressesOf(gateways: readonly RankedGateway[]): string[] {
   return gateways.flatMap(({ addresses }) => addresses)
-}
-
-function claimOf(keys: readonly Buffer[], token: string, nowMs: number) {
-  const claim = verifyToken(keys, token, nowMs)
-  if (typeof claim === 'string') throw new RingsetError(claim)
-  return claim
 }

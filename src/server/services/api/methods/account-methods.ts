@@ -7,7 +7,7 @@ import { checkRecipient, type MailedLink, mailLink } from '../../foundation/acco
 import { readAvailable } from '../../foundation/records/sets.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
-import { hasConversations, revokeFormerTokens } from '../../foundation/users/known-users.ts'
+import { endFormerUser, hasConversations } from '../../foundation/users/known-users.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
@@ -122,7 +122,7 @@ export const accountMethods = {
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
       await checkRole(call, uid, role)
       const isOfNewUser = !(await hasConversations(call, uid))
-      if (isOfNewUser) await revokeFormerTokens(call, uid)
+      await endFormerUser(call, uid)
       const invitation = { name, role, isOfNarrowKey: isNarrowKey(call), isOfNewUser }
       const link = await call.accounts.invite(uid, invitation, lifetimeMs, guard)
       // With a profile, other users can find the person and add them to groups.

@@ -3,7 +3,7 @@ import { groupSession } from '@ringset/core/protocol'
 import { defaultGroups } from '../../features/team/default-groups.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
-import { revokeFormerTokens } from '../../foundation/users/known-users.ts'
+import { endFormerUser, mayBeGone } from '../../foundation/users/known-users.ts'
 import { type Call, inRange, type Methods } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import {
@@ -91,8 +91,10 @@ export const guestMethods = {
       checkExpiry(call, untilMs)
       const by = await checkGroups(call, request)
       const guests = new Guests(call)
-      await guests.create(uid, untilMs, caller.name)
-      await revokeFormerTokens(call, uid)
+      // The holder of the link gets the conversations that remain of a former user.
+      const isReused = !caller.isOnChatPage && (await mayBeGone(call, uid))
+      await guests.create(uid, { untilMs, invitedBy: caller.name }, isReused)
+      await endFormerUser(call, uid)
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
       // Without the suffix, a number in the handle would show that another user has the same name.
       const userName = `${uid.split('@')[0]!.slice(0, 19)}.guest`

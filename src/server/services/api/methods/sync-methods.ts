@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/core/base'
 import { checkUid, handlerLimits } from '@ringset/core/protocol'
 import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
-import { createToken } from '@ringset/net/clients'
+import { signToken } from '@ringset/net/clients'
 import { type Attempt, requestHandler } from '@ringset/sdk/client/core'
 import { httpPrefix } from '../../foundation/devices/stored-session.ts'
 import { isToken } from '../callers.ts'
@@ -38,7 +38,7 @@ export const syncMethods = {
     names: ({ uid }) => [uid],
     async run(request, call) {
       const { uid, device, since, waitSeconds = waitSecondsDefault, limit = eventsMax } = request
-      const { origin, clock, tokenKeys } = call
+      const { origin, clock } = call
       if (origin === undefined) throw new RingsetError('BAD_REQUEST', 'the call has no key')
       requireIsolation(call)
       checkUid(uid)
@@ -49,7 +49,7 @@ export const syncMethods = {
       const isNew = wishes.include.size > 0 || poller !== undefined
       requireLevel(call, isNew ? featureLevels.syncStates : featureLevels.sync)
       const { secret, connection, verify } = origin
-      const issue = () => createToken(tokenKeys.value[0]!, uid, clock.wallMs() + tokenMs)
+      const issue = () => signToken(call, { uid, expiresAtMs: clock.wallMs() + tokenMs })
       return await call.devices.serve({
         uid,
         device,

@@ -1,6 +1,6 @@
 import { counted, RingsetError } from '@ringset/core/base'
 import { isBotUid, issuedGuestOrigin, type UserChange } from '@ringset/core/protocol'
-import { createToken, operatorOrigin } from '@ringset/net/clients'
+import { operatorOrigin, signToken } from '@ringset/net/clients'
 import type { ApiResponse } from '@ringset/net/rpc'
 import { Bots } from '../../features/bots/bots.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
@@ -25,6 +25,12 @@ async function protectOperator(call: Call, uid: string): Promise<void> {
 const botSignOutEffect =
   'Revokes the key of the bot. `ringset bot update --new-key` makes a new one.'
 
+/** The account is deleted last, so its password would work until then. Rejects with BAD_REQUEST. */
+async function requireNoErasure({ asBackend }: Call, uid: string): Promise<void> {
+  if ((await asBackend().erasure(uid)).state !== 'running') return
+  throw new RingsetError('BAD_REQUEST', 'the user is being erased: retry when that has finished')
+}
+
 function changing(change: UserChange, verb: string, effect: string): Methods['banUser'] {
   return {
     audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
@@ -39,6 +45,7 @@ function changing(change: UserChange, verb: string, effect: string): Methods['ba
     async run({ uid }, call) {
       await protectOperator(call, uid)
       if (change === 'ban') await keepAnAdministrator(call, uid)
+      if (change === 'unban') await requireNoErasure(call, uid)
       const deactivations = new Deactivations(call)
       if ((change === 'ban' || change === 'unban') && (await deactivations.has(uid))) {
         if (change === 'unban') throw new RingsetError('USER_DEACTIVATED')
@@ -92,6 +99,7 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
     targets: names,
     async run({ uid }, call) {
       await protectOperator(call, uid)
+      if (change === 'reactivate') await requireNoErasure(call, uid)
       if (change === 'deactivate') await keepAnAdministrator(call, uid)
       else if (await new Guests(call).hasExpired(uid)) {
         const text = 'the access of this guest has expired: extend it with `ringset user guest`'
@@ -148,7 +156,7 @@ export const userMethods = {
     audit: { of: 'people', title: ({ uid }) => `Issue a token for ${uid}` },
     names,
     async run({ uid, ttlSeconds = 3_600 }, call) {
-      const { caller, clock, tokenKeys } = call
+      const { caller, clock } = call
       requireIsolation(call)
       const nowMs = Math.floor(clock.wallMs())
       const wantedMs = nowMs + inRange('ttlSeconds', ttlSeconds, 1, ttlSecondsMax) * 1_000
@@ -157,7 +165,7 @@ export const userMethods = {
       const usualOrigin = caller.via === 'control' ? operatorOrigin : undefined
       const isGuest = call.config.entry.signIn === 'accounts' && (await new Guests(call).has(uid))
       const origin = isGuest ? issuedGuestOrigin : usualOrigin
-      const token = createToken(tokenKeys.value[0]!, uid, expiresAtMs, nowMs, origin)
+      const token = signToken(call, { uid, expiresAtMs, issuedAtMs: nowMs, origin })
       return { token, expiresAtMs }
     }
   },

@@ -1,7 +1,7 @@
 import { type Clock, RingsetError } from '@ringset/core/base'
 import { isGuestOrigin } from '@ringset/core/protocol'
 import type { Current } from '@ringset/net'
-import { verifyToken } from '@ringset/net/clients'
+import { readToken, type TokenCluster } from '@ringset/net/clients'
 import { RecentAnswers } from './recent-answers.ts'
 
 /** What the set of a user knows about the validity of the user's tokens. */
@@ -17,7 +17,7 @@ export interface UserAccess {
   readonly routeSignIns?: readonly number[] | undefined
 }
 
-export interface TokenOptions {
+export interface TokenOptions extends TokenCluster {
   /** The accepted cluster secrets. The first one signs connect tokens. */
   readonly tokenKeys: Current<readonly Buffer[]>
   readonly clock: Clock
@@ -41,10 +41,9 @@ export class ConnectTokens {
     this.#access = new RecentAnswers(options.clock.nowMs)
   }
 
-  /** Checks the signature and the expiry. Throws BAD_TOKEN and TOKEN_EXPIRED. */
+  /** Checks the signature and the expiry. Throws BAD_TOKEN, TOKEN_EXPIRED and NO_TABLE. */
   claimOf(token: string) {
-    const { tokenKeys, clock } = this.#options
-    const claim = verifyToken(tokenKeys.value, token, clock.wallMs())
+    const claim = readToken(this.#options, token)
     if (typeof claim === 'string') throw new RingsetError(claim)
     return claim
   }

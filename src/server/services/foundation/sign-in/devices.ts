@@ -7,7 +7,7 @@ import {
   type StoredSignIn,
   type UserRole
 } from '@ringset/core/protocol/records'
-import { createToken, verifyToken } from '@ringset/net/clients'
+import { readToken, signToken, type TokenCluster } from '@ringset/net/clients'
 import { z } from 'zod'
 import type { Caller, CallerOptions } from '../callers/callers.ts'
 import { refusalOf, type UserAccess } from '../callers/connect-tokens.ts'
@@ -240,7 +240,7 @@ export class Devices {
   /** Throws BAD_TOKEN and TOKEN_EXPIRED. It does not check whether the sign-in has ended. */
   claimOf(renewal: string): SignInClaim & { readonly generation: Generation } {
     const { clock, settings } = this.#options
-    const claim = verifyToken(this.#renewalKeys(), renewal, clock.wallMs())
+    const claim = readToken(this.#ofRenewals(), renewal)
     if (typeof claim === 'string') throw new RingsetError(claim)
     const { uid, issuedAtMs: signInId, expiresAtMs, origin } = claim
     const untilMs = Math.min(expiresAtMs, signInId + settings.signInMaxMs)
@@ -251,7 +251,12 @@ export class Devices {
   /** The renewal secret of a sign-in. */
   renewalOf({ uid, signInId, untilMs, generation, isGuest }: SignInClaim): string {
     const origin = renewalOrigin(generation, isGuest)
-    return createToken(this.#renewalKeys()[0]!, uid, untilMs, signInId, origin)
+    return signToken(this.#ofRenewals(), {
+      uid,
+      expiresAtMs: untilMs,
+      issuedAtMs: signInId,
+      origin
+    })
   }
 
   /** For new credentials: a copy of a token of this sign-in cannot be told from the original. */
@@ -353,11 +358,12 @@ export class Devices {
   }
 
   /** A renewal secret ends with the sign-in method: any visitor can get one of a demo user. */
-  #renewalKeys(): Buffer[] {
-    const { tokenKeys, settings } = this.#options
-    return tokenKeys.value.map(key =>
+  #ofRenewals(): TokenCluster {
+    const { tokenKeys, settings, clock, table } = this.#options
+    const value = tokenKeys.value.map(key =>
       createHmac('sha256', key).update(`ringset renewal ${settings.signIn}`).digest()
     )
+    return { tokenKeys: { value }, clock, table }
   }
 }
 

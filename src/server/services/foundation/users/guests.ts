@@ -63,8 +63,13 @@ export class Guests {
   /**
    * Makes an unused uid a guest, before it gets an account. For a guest whose account is not in
    * use yet, it replaces the expiry. Rejects with ACCOUNT_EXISTS and FEATURE_DISABLED.
+   * @param isReused the uid may have conversations.
    */
-  async create(uid: string, untilMs: number, invitedBy: string): Promise<void> {
+  async create(
+    uid: string,
+    { untilMs, invitedBy }: Pick<GuestView, 'untilMs' | 'invitedBy'>,
+    isReused: boolean
+  ): Promise<void> {
     const { accounts, records, table } = this.#context
     if (!hasLevel(table().table, featureLevels.guests)) throw new RingsetError('FEATURE_DISABLED')
     if (await this.has(uid)) {
@@ -78,7 +83,7 @@ export class Guests {
       this.#guests.putting(uid, guest, { version: 0 }),
       records.collection(accountRecords.account).deleting('', 0)
     ]
-    if ((await isTaken(this.#context, uid)) || !(await this.#change(uid, changes))) {
+    if ((await isTaken(this.#context, uid, isReused)) || !(await this.#change(uid, changes))) {
       throw new RingsetError('ACCOUNT_EXISTS')
     }
   }

@@ -1,9 +1,16 @@
 import { userDataPage } from '@ringset/core/protocol'
-import { probePrefix } from '@ringset/core/protocol/records'
+import { probePrefix, scheduleRecords } from '@ringset/core/protocol/records'
 import type { ServiceContext } from '../context/context.ts'
 
-/** A uid without an account may still have a role, a ban, or conversations, as a bot does. */
-export async function isTaken(context: ServiceContext, uid: string): Promise<boolean> {
+/**
+ * A uid without an account may still have a role, a ban, or conversations, as a bot does.
+ * @param ignoresConversations the caller knows that they are those of a user who is gone.
+ */
+export async function isTaken(
+  context: ServiceContext,
+  uid: string,
+  ignoresConversations = false
+): Promise<boolean> {
   const { accounts, config, directory } = context
   const { administrators, viewers } = config.entry
   if ([...administrators, ...viewers].includes(uid) || uid.startsWith(probePrefix)) return true
@@ -11,9 +18,18 @@ export async function isTaken(context: ServiceContext, uid: string): Promise<boo
     accounts.get(uid),
     directory.fullProfile(uid),
     context.asBackend().isBanned(uid),
-    hasConversations(context, uid)
+    !ignoresConversations && hasConversations(context, uid)
   ])
   return traces.some(Boolean)
+}
+
+/** Whether an erasure, or the recovery of a set, may have left a uid with only its conversations. */
+export async function mayBeGone(
+  { asBackend, table }: ServiceContext,
+  uid: string
+): Promise<boolean> {
+  if (table().table?.recovery !== undefined) return true
+  return (await asBackend().erasure(uid)).state === 'finished'
 }
 
 export async function hasConversations(
@@ -45,12 +61,20 @@ export async function* conversationsOf(
 }
 
 /**
- * Signs a uid out before it gets its first account after a restore or a recovery. The older data
- * may lack a former user of that name, whose tokens would otherwise work for the new one.
+ * Call it before a name is invited. After a restore or a recovery, the older data may lack a former
+ * user of that name, or lack that the user has accepted an invitation. This revokes the tokens of
+ * that user, and makes the scheduled messages of the name wait for a confirmation.
  */
-export async function revokeFormerTokens(context: ServiceContext, uid: string): Promise<void> {
-  const { origin, lineage, recovery } = context.table().table ?? {}
+export async function endFormerUser(context: ServiceContext, uid: string): Promise<void> {
+  const { accounts, asBackend, records, table } = context
+  const { origin, lineage, recovery } = table().table ?? {}
   if ((origin ?? lineage ?? recovery) === undefined) return
-  if ((await context.accounts.get(uid)) !== undefined) return
-  await context.asBackend().signOut(uid)
+  const account = await accounts.get(uid)
+  if (account?.passwordHash ?? account?.provider ?? account?.link?.isReset) return
+  await asBackend().signOut(uid)
+  const items = records.collection(scheduleRecords.item)
+  for await (const { key, value, version, dueAtMs } of items.all(uid)) {
+    // No cluster has this id, so the message counts as one from a backup.
+    await items.put(uid, key, { ...value, clusterId: '' }, { version, dueAtMs })
+  }
 }

@@ -3,7 +3,7 @@
  * written, which services do from `featureLevels.guests` on.
  */
 
-import type { RecordChange } from '#protocol/packets/record-kinds.ts'
+import { erasureTask, type RecordChange, recordKey } from '#protocol/packets/record-kinds.ts'
 import { encodeValue, keyIn, recordFields } from '#protocol/records/declaration.ts'
 import { guestKey, teamRecords } from '#protocol/records/team-records.ts'
 import type { AppliedEntry } from '../commands/command.ts'
@@ -14,6 +14,7 @@ import type { RouterState } from '../router-state.ts'
 /**
  * Makes the `Access` row of a user agree with the user's guest record, in the entry that writes the
  * record. A gateway learns at the sign-in that a user is a guest, so older connections end.
+ * They also end when an erasure deletes the record, which must not act as a promotion.
  */
 export function followGuestRecord(
   state: RouterState,
@@ -25,9 +26,10 @@ export function followGuestRecord(
   if (!changes.some(change => change.key === key)) return
   const { access, records } = state
   const stored = records.get(entry.rows, write, key)
-  if (stored && !access.isGuest(entry.rows, slot, uid)) {
-    disconnect(state, entry, { slot, uid }, 'kicked')
-  }
+  const endsConnections = stored
+    ? !access.isGuest(entry.rows, slot, uid)
+    : records.get(entry.rows, write, recordKey('shared', erasureTask, '')) !== undefined
+  if (endsConnections) disconnect(state, entry, { slot, uid }, 'kicked')
   access.setGuest(entry.rows, slot, uid, stored && expiryOf(stored.value))
 }
 

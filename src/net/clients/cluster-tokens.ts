@@ -1,0 +1,39 @@
+import type { Clock, ErrorCode } from '@ringset/core/base'
+import { familyOf, featureLevels, hasLevel, type TableView } from '@ringset/core/protocol/table'
+import { createToken, type VerifiedToken, verifyToken } from './token.ts'
+
+/** What a node needs to issue and verify the tokens of its cluster. */
+export interface TokenCluster {
+  /** The accepted secrets. The first one signs. */
+  readonly tokenKeys: { readonly value: readonly Buffer[] }
+  readonly clock: Pick<Clock, 'wallMs'>
+  table(): TableView
+}
+
+/** The content of a new token: see `createToken`. */
+interface NewToken {
+  readonly uid: string
+  readonly expiresAtMs: number
+  readonly issuedAtMs?: number
+  readonly origin?: string | undefined
+}
+
+/**
+ * A token of this cluster. A restored cluster shares its secret with the original, but has older
+ * passwords, bans and links. So its tokens name it, and the original refuses them (ADR 401).
+ * Throws BAD_UID.
+ */
+export function signToken(cluster: TokenCluster, token: NewToken): string {
+  const { uid, expiresAtMs, issuedAtMs, origin } = token
+  const { table } = cluster.table()
+  const isNamed = table?.origin !== undefined && hasLevel(table, featureLevels.clusterTokens)
+  const clusterId = isNamed ? table.clusterId : undefined
+  return createToken(cluster.tokenKeys.value[0]!, uid, expiresAtMs, issuedAtMs, origin, clusterId)
+}
+
+/** The content of a token that this cluster accepts, or BAD_TOKEN, TOKEN_EXPIRED or NO_TABLE. */
+export function readToken(cluster: TokenCluster, token: string): VerifiedToken | ErrorCode {
+  const { table } = cluster.table()
+  const family = table === undefined ? [] : familyOf(table)
+  return verifyToken(cluster.tokenKeys.value, token, cluster.clock.wallMs(), family)
+}
