@@ -37,7 +37,8 @@ export const moveMutants: readonly Mutant[] = [
       ...moves,
       groups: true,
       journal: true,
-      faults: [{ kind: 'changeTenants', everyMs: 100 }]
+      sendEveryMs: 400,
+      faults: [{ kind: 'changeTenants', everyMs: 400 }]
     },
     tamper: () => ({
       machine: machine => {
@@ -124,7 +125,7 @@ export const moveMutants: readonly Mutant[] = [
   {
     name: 'index-left-behind',
     breaks: 'The session lists of users do not move with the slot.',
-    noticedBy: ['liveness', 'INTERNAL', 'copies'],
+    noticedBy: ['liveness', 'INTERNAL', 'copies', 'read-state'],
     world: moves,
     tamper: () =>
       ofReads(read => ({ ...read, rows: read.rows.filter(({ key }) => !isOf('user-page', key)) }))

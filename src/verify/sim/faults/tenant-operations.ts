@@ -7,6 +7,9 @@ import { simSequences } from '../users/sim-backend.ts'
 import type { World } from '../world.ts'
 import { atArbiter } from './slot-operations.ts'
 
+/** `tenant add` with a set moves the new slots about this long after it has split them. */
+const followUpMs = 20
+
 /**
  * Adds a tenant for names that are in use, places it, moves some of its slots, or removes it and
  * moves them back. The prefixes have one or two characters, so that some extend others.
@@ -38,6 +41,7 @@ export function changeTenants(world: World, random: Prng): void {
         { type: 'addTenant', id: `t${Buffer.from(prefix).toString('hex')}`, prefix },
         'tenant added'
       )
+      if (choice !== 0) world.kernel.schedule(followUpMs, () => moveAway(world, names, prefix))
     } else if (tenant !== undefined && choice === 2) {
       order({ type: 'removeTenant', id: tenant.id }, 'tenant removed')
     } else if (tenant !== undefined && choice === 3) {
@@ -51,6 +55,18 @@ export function changeTenants(world: World, random: Prng): void {
         // Sometimes the other users of the slot leave instead.
         changes.move([choice === 4 ? original : slot], to, () => {})
       }
+    }
+  })
+}
+
+/** Moves the slots of the names with this prefix to other sets, possibly during their division. */
+function moveAway(world: World, names: readonly string[], prefix: string): void {
+  atArbiter(world, ({ changes }, view) => {
+    if (view.table === undefined) return
+    for (const name of names.filter(name => name.startsWith(prefix))) {
+      const slot = view.slotOf(name)
+      const to = world.topology.firstSets.find(id => id !== view.owner(slot)!.setId)
+      if (to !== undefined) changes.move([slot], to, () => {})
     }
   })
 }
