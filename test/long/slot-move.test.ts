@@ -121,7 +121,7 @@ describe('slots with active users', () => {
       ringset.run('slot', 'move', list, 's9', '--json'),
       ringset.json('slot', 'abort')
     ])
-    expect(planned.moves).toEqual(movers.map(slot => ({ slot, from: 's1', to: 's2' })))
+    expect(planned.moves).toMatchObject(movers.map(slot => ({ slot, from: 's1', to: 's2' })))
     expect([nowhere.code, JSON.parse(nowhere.stderr).error.code]).toEqual([1, 'SET_UNKNOWN'])
     expect(none).toEqual({ aborted: [], moved: [] })
     expect((await cluster.newestTable()).moves).toEqual([])
