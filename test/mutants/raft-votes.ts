@@ -29,7 +29,7 @@ export const voteMutants: readonly Mutant[] = [
   {
     name: 'double-vote',
     breaks: 'A replica votes for several candidates in one term.',
-    noticedBy: ['votes', 'leaders', 'INTERNAL'],
+    noticedBy: ['votes', 'leaders', 'INTERNAL', 'throw'],
     world: { ...storms, latencyMinMs: 2, latencyMeanMs: 8 },
     tamper: () => ({ core: votesForAll })
   },

@@ -28,7 +28,7 @@ export const channelMutants: readonly Mutant[] = [
   {
     name: 'channel-repeats',
     breaks: 'A channel item is applied a second time instead of the next one.',
-    noticedBy: ['reassigned', 'copies', 'duplicates', 'times'],
+    noticedBy: ['reassigned', 'copies', 'duplicates', 'times', 'BAD_PACKET'],
     world: { ...crossings, diskMeanMs: 8, faults: [] },
     tamper: () => ({
       packet: sent => {

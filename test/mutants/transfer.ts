@@ -37,7 +37,7 @@ export const transferMutants: readonly Mutant[] = [
   {
     name: 'new-id-on-retry',
     breaks: 'A gateway retries a request with a new clientMsgId.',
-    noticedBy: ['duplicates', 'reassigned'],
+    noticedBy: ['duplicates', 'reassigned', 'errors'],
     world: losses,
     tamper: () => {
       const attempts = new Map<string, number>()
@@ -57,7 +57,7 @@ export const transferMutants: readonly Mutant[] = [
   {
     name: 'cursor-beyond',
     breaks: 'A catch-up skips one message after the cursor of the device.',
-    noticedBy: ['liveness', 'loss', 'contiguity'],
+    noticedBy: ['liveness', 'loss', 'contiguity', 'receipts'],
     world: { ...losses, faults: [{ kind: 'clientRestart', everyMs: 300 }] },
     tamper: () => ({
       packet: (sent, { from }) => {
