@@ -101,13 +101,14 @@ describe('presence', () => {
     expect(evictions('transfer/t1')).toEqual([])
   })
 
-  it('evicts again for the duration of a lease, whichever replica leads', () => {
+  it('evicts again at three renewals, also after a late change of the leader', () => {
     const { world, evictions } = evicted()
     world.pass(900)
     world.lead('s1', 2)
-    expect(evictions('transfer/t1', 'router/s1/2')).toEqual(['transfer/t1 1'])
-    world.pass(200)
-    expect(evictions('transfer/t1', 'router/s1/2')).toEqual([])
+    for (const expected of [['transfer/t1 1'], ['transfer/t1 1'], ['transfer/t1 1'], []]) {
+      world.pass(200)
+      expect(evictions('transfer/t1', 'router/s1/2')).toEqual(expected)
+    }
   })
 
   it('declares an instance dead that does not renew, and no other', () => {

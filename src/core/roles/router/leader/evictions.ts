@@ -7,26 +7,26 @@ import { instanceId } from '../state/users/transfers.ts'
 interface Eviction {
   readonly to: EndpointId
   readonly evict: Packet<'EVICT'>
-  readonly untilMs: number
+  retriesLeft: number
 }
 
 /** Maximum number of evictions that are retried; the oldest are dropped first. */
 const evictionsMax = 4_096
+/** Retries are counted, and not timed: a lease lasts for as long as its set has no leader. */
+const retriesMax = 3
 
 /**
  * Tells gateways which of their connections were replaced. An EVICT may be lost with a link. So it
- * is sent again whenever the gateway renews its lease, until the connection is unregistered or the
- * duration of a lease has passed. All replicas store evictions, because each may become the leader.
+ * is sent again whenever the gateway renews its lease, until the connection is unregistered or no
+ * retry is left. All replicas store evictions, because each may become the leader.
  */
 export class Evictions {
   readonly #env: RoleEnv
-  readonly #leaseMs: number
   /** The evictions that are still retried, oldest first. */
   readonly #recent = new Map<string, Eviction>()
 
-  constructor(env: RoleEnv, leaseMs: number) {
+  constructor(env: RoleEnv) {
     this.#env = env
-    this.#leaseMs = leaseMs
   }
 
   /**
@@ -53,7 +53,7 @@ export class Evictions {
     const eviction = {
       to: transferEndpoint(transferId),
       evict: packet('EVICT', { transferBootId, connId, reason, by }),
-      untilMs: this.#env.nowMs() + this.#leaseMs
+      retriesLeft: retriesMax
     }
     this.#recent.set(connectionId(route), eviction)
     if (leads) this.#env.send(eviction.to, eviction.evict)
@@ -66,16 +66,16 @@ export class Evictions {
 
   /** Retries the evictions for a gateway that has renewed its lease, and so is reachable. */
   renewed(transfer: EndpointId): void {
-    this.#prune()
-    for (const { to, evict } of this.#recent.values()) {
-      if (to === transfer) this.#env.send(to, evict)
+    for (const [id, eviction] of this.#recent) {
+      if (eviction.to !== transfer) continue
+      this.#env.send(transfer, eviction.evict)
+      if (--eviction.retriesLeft === 0) this.#recent.delete(id)
     }
   }
 
   #prune(): void {
-    const nowMs = this.#env.nowMs()
-    for (const [id, { untilMs }] of this.#recent) {
-      if (untilMs > nowMs && this.#recent.size <= evictionsMax) return
+    for (const id of this.#recent.keys()) {
+      if (this.#recent.size <= evictionsMax) return
       this.#recent.delete(id)
     }
   }

@@ -32,7 +32,7 @@ export class Leases {
   #lastTickMs: number
 
   constructor(ports: SharedPorts, leaseMs: number) {
-    this.evictions = new Evictions(ports.parts.env, leaseMs)
+    this.evictions = new Evictions(ports.parts.env)
     this.#ports = ports
     this.#leaseMs = leaseMs
     this.#lastTickMs = ports.parts.env.nowMs()
