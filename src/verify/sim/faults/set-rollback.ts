@@ -177,6 +177,8 @@ export class SetRollback {
     const view = this.#view()
     for (const node of this.#nodes) node.crash('killed', 0)
     kernel.runUntil(kernel.nowMs() + downMs)
+    // The restart after an earlier fault may have been due in the meantime.
+    for (const node of this.#nodes) node.crash('killed', 0)
     for (const setId of world.topology.setIds) if (setId !== this.setId) this.#noteCopies(setId)
     for (const session of world.sessions) {
       const slot = view.slotOf(parseSession(session).routingKey)
