@@ -57,7 +57,8 @@ describe.skipIf(process.platform !== 'linux')(
         expect(checks.filter(check => check.name.startsWith('program'))).toMatchObject([
           { ok: true },
           { ok: true, detail: expect.stringContaining('stored once') },
-          { ok: true, detail: expect.stringContaining('pass sequences') }
+          { ok: true, detail: expect.stringContaining('pass sequences') },
+          { name: 'program-faults', ok: true }
         ])
       }
     )
