@@ -89,7 +89,7 @@ export const pushMutants: readonly Mutant[] = [
   {
     name: 'wrong-sender',
     breaks: 'A push names the other member of the conversation as the sender.',
-    noticedBy: ['phantoms', 'reassigned'],
+    noticedBy: ['phantoms', 'reassigned', 'sending-order'],
     world: calm,
     tamper: () =>
       toClients(sent =>
@@ -124,7 +124,7 @@ export const pushMutants: readonly Mutant[] = [
   {
     name: 'missed-messages-capped',
     breaks: 'A device that comes back gets only the last five messages of a conversation.',
-    noticedBy: ['contiguity', 'loss'],
+    noticedBy: ['contiguity', 'loss', 'skipped'],
     world: { ...calm, sendEveryMs: 100, faults: [{ kind: 'clientRestart', everyMs: 500 }] },
     tamper: () => ({
       packet: sent => {

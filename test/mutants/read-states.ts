@@ -8,7 +8,7 @@ export const readStateMutants: readonly Mutant[] = [
   {
     name: 'reads-stay-behind',
     breaks: 'The read cursors of a user do not move with the slot.',
-    noticedBy: ['read-state'],
+    noticedBy: ['read-state', 'presence'],
     world: { ...busy, faults: [{ kind: 'moveSlots', everyMs: 300 }] },
     tamper: () => ({
       packet: sent => {

@@ -130,7 +130,7 @@ export const connectionMutants: readonly Mutant[] = [
   {
     name: 'new-device-empty',
     breaks: 'A new device receives only new messages.',
-    noticedBy: ['contiguity', 'loss', 'liveness'],
+    noticedBy: ['contiguity', 'loss', 'liveness', 'skipped'],
     world: calm,
     tamper: () => ({
       packet: sent => {
