@@ -3,7 +3,7 @@ import { isDrained } from '@ringset/core/protocol/table'
 import { Arbiter } from '@ringset/core/roles/arbiter'
 import { Transfer } from '@ringset/core/roles/transfer'
 import { pick } from '../swarm.ts'
-import { zones } from '../topology.ts'
+import { arbiterGroup, zones } from '../topology.ts'
 import type { World } from '../world.ts'
 
 /**
@@ -55,6 +55,8 @@ export function workInDrainedZones(world: World): string | undefined {
   for (const { nodeId, replicas, roles } of inside) {
     if (!isDrained(table, nodeId)) return `the table does not list ${nodeId} in its drained zone`
     for (const { group, api } of replicas.filter(replica => replica.api.leading())) {
+      // The replicas of a set that is not in the table serve no user.
+      if (group !== arbiterGroup && !table.sets.some(({ id }) => id === group)) continue
       const { voters } = api.status().membership
       const others = outside.flatMap(node => node.replicas)
       if (others.some(other => other.group === group && voters.includes(other.replicaId))) {
