@@ -79,7 +79,7 @@ async function usersCheck(name: string, command: readonly string[]) {
 describe.skipIf(process.platform !== 'linux')('in a drill', { timeout: 600_000 }, () => {
   it('the SDK for Dart passes leader-kill', async () => {
     const program = await compileDart('exe', 'example/drill.dart')
-    expect(await usersCheck('leader-kill', [program])).toMatchObject({ failed: [], ok: true })
+    expect(await usersCheck('leader-kill', [program])).toMatchObject({ exit: 0, ok: true })
   })
 
   const cases = ['leader-kill', 'set-down'].flatMap(name =>
