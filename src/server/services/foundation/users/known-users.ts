@@ -23,7 +23,7 @@ export async function isTaken(
   return traces.some(Boolean)
 }
 
-/** Whether an erasure, or the recovery of a set, may have left a uid with only its conversations. */
+/** Whether an erasure or the recovery of a set may have left a uid only its conversations. */
 export async function mayBeGone(
   { asBackend, table }: ServiceContext,
   uid: string
