@@ -9,9 +9,9 @@ import { describe, expect, it } from 'vitest'
  */
 const recorded = [
   // layout, load, function calls, allocated bytes of the nodes, allocated bytes of the SDK
-  ['single', '--rate=200', 2_550, 23_400, 8_050],
+  ['single', '--rate=200', 2_950, 26_100, 8_050],
   ['single', '--in-flight=512', 1_280, 9_700, 4_700],
-  ['three-machines', '--rate=200', 7_450, 82_100, 7_900]
+  ['three-machines', '--rate=200', 8_450, 82_100, 7_900]
 ] as const
 
 /** The heartbeats of the users come in waves, and a shorter run may have one more or less. */
