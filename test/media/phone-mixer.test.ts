@@ -65,11 +65,12 @@ it('three telephones hear only the others, and Janus hangs up when it is not pol
 })
 
 it('the mixer shows that a telephone has hung up, without a poll of its link', async () => {
-  const brief = await dial('brief', 'brief')
-  await expect.poll(() => brief.poll().then(brief.isMixed)).toBe(true)
-  const stillMixed = () => janus.keep(brief.link).then(brief.isMixed)
+  const leg = await dial('one', 'controlled')
+  await expect.poll(() => leg.poll().then(leg.isMixed)).toBe(true)
+  leg.hangUp()
+  const stillMixed = () => janus.keep(leg.link).then(leg.isMixed)
   await expect.poll(stillMixed).toBe(false)
-  expect(await brief.poll()).toEqual({ end: 'completed' })
+  expect(await leg.poll()).toEqual({ end: 'completed' })
 })
 
 it.each([0, 61])('a session timeout of %i s cannot enforce a limit', async seconds => {

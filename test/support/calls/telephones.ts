@@ -6,8 +6,11 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { programPath } from '../programs.ts'
 
-/** The digit by which telephones.xml chooses. `brief` hangs up after a second. */
-const behaviours = { answers: 1, busy: 2, away: 3, brief: 4 } as const
+/**
+ * The digit by which telephones.xml chooses. `brief` hangs up after a second, and `controlled` when
+ * the test calls `hangUp`.
+ */
+const behaviours = { answers: 1, busy: 2, away: 3, brief: 4, controlled: 5 } as const
 /** In Hz. None is a harmonic of another. */
 export const tones = [440, 700, 1_150] as const
 const samplesPerSecond = 8_000
@@ -83,6 +86,15 @@ export function startTrunk(folder: string, port: number) {
             received.slice(-25).filter(sound => amplitudeIn(sound, hertz) > amplitude / 10).length >
             12
         ),
+      /** Sends sipp a request within the call, which its scenario waits for. */
+      hangUp: () => {
+        const start = `call to port ${socket.address().port} has the id `
+        const id = lines()
+          .findLast(line => line.startsWith(start))!
+          .slice(start.length)
+        const head = ['INFO sip:trunk SIP/2.0', 'To: <sip:trunk>', `Call-ID: ${id}`, 'CSeq: 1 INFO']
+        socket.send(`${head.join('\r\n')}\r\n\r\n`, port, '127.0.0.1')
+      },
       /** The SIP requests that it has received. An INVITE has its session timer. */
       requests: () =>
         lines()

@@ -2,15 +2,17 @@
 <scenario name="Telephones whose numbers have a digit for their behaviour, and their RTP port">
   <recv request="INVITE" rrs="true">
     <action>
-      <ereg regexp="sip:(.49[1-4]([0-9]{5}))@" search_in="msg" assign_to="uri,number,port"/>
+      <ereg regexp="sip:(.49[1-5]([0-9]{5}))@" search_in="msg" assign_to="uri,number,port"/>
       <ereg regexp="sip:.492[0-9]{5}@" search_in="msg" assign_to="isBusy"/>
       <ereg regexp="sip:.493[0-9]{5}@" search_in="msg" assign_to="isAway"/>
       <ereg regexp="sip:.494[0-9]{5}@" search_in="msg" assign_to="isBrief"/>
+      <ereg regexp="sip:.495[0-9]{5}@" search_in="msg" assign_to="isControlled"/>
       <ereg regexp=".*" search_in="hdr" header="From:" assign_to="from"/>
       <ereg regexp=".*" search_in="hdr" header="To:" assign_to="to"/>
       <ereg regexp="[0-9]+" search_in="hdr" header="CSeq:" assign_to="sequence"/>
       <ereg regexp="[0-9].*" search_in="hdr" header="Session-Expires:" assign_to="timer"/>
       <log message="INVITE [$number] [$timer]"/>
+      <log message="call to port [$port] has the id [call_id]"/>
     </action>
   </recv>
   <nop test="isBusy" next="busy"/>
@@ -48,6 +50,7 @@
     ]]>
   </send>
   <recv request="ACK" test="isBrief" next="brief"/>
+  <nop test="isControlled" next="controlled"/>
   <recv request="BYE"><action><log message="BYE [$number]"/></action></recv>
   <send next="end">
     <![CDATA[
@@ -61,8 +64,12 @@
     ]]>
   </send>
 
+  <label id="controlled"/>
+  <recv request="INFO" next="hang-up"/>
+
   <label id="brief"/>
   <pause milliseconds="1000"/>
+  <label id="hang-up"/>
   <send>
     <![CDATA[
       BYE [next_url] SIP/2.0
