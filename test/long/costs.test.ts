@@ -1,7 +1,7 @@
 import { packagePath } from '@ringset/server/config'
 import { expect, it } from 'vitest'
 import { searchIndirectCosts } from '../support/costs/indirect.ts'
-import { searchCosts, worstOf } from '../support/costs/search.ts'
+import { type Finding, searchCosts, worstOf } from '../support/costs/search.ts'
 
 /**
  * What one user may cause in a second, by any request that is sent as often as its charges allow.
@@ -16,8 +16,11 @@ const ceilings = {
 it('no request of a user causes much more work than it is charged', async () => {
   const program = packagePath('dist', 'bin', 'ringset.js')
   const only = new RegExp(process.env.RINGSET_PROBES ?? '')
-  const findings = await searchCosts({ program, isCounting: true, only })
-  for (const [column, ceiling] of Object.entries(ceilings) as [keyof typeof ceilings, number][]) {
+  const columns = Object.entries(ceilings) as [keyof typeof ceilings, number][]
+  const needsConfirmation = (finding: Finding): boolean =>
+    columns.some(([column, ceiling]) => finding[column] > ceiling)
+  const findings = await searchCosts({ program, isCounting: true, only, needsConfirmation })
+  for (const [column, ceiling] of columns) {
     console.table(worstOf(findings, column, 10))
     const above = findings.filter(finding => !(finding[column] <= ceiling))
     expect.soft(worstOf(above, column, 20), column).toEqual({})

@@ -116,18 +116,36 @@ async function sendAdmitted(probe: Probe): Promise<Answer> {
   }
 }
 
+/** A node is idle if it allocates less than `bytes` within `windowMs`. */
+const idle = { bytes: 1024 * 1024, windowMs: 250, timeoutMs: 60_000 }
+
+async function untilIdle(node: Inspected, last: Probe): Promise<void> {
+  for (const endMs = performance.now() + idle.timeoutMs; performance.now() < endMs; ) {
+    await allocatedBytes.start(node)
+    await pause(idle.windowMs)
+    if ((await allocatedBytes.stop(node)) < idle.bytes) return
+  }
+  throw new Error(`The node is still busy ${idle.timeoutMs} ms after "${last.name}".`)
+}
+
 export interface SearchOptions {
   readonly program: string
   /** Counts allocations, and measures no times. */
   readonly isCounting: boolean
   readonly only?: RegExp
+  /**
+   * Such a finding is measured again when the node is idle, and the second result counts. The first
+   * one may include work that an earlier probe has left, such as the events for a large group.
+   */
+  readonly needsConfirmation?: (finding: Finding) => boolean
 }
 
 /** Runs each probe against a node with hostile state: see docs/internals/testing.md. */
 export async function searchCosts({
   program,
   isCounting,
-  only
+  only,
+  needsConfirmation
 }: SearchOptions): Promise<Finding[]> {
   const { test, target, close } = await startTarget(program, withoutLimits)
   const attack = new Attack(target)
@@ -182,8 +200,12 @@ export async function searchCosts({
       destructive.findIndex(names => names.test(operation))
     const probes = (await attack.probes()).filter(({ name }) => only?.test(name) !== false)
     const findings: Finding[] = []
-    for (const probe of probes.sort((a, b) => rankOf(a) - rankOf(b)))
-      findings.push(await measure(probe))
+    for (const probe of probes.sort((a, b) => rankOf(a) - rankOf(b))) {
+      const finding = await measure(probe)
+      const isDoubtful = needsConfirmation?.(finding) === true
+      if (isDoubtful) await untilIdle(node, probe)
+      findings.push(isDoubtful ? await measure(probe) : finding)
+    }
     return findings
   } finally {
     node.close()

@@ -67,7 +67,7 @@ export { type Alert, type AuditEntry, operatorRecords, webhookOwner } from './op
 export { personalRecords, quietHours, savedMessage, savedMessagesMax } from './personal-records.ts'
 export type { OpenGroup, OwnProfile, Profile, ProfileChange } from './profile.ts'
 export {
-  contentOfParts,
+  joinParts,
   partsPrefix,
   type ScheduledRecord,
   scheduleLimits,

@@ -1,8 +1,7 @@
 import { z } from 'zod'
 import { platformBytes } from '#base/platform-bytes.ts'
-import { decodeBody } from '../content/content.ts'
+import { decodeBody, type Encoded } from '../content/content.ts'
 import { withBase64 } from '../content/content-json.ts'
-import type { Content } from '../content/content-types.ts'
 import { collection, exporters, noQuota } from './declaration.ts'
 
 /** Limits of reminders and scheduled messages: see docs/reference/limits.md. */
@@ -61,9 +60,8 @@ export const partsPrefix = (id: string, { revision }: ScheduledRecord): string =
   `${id}/${revision}/`
 
 /** Joins the parts of a content, given in the order of their keys. */
-export function contentOfParts(type: number, parts: readonly string[]): Content {
-  const body = platformBytes.view(Buffer.from(parts.join(''), 'base64'))
-  return decodeBody({ type, body }).content
+export function joinParts(type: number, parts: readonly string[]): Encoded {
+  return { type, body: platformBytes.view(Buffer.from(parts.join(''), 'base64')) }
 }
 
 const part = collection({
@@ -93,7 +91,8 @@ export const scheduleRecords = {
           const parts = recordsOf(part)
             .filter(({ key }) => key.startsWith(partsPrefix(id, value)))
             .map(one => one.value)
-          const content = parts.length > 0 ? contentOfParts(value.type, parts) : undefined
+          const content =
+            parts.length > 0 ? decodeBody(joinParts(value.type, parts)).content : undefined
           return withBase64({
             id,
             kind,

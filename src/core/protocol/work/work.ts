@@ -33,6 +33,8 @@ export const prices = {
   searchedCharacter: 64,
   /** The copy of a message for a further device of its sender. */
   ownDevice: 1024,
+  /** A cursor of a stored session that is resumed. The device builds its state from them. */
+  resumedCursor: 128,
   /** An event that is written to a stream, with its position. */
   streamedEvent: 4 * 1024
 } as const

@@ -414,7 +414,6 @@ export class ClientRequests {
   }
 
   #finished({ connection, costBytes }: Read, workBytes: number): void {
-    this.#env.metrics.count('user_work_bytes_total', workBytes)
     this.#reads.finished(connection.uid, costBytes, workBytes)
   }
 

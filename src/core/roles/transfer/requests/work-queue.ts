@@ -14,6 +14,7 @@ interface QueuedRequest<T> extends Waiter {
 
 /** The requests of a gateway that wait for a limit on work, in the order of their arrival. */
 export class WorkQueue<T> {
+  readonly #env: LimiterEnv
   readonly #limiter: Limiter
   readonly #start: (request: T) => boolean
 
@@ -31,6 +32,7 @@ export class WorkQueue<T> {
     start: (request: T) => boolean
   ) {
     const amount = (): number => options.limits.readBytesPerSecond
+    this.#env = env
     this.#limiter = new Limiter(limit, env, amount, { ...pacing, seats })
     this.#start = start
   }
@@ -64,6 +66,7 @@ export class WorkQueue<T> {
 
   /** A request has ended. Its expected cost was `expectedBytes`, the real one is `costBytes`. */
   finished(uid: string, expectedBytes: number, costBytes: number): void {
+    this.#env.metrics.count('user_work_bytes_total', costBytes)
     this.#limiter.of(uid).end(expectedBytes, costBytes)
   }
 

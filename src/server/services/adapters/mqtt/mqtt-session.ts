@@ -139,8 +139,9 @@ export class MqttSession {
   async #open(cluster: ConnectedCluster): Promise<StoredSession | undefined> {
     const { uid, deviceId, assignedClientId, cleanStart, sessionSeconds } = this.#request
     if (assignedClientId !== undefined && sessionSeconds === 0) return undefined
+    const { budgets, store } = this.#env
     const open = (cleanStart: boolean) =>
-      this.#env.store.open(uid, deviceId, { cleanStart, sessionSeconds })
+      budgets.run(uid, () => store.open(uid, deviceId, { cleanStart, sessionSeconds }))
     const found = await open(cleanStart)
     const stored = found?.isRestored(cluster) ? await open(true) : found
     stored?.setHistory({ clusterId: cluster.clusterId })

@@ -2,6 +2,7 @@ import { randomBytes, randomInt } from 'node:crypto'
 import { RingsetError } from '@ringset/core/base'
 import {
   type Content,
+  decodeBody,
   type Encoded,
   parseSession,
   prices,
@@ -9,12 +10,13 @@ import {
   workOfDecoding
 } from '@ringset/core/protocol'
 import {
-  contentOfParts,
+  joinParts,
   partsPrefix,
   type ScheduledRecord,
   scheduleLimits,
   scheduleRecords
 } from '@ringset/core/protocol/records'
+import { currentWork } from '../../foundation/budgets/call-work.ts'
 import type { Item } from '../../foundation/records/collection.ts'
 import { duePollMs, type Records } from '../../foundation/records/records.ts'
 
@@ -44,6 +46,14 @@ const permitOwnerOf = ({ owner, value }: StoredItem): string =>
 
 const partKey = (id: string, value: ScheduledRecord, index: number): string =>
   partsPrefix(id, value) + `${index}`.padStart(2, '0')
+
+/** Waits for the budget of the present call, and charges it for the values of the content. */
+async function decodePaced(encoded: Encoded): Promise<Content> {
+  const work = currentWork()
+  await work?.pace()
+  work?.debit(workOfDecoding(encoded))
+  return decodeBody(encoded).content
+}
 
 /** The routers refuse a write over either quota without saying which. */
 function explainQuota(error: unknown): never {
@@ -99,10 +109,13 @@ export class ScheduleStore {
     const prefix = items.length === 1 ? partsPrefix(first.key, first.value) : ''
     const found = new Map<string, string>()
     for await (const { key, value } of this.#parts.all(first.owner, prefix)) found.set(key, value)
-    return items.map(({ key, value }) => {
+    const contents: (Content | undefined)[] = []
+    for (const { key, value } of items) {
       const parts = Array.from({ length: value.parts }, (_, i) => found.get(partKey(key, value, i)))
-      return parts.every(part => part !== undefined) ? contentOfParts(value.type, parts) : undefined
-    })
+      const isWhole = parts.every(part => part !== undefined)
+      contents.push(isWhole ? await decodePaced(joinParts(value.type, parts)) : undefined)
+    }
+    return contents
   }
 
   /**

@@ -1,7 +1,13 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/core/base'
-import { type Cursor, eraMessages, type RecordChange, recordLimits } from '@ringset/core/protocol'
+import {
+  type Cursor,
+  eraMessages,
+  prices,
+  type RecordChange,
+  recordLimits
+} from '@ringset/core/protocol'
 import {
   type MqttSubscription,
   mqttRecords,
@@ -9,6 +15,7 @@ import {
   type ValueOfCollection
 } from '@ringset/core/protocol/records'
 import type { ConnectedCluster } from '@ringset/sdk/client/core'
+import { currentWork } from '../budgets/call-work.ts'
 import type { Collection, Item } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 
@@ -235,6 +242,7 @@ export class StoredSession {
       this.#version = found.version
     }
     for await (const { key, value } of chunks.all(this.#uid, `${this.#value.id}/`)) {
+      currentWork()?.debit(value.length * prices.resumedCursor)
       const sizeBytes = value.reduce((sum, [session]) => sum + cursorBytes(session), 0)
       const chunk = { key, cursors: new Map(value), sizeBytes }
       this.#chunks.push(chunk)
