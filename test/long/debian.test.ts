@@ -20,7 +20,8 @@ import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
 import { readText, root } from '../tidy/files.ts'
 
-const runSeconds = 1_500
+/** The first test takes 25 minutes on two cores. */
+const runSeconds = 2_400
 const timeout = (runSeconds + 20) * 1_000
 const work = mkdtempSync(join(tmpdir(), 'ringset-debian-'))
 const debian = resolve(process.env.RINGSET_DEBIAN_ROOT ?? join(work, 'debian'))
