@@ -704,7 +704,8 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'mark', setId: 's1', mark },
   { type: 'stable', changes: [{ tenant: '', name: 'orders.get', from: '', to: '1.0' }] },
   { type: 'moves', slots: ofSecondSet, to: 's1' },
-  { type: 'endMoves', moves: ofSecondSet.map(slot => ({ slot, epoch: 1_000_033 })), done: true }
+  { type: 'endMoves', moves: ofSecondSet.map(slot => ({ slot, epoch: 1_000_033 })), done: true },
+  { type: 'takeOverAt', atMs: 3_000 }
 ]
 
 /**

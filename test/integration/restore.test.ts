@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { p2pSession } from '@ringset/core/protocol'
 import { ownersOf } from '@ringset/core/protocol/table'
-import { createBackup, restoreBackup, verifyBackup } from '@ringset/operations/backup'
+import { createBackup, planTakeover, restoreBackup, verifyBackup } from '@ringset/operations/backup'
 import { freePorts } from '@ringset/operations/launch'
 import { dataFolder } from '@ringset/server/config'
 import { expect, it, onTestFinished } from 'vitest'
@@ -94,7 +94,7 @@ it('a backup during slot moves has every acknowledged message for all members', 
   expect(received[0]!.get('group/team')!.length).toBeGreaterThan(before.reduce((a, b) => a + b))
 })
 
-it('a sign-in counts in a restored cluster, but one of that cluster not in the original', async () => {
+it('a sign-in counts in another cluster only if its issuer was the one in production', async () => {
   const layout = async () => {
     const [config, [httpPort]] = await Promise.all([
       layoutConfig({ layout: 'single' }),
@@ -121,19 +121,33 @@ it('a sign-in counts in a restored cluster, but one of that cluster not in the o
   const trial = await TestCluster.startIn(dataDirectory, configFile)
   onTestFinished(() => trial.close())
 
-  const codesOf = async (issuer: typeof first, { call }: typeof first) => {
-    const { token, renewal } = await issuer.call('login', { user: 'ann' })
+  const signIn = ({ call }: typeof first) => call('login', { user: 'ann' })
+  const codesOf = async (signedIn: ReturnType<typeof signIn>, { call }: typeof first) => {
+    const { token, renewal } = await signedIn
     const answers = [await call('profiles', { uids: [] }, token), await call('token', { renewal })]
     return answers.map(({ code }) => code)
   }
-  expect(await codesOf(first, second)).toEqual([undefined, undefined])
-  expect(await codesOf(second, second)).toEqual([undefined, undefined])
-  expect(await codesOf(second, first)).toEqual(['TOKEN_EXPIRED', 'TOKEN_EXPIRED'])
+  expect(await codesOf(signIn(first), second)).toEqual([undefined, undefined])
+  expect(await codesOf(signIn(second), second)).toEqual([undefined, undefined])
+  expect(await codesOf(signIn(second), first)).toEqual(['TOKEN_EXPIRED', 'TOKEN_EXPIRED'])
   const { token } = await trial.cluster.control.api.issueToken({ uid: 'ann' })
   await expect(original.client('ann', { token }).connect()).rejects.toMatchObject({
     code: 'TOKEN_EXPIRED'
   })
   await trial.client('ann', { token }).connect()
+
+  // The clusters share no store, so the original does not notice the takeover.
+  const earlier = signIn(first)
+  await earlier
+  await (await planTakeover(trial.cluster.control)).run()
+  expect(await codesOf(earlier, second)).toEqual([undefined, undefined])
+  expect(await codesOf(signIn(second), second)).toEqual([undefined, undefined])
+  expect(await codesOf(signIn(first), second)).toEqual(['TOKEN_EXPIRED', 'TOKEN_EXPIRED'])
+  const late = await original.cluster.control.api.issueToken({ uid: 'ann' })
+  await expect(trial.client('ann', { token: late.token }).connect()).rejects.toMatchObject({
+    code: 'TOKEN_EXPIRED'
+  })
+  await trial.client('ann', { token: original.token('ann') }).connect()
 })
 
 it('an open chat page continues in the restored cluster without a reload', async () => {

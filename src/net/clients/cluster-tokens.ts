@@ -6,6 +6,8 @@ import { createToken, type VerifiedToken, verifyToken } from './token.ts'
 export interface TokenCluster {
   /** The accepted secrets. The first one signs. */
   readonly tokenKeys: { readonly value: readonly Buffer[] }
+  /** No back end signs with these secrets, so a token without an origin is also from a cluster. */
+  readonly isOnlyIssuer?: boolean
   readonly clock: Pick<Clock, 'wallMs'>
   table(): TableView
 }
@@ -31,9 +33,19 @@ export function signToken(cluster: TokenCluster, token: NewToken): string {
   return createToken(cluster.tokenKeys.value[0]!, uid, expiresAtMs, issuedAtMs, origin, clusterId)
 }
 
-/** The content of a token that this cluster accepts, or BAD_TOKEN, TOKEN_EXPIRED or NO_TABLE. */
+/**
+ * The content of a token that this cluster accepts, or BAD_TOKEN, TOKEN_EXPIRED or NO_TABLE. An
+ * ancestor that still runs knows of no later password, link or key. So a sign-in there counts only
+ * if it precedes the takeover (ADR 401).
+ */
 export function readToken(cluster: TokenCluster, token: string): VerifiedToken | ErrorCode {
   const { table } = cluster.table()
   const family = table === undefined ? [] : familyOf(table)
-  return verifyToken(cluster.tokenKeys.value, token, cluster.clock.wallMs(), family)
+  const claim = verifyToken(cluster.tokenKeys.value, token, cluster.clock.wallMs(), family)
+  if (typeof claim === 'string' || table?.replacedAtMs === undefined) return claim
+  const { origin, clusterId, issuedAtMs } = claim
+  const isOfBackEnd = (origin ?? clusterId) === undefined && !cluster.isOnlyIssuer
+  // The oldest ancestor was never restored, so its tokens do not name it.
+  const replacedAtMs = table.replacedAtMs[clusterId === undefined ? 0 : family.indexOf(clusterId)]
+  return isOfBackEnd || issuedAtMs <= (replacedAtMs ?? Infinity) ? claim : 'TOKEN_EXPIRED'
 }

@@ -18,6 +18,7 @@ export { NetworkBlock } from './network-block.ts'
 export { SocketPacer, stopPacing } from './paced-socket.ts'
 export { gatewayTag, type PollingPeers } from './polling-links.ts'
 export {
+  apiOrigin,
   consoleSecret,
   createApiKey,
   createToken,

@@ -56,7 +56,7 @@ describe('connect tokens', () => {
   it.each([undefined, 'oidc'])('of origin %s that name a cluster need its family', origin => {
     const token = createToken(secret, 'ann', 5_000, 0, origin, 'restored')
     const inFamily = (...family: string[]) => verifyToken([secret], token, 0, family)
-    const claim = { uid: 'ann', issuedAtMs: 0, expiresAtMs: 5_000, origin }
+    const claim = { uid: 'ann', issuedAtMs: 0, expiresAtMs: 5_000, origin, clusterId: 'restored' }
     expect(inFamily('original', 'restored')).toEqual(claim)
     expect(inFamily('original', 'restored', 'later')).toEqual(claim)
     expect([inFamily('original'), inFamily('original', 'other'), inFamily()]).toEqual([

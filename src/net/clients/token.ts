@@ -18,18 +18,24 @@ const clockLeadMs = 30_000
 /** The origin of the tokens of the control interface. */
 export const operatorOrigin = 'operator'
 
+/** The origin of the tokens that a key gets from the server API. */
+export const apiOrigin = 'api'
+
 export interface VerifiedToken {
   readonly uid: string
   readonly issuedAtMs: number
   readonly expiresAtMs: number
   readonly origin?: string
+  /** The restored cluster that has issued the token. */
+  readonly clusterId?: string
 }
 
 /**
  * A connect token for `uid`, valid until `expiresAtMs` (wall clock). Throws BAD_UID.
  *
  * @param issuedAtMs when the user was authenticated. A later sign-out revokes the token.
- * @param origin without dots: the sign-in method, or `operatorOrigin`. Back ends state none.
+ * @param origin without dots: the sign-in method, `operatorOrigin` or `apiOrigin`. A back end that
+ *   signs its own tokens states none.
  * @param clusterId limits the token to this cluster, and to those that are restored from it.
  */
 export function createToken(
@@ -86,7 +92,13 @@ export function verifyToken(
   // As after an expiry, the client gets another token, or signs in again.
   if (clusterId && !family.includes(clusterId))
     return family.length > 0 ? 'TOKEN_EXPIRED' : 'NO_TABLE'
-  return { uid, issuedAtMs, expiresAtMs, ...(origin && { origin }) }
+  return {
+    uid,
+    issuedAtMs,
+    expiresAtMs,
+    ...(origin && { origin }),
+    ...(clusterId && { clusterId })
+  }
 }
 
 function mac(secret: Buffer | string, claim: string): string {

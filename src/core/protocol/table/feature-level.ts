@@ -63,7 +63,7 @@ export const featureLevels = {
   guests: 7,
   /** Conferences of telephones, whose legs an older node would drop from the record. */
   dialOuts: 7,
-  /** The tokens of a restored cluster name it. An older node would refuse them. */
+  /** The tokens of a restored cluster name it, and its table has the time of its takeover. */
   clusterTokens: 7,
   /** Routers count messages, new users and the bytes of files. */
   statistics: 7

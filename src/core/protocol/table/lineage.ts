@@ -11,6 +11,8 @@ export const lineageField = struct({
   takeoverEpoch: optional(uint())
 })
 
+export const replacedAtField = optional(list(uint(), ancestorsMax))
+
 export function modeOf(table: Pick<RoutingTable, 'lineage'>): ClusterMode {
   return table.lineage?.mode ?? 'production'
 }
@@ -46,6 +48,12 @@ export function familyOf(table: Pick<RoutingTable, 'lineage' | 'clusterId'>): st
 /** Also changes a cluster that is in production, so that all earlier reports become stale. */
 export function withTakeover(table: RoutingTable, takeoverEpoch: number): RoutingTable {
   return { ...table, lineage: { mode: 'production', ancestors: ancestorsOf(table), takeoverEpoch } }
+}
+
+/** Records that all ancestors are replaced. A repeated takeover changes no time. */
+export function withAncestorsReplaced(table: RoutingTable, atMs: number): RoutingTable {
+  const replacedAtMs = ancestorsOf(table).map((_, i) => table.replacedAtMs?.[i] ?? atMs)
+  return replacedAtMs.length === 0 ? table : { ...table, replacedAtMs }
 }
 
 /**

@@ -15,7 +15,7 @@ import {
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
 import { featureLevels, highestLevel, oldestLevel } from './feature-level.ts'
-import { lineageField } from './lineage.ts'
+import { lineageField, replacedAtField } from './lineage.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
 import { type Additions, joinAdditions, separateAdditions } from './tenants/additions.ts'
@@ -353,6 +353,10 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   if (table.level >= featureLevels.batches) {
     furtherMovesOf(pool).write(writer, table.moves.slice(tableLimits.moves))
   }
+  // At its first level, this field is the last one, and an empty one is omitted.
+  if (table.replacedAtMs !== undefined || table.level > featureLevels.clusterTokens) {
+    replacedAtField.write(writer, table.replacedAtMs as number[] | undefined)
+  }
   return writer
 }
 
@@ -375,12 +379,15 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const stableVersions =
     level < featureLevels.stableVersions ? undefined : stableVersionsFieldOf(pool).read(reader)
   const further = level < featureLevels.batches ? [] : furtherMovesOf(pool).read(reader)
+  const hasTimes = level >= featureLevels.clusterTokens && reader.remaining > 0
+  const replacedAtMs = hasTimes ? replacedAtField.read(reader) : undefined
   const moves = [...table.moves, ...further]
   return {
     ...table,
     moves,
     ...(recovery && { recovery }),
-    ...(stableVersions && { stableVersions })
+    ...(stableVersions && { stableVersions }),
+    ...(replacedAtMs && { replacedAtMs })
   }
 }
 

@@ -111,6 +111,7 @@ export function tableFault(table: RoutingTable, valid?: RoutingTable): string | 
     settingsFault(table) ??
     apiKeysFault(table) ??
     lineageFault(table) ??
+    replacementsFault(table) ??
     drainedZonesFault(table) ??
     stableVersionsFault(table) ??
     greyFault(table)
@@ -326,6 +327,15 @@ export function validStableVersion({ tenant, name, version }: StableVersion): bo
     version !== '' &&
     validText(version, tableLimits.versionBytes)
   )
+}
+
+function replacementsFault({ replacedAtMs, lineage, level }: RoutingTable): string | undefined {
+  if (replacedAtMs === undefined) return undefined
+  const isValid =
+    level >= featureLevels.clusterTokens &&
+    whole(replacedAtMs.length, 1, lineage?.ancestors.length ?? 0) &&
+    replacedAtMs.every(atMs => whole(atMs, 0, Number.MAX_SAFE_INTEGER))
+  return isValid ? undefined : 'the times of the takeovers are malformed'
 }
 
 function lineageFault({ lineage, clusterId, epoch }: RoutingTable): string | undefined {

@@ -44,6 +44,11 @@ export interface RoutingTable {
   readonly apiKeys?: readonly ApiKey[] | undefined
   /** Missing until the cluster is restored or replaced. */
   readonly lineage?: Lineage | undefined
+  /**
+   * For each ancestor in `lineage`, the time (wall clock) of the first takeover from it. Those from
+   * which no cluster has taken over yet are missing at the end.
+   */
+  readonly replacedAtMs?: readonly number[] | undefined
   /** The drained zones, sorted by name; missing if there are none. */
   readonly drainedZones?: readonly DrainedZone[] | undefined
   /** The last recovery of lost sets; missing until a set is given up at `featureLevels.fencing`. */

@@ -107,7 +107,9 @@ const layouts = {
   /** Like `move`, for all of these slots or for none. */
   moves: struct({ slots: list(uint()), to: text(idBytes) }),
   /** Like `endMove`, for each of these moves. */
-  endMoves: struct({ moves: list(struct({ slot: uint(), epoch: uint() })), done: bool() })
+  endMoves: struct({ moves: list(struct({ slot: uint(), epoch: uint() })), done: bool() }),
+  /** Like `takeOver`, with the wall clock of the leader: see `withAncestorsReplaced`. */
+  takeOverAt: struct({ atMs: uint() })
 }
 const numbers = {
   settings: 40,
@@ -120,7 +122,8 @@ const numbers = {
   mark: 72,
   stable: 80,
   moves: 81,
-  endMoves: 82
+  endMoves: 82,
+  takeOverAt: 83
 }
 const commands = list(variant(layouts, numbers))
 export const commandTypes = Object.keys(layouts)
@@ -132,7 +135,8 @@ export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
   mark: featureLevels.fencing,
   stable: featureLevels.stableVersions,
   moves: featureLevels.batches,
-  endMoves: featureLevels.batches
+  endMoves: featureLevels.batches,
+  takeOverAt: featureLevels.clusterTokens
 }
 
 /** First byte of every entry. */

@@ -2,7 +2,7 @@ import { assert } from '#base/errors.ts'
 import { id48, list, u8 } from '#base/fields.ts'
 import { highestLevel, levelFault } from '#protocol/table/feature-level.ts'
 import { withStableChanges } from '#protocol/table/handlers/stable-versions.ts'
-import { withReplacement, withTakeover } from '#protocol/table/lineage.ts'
+import { withAncestorsReplaced, withReplacement, withTakeover } from '#protocol/table/lineage.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
 import { decodeTable, encodeTable, hasSameContent } from '#protocol/table/table-codec.ts'
 import {
@@ -171,6 +171,9 @@ function applyCommand(
   if (command.type === 'zone') return withZoneChange(table, command.change)
   if (command.type === 'stable') return withStableChanges(table, command.changes)
   if (command.type === 'takeOver') return withTakeover(table, epoch)
+  if (command.type === 'takeOverAt') {
+    return withAncestorsReplaced(withTakeover(table, epoch), command.atMs)
+  }
   if (command.type === 'replaced') return withReplacement(table, command.knownEpoch)
   if (command.type === 'mark') {
     applyMark(table, command.setId, command.mark, rows)

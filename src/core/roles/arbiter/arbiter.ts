@@ -153,6 +153,7 @@ export class Arbiter implements Role {
     this.#lostState = new LostState(env, downAfterMs)
     this.changes = new OperatorChanges({
       callers: this.#callers,
+      wallMs: () => env.wallMs(),
       leading: () => this.#replica.leading(),
       replaceLeaderOn: nodes => this.#replaceLeaderOn(nodes),
       frozen: () => this.#lostState.lost,

@@ -1,7 +1,9 @@
 import { ArbiterLog } from '@ringset/test/support/arbiter-log.ts'
 import { twoSetTable } from '@ringset/test/support/router-table.ts'
 import { expect, it } from 'vitest'
+import { highestLevel } from '#protocol/table/feature-level.ts'
 import { modeOf } from '#protocol/table/lineage.ts'
+import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
 
 it('a report from before a takeover does not undo it', () => {
   const log = new ArbiterLog(twoSetTable().table!)
@@ -17,4 +19,13 @@ it('a report from before a takeover does not undo it', () => {
   }
   log.apply(report())
   expect(modeOf(log.table)).toBe('replaced')
+})
+
+it('a takeover records a time for those ancestors that have none', () => {
+  const lineage = { mode: 'trial', ancestors: ['00000000000a', '00000000000b'] } as const
+  const restored = { ...twoSetTable().table!, level: highestLevel, lineage, replacedAtMs: [100] }
+  const log = new ArbiterLog(restored)
+  for (const atMs of [200, 300]) log.apply({ type: 'takeOverAt', atMs })
+  expect(modeOf(log.table)).toBe('production')
+  expect(decodeTable(encodeTable(log.table)).replacedAtMs).toEqual([100, 200])
 })

@@ -34,6 +34,7 @@ import { withZoneChange, type ZoneChange } from './zones/zone-drains.ts'
 interface ChangePorts {
   readonly callers: Callers
   readonly getRow: GetRow
+  wallMs(): number
   leading(): boolean
   /** Campaigns against the leader if that is on one of these nodes, and this arbiter is not. */
   replaceLeaderOn(nodes: readonly string[]): void
@@ -125,8 +126,12 @@ export class OperatorChanges {
 
   /** Puts the cluster into production. Its stores must name it as their owner already. */
   takeOver(done: Done): void {
-    const change = { endpoint: 'take-over', command: { type: 'takeOver' }, caller: done } as const
-    this.#request(done, () => change)
+    this.#request(done, table => {
+      const command: Change['command'] = hasLevel(table, featureLevels.clusterTokens)
+        ? { type: 'takeOverAt', atMs: Math.floor(this.#ports.wallMs()) }
+        : { type: 'takeOver' }
+      return { endpoint: 'take-over', command, caller: done }
+    })
   }
 
   /** The node repeats its report until the table shows the result. */

@@ -1,6 +1,6 @@
 import { counted, RingsetError } from '@ringset/core/base'
 import { isBotUid, issuedGuestOrigin, type UserChange } from '@ringset/core/protocol'
-import { operatorOrigin, signToken } from '@ringset/net/clients'
+import { apiOrigin, operatorOrigin, signToken } from '@ringset/net/clients'
 import type { ApiResponse } from '@ringset/net/rpc'
 import { Bots } from '../../features/bots/bots.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
@@ -162,7 +162,7 @@ export const userMethods = {
       const wantedMs = nowMs + inRange('ttlSeconds', ttlSeconds, 1, ttlSecondsMax) * 1_000
       const expiresAtMs = Math.min(wantedMs, caller.key?.expiresAtMs || wantedMs)
       // Without a sign-in method, such a token carries the role of its user in the console.
-      const usualOrigin = caller.via === 'control' ? operatorOrigin : undefined
+      const usualOrigin = caller.via === 'control' ? operatorOrigin : apiOrigin
       const isGuest = call.config.entry.signIn === 'accounts' && (await new Guests(call).has(uid))
       const origin = isGuest ? issuedGuestOrigin : usualOrigin
       const token = signToken(call, { uid, expiresAtMs, issuedAtMs: nowMs, origin })

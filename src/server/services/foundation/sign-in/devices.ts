@@ -363,7 +363,7 @@ export class Devices {
     const value = tokenKeys.value.map(key =>
       createHmac('sha256', key).update(`ringset renewal ${settings.signIn}`).digest()
     )
-    return { tokenKeys: { value }, clock, table }
+    return { tokenKeys: { value }, isOnlyIssuer: true, clock, table }
   }
 }
 
