@@ -52,19 +52,20 @@ export async function countWork(options: CountsOptions): Promise<BenchRun[]> {
     const bytes: number[][] = []
     for (const load of loads) {
       onProgress(`${nameOf(load)}: allocated bytes`)
-      bytes.push(await count(load, allocatedBytes, [generator, ...nodes]))
+      bytes.push((await count(load, allocatedBytes, [generator, ...nodes])).amounts)
     }
     await Promise.all(nodes.map(enableCallCounts))
     const runs: BenchRun[] = []
     for (const [i, load] of loads.entries()) {
       onProgress(`${nameOf(load)}: function calls`)
       const [ofSdk = 0, ...ofNodes] = bytes[i]!
+      const calls = await count(load, functionCalls, nodes)
       const perMessage = {
-        functionCalls: sum(await count(load, functionCalls, nodes)),
+        functionCalls: sum(calls.amounts),
         allocatedBytes: sum(ofNodes),
         allocatedBytesOfTheSdk: sum([ofSdk])
       }
-      const facts = { layout, conversations: users.conversations }
+      const facts = { layout, conversations: users.conversations, messagesOfCalls: calls.messages }
       runs.push({ name: `${nameOf(load)}, counts`, rows: [], facts, perMessage })
     }
     return runs
@@ -79,20 +80,20 @@ export function nameOf(load: ChatLoad): string {
   return 'inFlight' in load ? `${load.inFlight} in flight` : `${grouped(load.perSecond)}/s offered`
 }
 
-/** For each process, its amount for each message of the running load. */
+/** The messages of the running load, and for each process its amount for each of them. */
 async function countEach(
   users: ChattingUsers,
   counter: Counter,
   processes: readonly Inspected[],
   { warmUp, seconds }: CountsOptions
-): Promise<number[]> {
+): Promise<{ messages: number; amounts: number[] }> {
   await pause(warmUp * 1_000)
   await Promise.all(processes.map(inspected => counter.start(inspected)))
   const before = users.sent
   await pause(seconds * 1_000)
   const messages = Math.max(1, users.sent - before)
   const amounts = await Promise.all(processes.map(inspected => counter.stop(inspected)))
-  return amounts.map(amount => amount / messages)
+  return { messages, amounts: amounts.map(amount => amount / messages) }
 }
 
 function sum(amounts: readonly number[]): number {
