@@ -74,6 +74,7 @@ const layers = {
     'net',
     'core/roles/transfer',
     'sdk/client',
+    'server/services/foundation/budgets',
     'server/services/foundation/records'
   ],
   'server/services/foundation/budgets': ['core/base', 'core/protocol'],
