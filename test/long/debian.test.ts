@@ -20,7 +20,7 @@ import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
 import { readText, root } from '../tidy/files.ts'
 
-/** The first test takes 25 minutes on two cores. */
+/** The first test takes more than 20 minutes on two cores. */
 const runSeconds = 2_400
 const timeout = (runSeconds + 20) * 1_000
 const work = mkdtempSync(join(tmpdir(), 'ringset-debian-'))
