@@ -2,6 +2,7 @@ import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { matcherOf } from '#protocol/packets/group-kinds.ts'
 import { anyMember, type GroupMember, groupLimits } from '#protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { prices } from '#protocol/work/work.ts'
 import type { GroupRows } from '../../state/groups/group-events.ts'
 import { exclusionOf, isInvitation, mayAdd, memberRefusal } from '../../state/groups/group-rules.ts'
 import { bucketCount, bucketsPerShard, shardCount } from '../../state/groups/groups.ts'
@@ -84,7 +85,10 @@ export class GroupReads {
         return { members, next: isShard ? next / bucketsPerShard : shardCount + next }
       }
       const page = groups.page(rows, group, next, filter)
-      members.push(...shown(page.members))
+      const found = shown(page.members)
+      // The answer pays for the members that it lists, but not for former ones or near misses.
+      this.#parts.work.bytes += prices.value * (page.members.length - found.length)
+      members.push(...found)
       next = page.next
       yield
     }

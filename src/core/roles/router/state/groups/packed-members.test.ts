@@ -1,3 +1,4 @@
+import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { groupLimits } from '#protocol/packets/group-layouts.ts'
 import { hardLimits } from '#protocol/packets/layouts.ts'
@@ -18,4 +19,24 @@ it('packs the largest member, and refuses one whose size would not fit in its by
   const members = [largestWith(groupLimits.intervals), largestWith(1)]
   expect(unpack(pack(members))).toEqual(members)
   expect(() => pack([largestWith(20)])).toThrow('fits in one byte')
+})
+
+const decodedFor = (prefix: string, uids: readonly string[]): string[] =>
+  unpack(pack(uids.map(uid => ({ ...largestWith(1), uid }))), { prefix }).map(({ uid }) => uid)
+
+it('decodes each member whose uid has a prefix, in any case', () => {
+  const unit = fc.constantFrom(...'aAkK\u212aéÉiİ\u0307σςΣǅ界𐐀𐐨')
+  const text = fc.string({ unit, maxLength: 3 })
+  fc.assert(
+    fc.property(text, text, (prefix, rest) => {
+      const uids = [prefix, prefix.toUpperCase(), prefix.toLowerCase()].map(start => start + rest)
+      const matching = uids.filter(uid => uid.toLowerCase().startsWith(prefix.toLowerCase()))
+      expect(decodedFor(prefix, matching)).toEqual(matching)
+    }),
+    { numRuns: 2_000 }
+  )
+})
+
+it.each(['zz', 'é', 'aé', '界я', '👍'])('decodes no other member for the prefix %s', prefix => {
+  expect(decodedFor(prefix, ['a', 'ann', 'èa', '界界', 'z'])).toEqual([])
 })

@@ -12,7 +12,6 @@ import { type Member, memberFields } from './member.ts'
 export const noMembers: Buffer = Buffer.alloc(0)
 
 const uidOffset = 2
-const caseBit = 0x20
 const botEnding = Buffer.from(botSuffix)
 const writer = new ByteWriter(4_096)
 
@@ -68,6 +67,39 @@ export function replacePacked(packed: Buffer, uid: string, member: Member | unde
   return Buffer.concat([packed.subarray(0, at), member ? pack([member]) : noMembers, rest])
 }
 
+/** The lower case of each UTF-16 code unit that has been needed so far; 0 for the others. */
+const lowerCases = new Uint16Array(0x1_0000)
+/** Stands for a lower case that is longer than its letter (İ), or depends on the context (Σ). */
+const irregular = 0xffff
+
+function lowerCaseOf(unit: number): number {
+  if (lowerCases[unit] === 0) {
+    const letter = String.fromCharCode(unit)
+    const lower = letter.toLowerCase()
+    lowerCases[unit] = lower.length > 1 || letter === 'Σ' ? irregular : lower.charCodeAt(0)
+  }
+  return lowerCases[unit]!
+}
+
+/**
+ * False if the UTF-8 text between two offsets certainly does not begin with `beginning` in lower
+ * case. It allocates nothing, because a search calls it for each member of a group.
+ */
+function mayBeginWith(packed: Buffer, start: number, end: number, beginning: string): boolean {
+  for (let at = start, i = 0; i < beginning.length; i++) {
+    if (at >= end) return false
+    const first = packed[at++]!
+    // A character of four bytes is a surrogate pair, in either case.
+    if (first >= 0xf0) return (beginning.charCodeAt(i) & 0xfc00) === 0xd800
+    let unit = first
+    if (first >= 0xc0) unit = ((first & 0x1f) << 6) | (packed[at++]! & 0x3f)
+    if (first >= 0xe0) unit = (unit << 6) | (packed[at++]! & 0x3f)
+    const lower = lowerCaseOf(unit)
+    if (lower !== beginning.charCodeAt(i)) return lower === irregular
+  }
+  return true
+}
+
 /**
  * Decodes the packed members.
  * @param filter most members who do not match it are skipped without being decoded.
@@ -76,16 +108,14 @@ export function unpack(
   packed: Buffer,
   { prefix = '', only }: Partial<MemberFilter> = {}
 ): Member[] {
-  const beginning = Buffer.from(/^[ -~]*/.exec(prefix)![0])
+  const beginning = prefix.toLowerCase()
   const members: Member[] = []
   for (let at = 0; at < packed.length; at = endOf(packed, at)) {
     const start = at + uidOffset
     const end = start + packed[at + 1]!
     if (only === 'admins' && packed[end] === 0) continue
     if (only === 'bots' && !hasAt(packed, end - botEnding.length, botEnding)) continue
-    let i = beginning.length - 1
-    while (i >= 0 && (packed[start + i]! | caseBit) === (beginning[i]! | caseBit)) i--
-    if (i < 0) members.push(decodeAt(packed, at))
+    if (mayBeginWith(packed, start, end, beginning)) members.push(decodeAt(packed, at))
   }
   return members
 }
