@@ -73,7 +73,7 @@ export class WriteTurn implements WriterPool {
  */
 export interface StreamOwner {
   onFrame(frame: Frame): void
-  /** Data has arrived, before it is read. 0 bytes: a control frame of the transport. */
+  /** Data has arrived, to be read or discarded. 0 bytes: a control frame of the transport. */
   onPiece?(sizeBytes: number): void
   /** UNKNOWN_KIND or BAD_PACKET, with the ids of the packet as facts. The stream continues. */
   onRefused(error: RingsetError): void
@@ -275,8 +275,8 @@ export class PacketStream implements TransportOwner {
   }
 
   received(chunk: Buffer): void {
-    if (this.discarding) return
     this.owner.onPiece?.(chunk.length)
+    if (this.discarding) return
     if (!this.#reading) {
       this.#unread.push(chunk)
       return

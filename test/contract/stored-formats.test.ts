@@ -615,6 +615,21 @@ routerScript.push(
   ]
 )
 
+/** A name with the prefix of the split, in the slot that was split from that of `club`. */
+const ofSplitClub = Array.from({ length: 1_000 }, (_, n) => `club${n}`).find(
+  name => table.slotOf(name) === club.slot
+)!
+routerScript.push(
+  step('countTenantBytes', {}),
+  step('writeRecords', {
+    slot: club.slot + slotCount,
+    slotEpoch: 51,
+    owner: ofSplitClub,
+    id: 82,
+    changes: [{ key: 's/note/a', version: 0, content: usage }]
+  })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

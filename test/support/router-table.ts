@@ -17,7 +17,7 @@ export function routerTable(
     moves: [],
     grey: [],
     tenants: [],
-    level: 7,
+    level: 8,
     pins: [],
     sets: setIds.map(id => ({
       id,

@@ -34,8 +34,12 @@ export class UserWorld extends RouterWorld {
   readonly #connIds = new Map<string, number>()
   #id = 0
 
-  constructor(limits: Partial<RouterLimits> = {}, options: WorldOptions = {}) {
-    super(twoSetTable(), ['s1', 's2'], { limits, transferLeaseMs: 1e12, ...options })
+  constructor(
+    limits: Partial<RouterLimits> = {},
+    options: WorldOptions = {},
+    view = twoSetTable()
+  ) {
+    super(view, ['s1', 's2'], { limits, transferLeaseMs: 1e12, ...options })
     this.#env.view = () => this.view
     const identity = { id: 'l1', setId: 's1', nodeId: 'n1', address: '127.0.0.1:1', version: '1' }
     const { refusesUnknownUsers = false } = limits

@@ -32,6 +32,7 @@ const perHour = (counts: string, setting: string): LimitRule => ({
 })
 
 const sendSetting = 'limits.sendBytesPerSecondPerUser'
+const tenantSetting = 'limits.workBytesPerSecondPerTenant'
 const workSetting = 'limits.readBytesPerSecondPerUser'
 
 /**
@@ -46,11 +47,13 @@ export const limitTable = {
   handlerBytes: perSecond('the bytes that a user sends to handlers', 2_000, workSetting),
   handlerStarts: perSecond('the new instances of handlers with one API key', 96_000),
   keyCalls: perSecond('the calls of an API key', 2_000, 'api.callsPerSecond'),
-  keyWork: perSecond('the unread answers of an API key', 2_000),
+  keyWork: perSecond('the work and the unread answers of an API key', 250, tenantSetting),
+  tenantWork: perSecond('the work for the users and keys of a tenant', 250, tenantSetting),
+  tenantReads: perSecond('the reads of a tenant that are in progress', 1_000),
   userCalls: perSecond('the calls of a user or a bot to the server API', 2_000),
   syncCalls: perSecond('the calls with which a user or a bot waits for events', 2_000),
   handlerCalls: perSecond('the calls of a user or a key that wait for handlers', 2_000),
-  refusals: perSecond('the refused calls of a user', 5_000),
+  refusals: perSecond('the refused calls of a user or a key', 5_000),
   unknownBotKeys: perSecond('the keys of bots that a server does not know yet', 1_000),
   signals: perSecond('the signals of a user', 5_000),
   roomJoins: perSecond('the rooms that a user joins', 4_000),
@@ -64,6 +67,10 @@ export const limitTable = {
   ),
   addressRequests: perMinute(
     'the requests of an address to an entry point',
+    'entry.requestsPerMinutePerAddress'
+  ),
+  documentBytes: perMinute(
+    'the bytes of web pages and API descriptions that an address downloads',
     'entry.requestsPerMinutePerAddress'
   ),
   userRequests: perMinute(
@@ -94,6 +101,8 @@ export const limitTable = {
     'the conversations that a user begins',
     'limits.newConversationsPerHour'
   ),
+  // This is a quota, which `TenantQuota` applies. It has a line so that its refusals are reported.
+  tenantStorage: perHour('the stored data of a tenant', 'retention.quotas'),
   uploads: perSecond('the uploads of a user that are in progress', 1_000),
   contentParsing: perSecond('the time for parsing the files and pages of a user', 10_000),
   groupSearches: perMinute('the searches of a user for groups'),

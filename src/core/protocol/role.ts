@@ -40,6 +40,12 @@ export interface RoleEnv extends Clock {
   windowBytes(to: EndpointId): number
   /** The longer `RecurringLag` of this process and that of `peer`. */
   lagMs(peer: EndpointId): number
+  /** The `TenantWork` of the process. It may make the driver read a tenant's connections later. */
+  readonly tenantWork?: {
+    readonly rate: number
+    tenantOf(uid: string): string
+    charge(tenant: string, workBytes: number): void
+  }
 }
 
 /**

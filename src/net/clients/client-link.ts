@@ -30,6 +30,8 @@ export class ClientLink implements StreamOwner, PacedLink {
   state: 'greeting' | 'authenticated' | 'closing' = 'greeting'
   uid: string | undefined
   paused = false
+  /** The inputs before the sign-in and after the start of the close: see `unpaidInputsMax`. */
+  unpaidInputs = 0
   /** Start of the present state. */
   sinceMs: number
   /** Undefined when the connection is closed, or was refused. */

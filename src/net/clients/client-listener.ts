@@ -1,3 +1,4 @@
+import type { IncomingMessage } from 'node:http'
 import { createServer, type Server, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import {
@@ -11,6 +12,7 @@ import {
   type RingsetError,
   withDefaults
 } from '@ringset/core/base'
+import type { TenantWork } from '@ringset/core/limits'
 import {
   answer,
   type ClientEvents,
@@ -32,14 +34,14 @@ import { Periodic } from '../periodic.ts'
 import { PollingTransport } from '../transports/polling-transport.ts'
 import { SocketTransport } from '../transports/socket-transport.ts'
 import type { Transport } from '../transports/transport.ts'
-import { WebSocketAcceptor } from '../transports/web-socket-acceptor.ts'
+import { refuseUpgrade, WebSocketAcceptor } from '../transports/web-socket-acceptor.ts'
 import { turnEnd } from '../turn-end.ts'
 import type { AllowedPages } from './allowed-pages.ts'
 import { ClientBacklogs } from './client-backlogs.ts'
 import { type ClientLimits, defaultClientLimits } from './client-limits.ts'
 import { ClientLink, type ClientLinkHost } from './client-link.ts'
 import { type ClientOrigin, ClientOrigins } from './client-origins.ts'
-import { ClientPacer } from './client-pacer.ts'
+import { type Charged, ClientPacer } from './client-pacer.ts'
 import type { PollingPeers } from './polling-links.ts'
 import { PollingServer } from './polling-server.ts'
 import { ClientAddresses } from './proxy-protocol.ts'
@@ -54,6 +56,8 @@ export interface ClientListenerOptions extends Instruments {
   readonly peers?: PollingPeers | undefined
   /** Default: an immediate of its own. */
   readonly turnEnd?: TurnEnd
+  /** Without it, tenants have no common limit. */
+  readonly tenantWork?: TenantWork | undefined
   /** Injects faults into connections. */
   readonly faults?: LinkFaults | undefined
 }
@@ -64,7 +68,8 @@ export interface ClientListenerOptions extends Instruments {
  */
 export type Translate = (stream: Duplex, charge: (sizeBytes: number) => void) => Transport
 
-type OpenTransport = (charge: (sizeBytes: number) => void) => Transport
+/** @param link returns the connection of the transport, after this function has returned. */
+type OpenTransport = (charge: (sizeBytes: number) => void, link: () => ClientLink) => Transport
 
 /** A port for clients. */
 export interface ClientPort extends HostPort {
@@ -81,6 +86,13 @@ const sweepMs = 250
  * time.
  */
 const graceMs = 1_000
+
+/**
+ * Limit of the reads, packets and polling requests of a connection that is not signed in or is
+ * closing. No user's rate limit slows these down. With the rate of new connections, this is the
+ * budget of an anonymous address.
+ */
+const unpaidInputsMax = 256
 
 const scarceLogMs = 60_000
 /** Refusals of packets that no correct client sends often. */
@@ -133,18 +145,20 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       limits: this.#limits,
       clock: options.clock,
       metrics: options.metrics,
-      admit: ({ scheme, address }, open) => this.#admitFrom(address, scheme, open),
+      admit: ({ scheme, address }, request, open) =>
+        this.#admitFrom(this.#origins.clientOf(address, request), scheme, open),
       peers: options.peers,
       upgrade: ({ scheme, address }, request, socket, head) => {
         const open = () => this.#webSockets.transportOf(socket)
-        if (this.#admitFrom(address, scheme, open)) this.#webSockets.upgrade(request, socket, head)
-        else socket.destroy()
+        const client = this.#origins.clientOf(address, request)
+        if (this.#admitFrom(client, scheme, open)) this.#webSockets.upgrade(request, socket, head)
+        else refuseUpgrade(socket, 429)
       },
       refusalOf: request => this.#webSockets.refusalOf(request)
     })
     const schedule = options.turnEnd ?? turnEnd
     this.turn = new WriteTurn(schedule)
-    this.#pacer = new ClientPacer(options.clock, schedule, this.#limits, options.metrics)
+    this.#pacer = new ClientPacer(options, schedule, this.#limits)
     this.#addresses = new ClientAddresses(this.#limits, options.log, options.metrics)
     this.#limitedAddresses = new FailureLog(options.log, 'client_address_limited')
     this.#origins = new ClientOrigins(this.#limits, options.clock, options.metrics)
@@ -167,9 +181,12 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   listen(at: ClientPort, events: ClientEvents): Promise<HostPort> {
     assert(this.#events === undefined || this.#events === events, 'a listener serves one transfer')
     this.#events = events
-    const server = createServer({ noDelay: true }, socket =>
-      this.#addresses.find(socket, address => this.#accept(socket, at, address))
-    )
+    const server = createServer({ noDelay: true }, socket => {
+      // MQTT has no `X-Forwarded-For`, so the generated proxy names its client in a PROXY header.
+      const mayHaveHeader =
+        at.scheme === 'mqtts' && this.#origins.isExempt(socket.remoteAddress ?? '')
+      this.#addresses.find(socket, address => this.#accept(socket, at, address), mayHaveHeader)
+    })
     this.#servers.push(server)
     return listenOn(server, at, this.#options.log)
   }
@@ -244,6 +261,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.#pacer.charge(link, 'CONNECT', 0)
     if (link.state !== 'greeting') return
     link.state = 'authenticated'
+    link.unpaidInputs = 0
     this.#relays.onState(link)
     link.stream.authenticated(this.#limits.frameBytes)
     this.#greeting.delete(link)
@@ -327,7 +345,28 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       this.#refuseAtOnce(socket, at.scheme)
       return
     }
-    this.#admit(at.scheme, origin, charge => this.#transport(socket, at, address, origin, charge))
+    this.#admit(at.scheme, origin, (charge, link) => {
+      const { scheme, certificate, translate } = at
+      const stream = certificate?.secure(socket) ?? socket
+      if (translate !== undefined) return translate(stream, charge)
+      if (scheme !== 'ws' && scheme !== 'wss') return new SocketTransport(stream)
+      return this.#webSockets.accept(stream, origin, {
+        onPolling: () => this.#polling.accept(stream, { scheme, address }),
+        mayUpgrade: request => this.#countForClient(link(), address, request)
+      })
+    })
+  }
+
+  /**
+   * Moves a connection from the count of its proxy to that of the client whom the request names.
+   * Returns false if it exceeds a limit of that client.
+   */
+  #countForClient(link: ClientLink, peer: string, request: IncomingMessage): boolean {
+    const client = this.#origins.clientOf(peer, request)
+    if (client === peer || link.origin === undefined) return true
+    this.#origins.leave(link.origin)
+    link.origin = this.#enter(client)
+    return link.origin !== undefined
   }
 
   /**
@@ -356,13 +395,18 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
    */
   #admitFrom(address: string, scheme: ClientScheme, open: OpenTransport, relay?: string): boolean {
     if (!this.#isAccepting) return false
-    const origin = this.#origins.enter(address)
+    const origin = this.#enter(address)
     if (origin !== undefined) this.#admit(scheme, origin, open, relay)
-    else {
-      this.#limitedAddresses.warn('', { address })
-      this.#options.metrics.count('client_connections_refused_total')
-    }
     return origin !== undefined
+  }
+
+  /** Like `ClientOrigins.enter`, and reports a refusal. */
+  #enter(address: string): ClientOrigin | undefined {
+    const origin = this.#origins.enter(address)
+    if (origin !== undefined) return origin
+    this.#limitedAddresses.warn('', { address })
+    this.#options.metrics.count('client_connections_refused_total')
+    return undefined
   }
 
   get #isAccepting(): boolean {
@@ -380,7 +424,10 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     if (this.#greeting.size >= greetings) this.#makeRoom(clock.nowMs())
     const full = this.#links.size >= connections || this.#greeting.size >= greetings
     const connId = full ? 0 : ++this.#lastConnId
-    const transport = open(sizeBytes => this.#pacer.charge(link, undefined, sizeBytes))
+    const transport = open(
+      sizeBytes => this.#charge(link, undefined, sizeBytes),
+      () => link
+    )
     const link: ClientLink = new ClientLink(
       this,
       connId,
@@ -400,20 +447,6 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.#options.faults?.watch(link.stream, '', clientPeer)
     this.#greeting.add(link)
     this.#events!.onClientOpen(connId, scheme)
-  }
-
-  #transport(
-    socket: Socket,
-    { scheme, certificate, translate }: ClientPort,
-    address: string,
-    origin: ClientOrigin,
-    charge: (sizeBytes: number) => void
-  ): Transport {
-    const stream = certificate?.secure(socket) ?? socket
-    if (translate !== undefined) return translate(stream, charge)
-    if (scheme !== 'ws' && scheme !== 'wss') return new SocketTransport(stream)
-    const onPolling = () => this.#polling.accept(stream, { scheme, address })
-    return this.#webSockets.accept(stream, origin, onPolling)
   }
 
   #warnOfScarcity(): void {
@@ -449,8 +482,16 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.onLinkClosed(link)
   }
 
+  /** Charges an input to the user of a connection, or else to its `unpaidInputsMax`. */
+  #charge(link: ClientLink, kind: Charged, sizeBytes: number): void {
+    this.#pacer.charge(link, kind, sizeBytes)
+    if (link.state === 'authenticated' || ++link.unpaidInputs <= unpaidInputsMax) return
+    this.#close(link, 'UNEXPECTED_PACKET', 'too many packets before CONNECT')
+    link.stream.transport.reading = false
+  }
+
   onLinkPiece(link: ClientLink, sizeBytes: number): void {
-    this.#pacer.charge(link, sizeBytes > 0 ? 'piece' : undefined, 0)
+    this.#charge(link, sizeBytes > 0 ? 'piece' : undefined, 0)
   }
 
   onLinkPacket(link: ClientLink, received: Packet): void {
@@ -458,7 +499,8 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     const clusterTag = this.#options.clusterTag()
     metrics.count('client_packets_total')
     metrics.count(packetMetrics.fromClients[received.kind])
-    this.#pacer.charge(link, received.kind, link.stream.frameBytes)
+    this.#charge(link, received.kind, link.stream.frameBytes)
+    if (link.state === 'closing') return
     if (link.state === 'greeting' && link.stream.transport.bytesRead > this.#limits.greetingBytes) {
       this.#close(link, 'UNEXPECTED_PACKET', 'too many bytes before CONNECT')
     } else if (

@@ -40,3 +40,18 @@ it('exempt networks have no limit', () => {
   expect(origins.enter('11.0.0.1')).toBeDefined()
   expect(origins.enter('11.0.0.1')).toBe(undefined)
 })
+
+it.each([
+  ['a direct client, who cannot name another', '192.0.2.1', '192.0.2.2', '192.0.2.1'],
+  [
+    'the client of a proxy, not a forged earlier one',
+    '10.0.0.1',
+    '192.0.2.9, 192.0.2.2',
+    '192.0.2.2'
+  ],
+  ['the client of two proxies', '10.0.0.1', '[2001:DB8:0::1]:80, 10.0.0.2', '2001:db8::1'],
+  ['a proxy that names no address', '10.0.0.1', '192.0.2.2, unknown', '10.0.0.1']
+])('a request counts for %s', (_, peer, forwardedFor, client) => {
+  const { origins } = originsWith({ exemptNetworks: ['10.0.0.0/8'] })
+  expect(origins.clientOf(peer, { headers: { 'x-forwarded-for': forwardedFor } })).toBe(client)
+})

@@ -1,7 +1,10 @@
+import type { IncomingMessage } from 'node:http'
+import { isIP } from 'node:net'
 import { type Clock, networkOf, noMetrics } from '@ringset/core/base'
 import { Limiter, limiterEnv } from '@ringset/core/limits'
 import type { ClientLimits } from './client-limits.ts'
 import { NetworkBlock } from './network-block.ts'
+import { canonicalAddress } from './proxy-protocol.ts'
 
 export type OriginLimits = Pick<
   ClientLimits,
@@ -13,6 +16,8 @@ export type OriginLimits = Pick<
  * second, because some proxies open one for each request.
  */
 const openingsPerPoller = 5
+/** The number of entries of `X-Forwarded-For` that are examined, counted from its end. */
+const forwardedHopsMax = 8
 
 /** The open connections of one client address. */
 export interface ClientOrigin {
@@ -41,10 +46,31 @@ export class ClientOrigins {
     this.#openings = new Limiter('newConnections', limiterEnv({ clock, metrics }), perSecond)
   }
 
+  /** Whether the address is that of a proxy or of this machine, to which no limit applies. */
+  isExempt(address: string): boolean {
+    return this.#exempt.some(block => block.contains(address))
+  }
+
+  /**
+   * The address that pays for a request. A proxy is exempt, but its clients are not, so this is the
+   * last entry of `X-Forwarded-For` that is not a proxy. Earlier entries may be forged.
+   * @param peer the address from which the request has arrived.
+   */
+  clientOf(peer: string, { headers }: Pick<IncomingMessage, 'headers'>): string {
+    const hops = headers['x-forwarded-for']?.toString().split(',').slice(-forwardedHopsMax) ?? []
+    let client = peer
+    while (hops.length > 0 && this.isExempt(client)) {
+      const hop = withoutPort(hops.pop()!)
+      if (isIP(hop) === 0) break
+      client = canonicalAddress(hop)
+    }
+    return client
+  }
+
   /** Counts a new connection; `leave` must follow. Undefined: it exceeds a limit. */
   enter(address: string): ClientOrigin | undefined {
     const network = networkOf(address)
-    const exempt = this.#exempt.some(block => block.contains(address))
+    const exempt = this.isExempt(address)
     const origin = this.#origins.get(network) ?? { network, exempt, connections: 0, pollers: 0 }
     if (!exempt) {
       if (origin.connections >= this.#limits.connectionsPerAddress) return undefined
@@ -61,4 +87,11 @@ export class ClientOrigins {
     origin.connections--
     if (origin.connections === 0) this.#origins.delete(origin.network)
   }
+}
+
+/** An entry of `X-Forwarded-For` without the client's port, which some proxies add. */
+export function withoutPort(entry: string): string {
+  const text = entry.trim()
+  const match = /^(?:\[([\da-f:.]+)\]|([\d.]+))(?::\d{1,5})?$/i.exec(text)
+  return match?.[1] ?? match?.[2] ?? text
 }

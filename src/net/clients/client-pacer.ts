@@ -1,5 +1,12 @@
 import type { Clock, Metrics } from '@ringset/core/base'
-import { type Account, limiterEnv, SentBytes, type SentRates } from '@ringset/core/limits'
+import {
+  type Account,
+  limiterEnv,
+  noTenant,
+  SentBytes,
+  type SentRates,
+  type TenantWork
+} from '@ringset/core/limits'
 import { handlerLimits, type KindName } from '@ringset/core/protocol'
 import type { PacketStream, TurnEnd } from '../packet-stream.ts'
 
@@ -25,6 +32,20 @@ const workPerByte = 32
  * connection may have one more.
  */
 const turnCostBytes = 1024
+/** The work that a tenant pays for each byte of a frame's cost, up to `frameCostBytes`. */
+const tenantWorkPerByte = 16
+
+interface PacerParts {
+  readonly clock: Clock
+  readonly metrics: Metrics
+  readonly tenantWork?: TenantWork | undefined
+}
+
+/**
+ * What is charged: a received packet of this kind, a sent ERROR, or a piece of received data.
+ * Undefined: a refused packet, or a control frame of the transport.
+ */
+export type Charged = KindName | 'piece' | undefined
 
 export interface PacedLink {
   /** Undefined before CONNECT. */
@@ -36,40 +57,61 @@ export interface PacedLink {
 /**
  * Applies the limit `sentBytes` to the connections of a gateway. Each frame has a cost. After a
  * bounded cost in one turn of the event loop, or while the user is in debt, the gateway does not
- * read from the connection. The connections of a user take turns.
+ * read from the connection. The connections of a user take turns. The limit `tenantWork` pauses
+ * the connections of a tenant in the same way.
  */
 export class ClientPacer {
   readonly #sent: SentBytes
+  readonly #tenants: TenantWork | undefined
   #isStopped = false
 
   /** Creates the pacer of a gateway. @param limits may change in place. */
-  constructor(clock: Clock, turnEnd: TurnEnd, limits: SentRates, metrics: Metrics) {
+  constructor(parts: PacerParts, turnEnd: TurnEnd, limits: SentRates) {
     const schedule = (run: () => void, afterMs: number): void => {
       if (this.#isStopped) return
       if (afterMs === 0) turnEnd(run)
       else setTimeout(run, afterMs).unref()
     }
     const options = { turnCost: turnCostBytes, schedule, metric: 'user_sent_bytes_total' }
-    this.#sent = new SentBytes(limiterEnv({ clock, metrics }), limits, options)
+    this.#sent = new SentBytes(limiterEnv(parts), limits, options)
+    this.#tenants = parts.tenantWork
   }
 
-  /**
-   * @param kind of a received frame; undefined if it was refused, or belongs to the transport.
-   * ERROR: of a sent one.
-   */
-  charge(link: PacedLink, kind: KindName | 'piece' | undefined, sizeBytes: number): void {
+  charge(link: PacedLink, kind: Charged, sizeBytes: number): void {
     const { uid } = link
     if (uid === undefined) return
     const account = this.#sent.of(uid)
-    const costBytes = sizeBytes + ((kind && costsBytes[kind]) ?? frameCostBytes)
+    const priceBytes = (kind && costsBytes[kind]) ?? frameCostBytes
+    const costBytes = sizeBytes + priceBytes
     const isAllowed =
       kind === 'REQUEST' && this.#sent.takeAllowance(uid, sizeBytes + handlerLimits.priceBytes)
     account.charge(isAllowed ? 0 : costBytes, costBytes)
-    if (!link.paused && !account.hasRoom) pause(link, account)
+    const tenant = this.#tenants?.tenantOf(uid) ?? noTenant
+    if (tenant !== noTenant) {
+      const workBytes = sizeBytes + tenantWorkPerByte * Math.min(priceBytes, frameCostBytes)
+      this.#tenants!.charge(tenant, workBytes)
+    }
+    if (link.paused) return
+    if (account.hasRoom && this.#tenants?.queueOf(tenant) === undefined) return
+    this.#pause(link, account, tenant)
+  }
+
+  /** Stops reading until first the user, and then the tenant, has room again. */
+  #pause(link: PacedLink, account: Account, tenant: string): void {
+    const resume = (): void => {
+      link.paused = false
+      link.stream.setReading(true)
+    }
+    link.paused = true
+    link.stream.setReading(false)
+    runAfter(account.hasRoom ? undefined : account, () =>
+      runAfter(this.#tenants?.queueOf(tenant), resume)
+    )
   }
 
   /** Charges the work for a message, unless the cost of its frame has covered it. */
   chargeWork(uid: string, workBytes: number): void {
+    this.#tenants?.charge(this.#tenants.tenantOf(uid), workBytes)
     const costBytes = workBytes / workPerByte - frameCostBytes
     if (costBytes > 0) this.#sent.of(uid).charge(costBytes, 0)
   }
@@ -79,12 +121,7 @@ export class ClientPacer {
   }
 }
 
-function pause(link: PacedLink, account: Account): void {
-  link.paused = true
-  link.stream.setReading(false)
-  const start = (): void => {
-    link.paused = false
-    link.stream.setReading(true)
-  }
-  account.enqueue({ rank: 0, cost: 0, start })
+function runAfter(queue: Account | undefined, start: () => void): void {
+  if (queue === undefined) start()
+  else queue.enqueue({ rank: 0, cost: 0, start })
 }

@@ -1,6 +1,7 @@
-import type { RequestListener } from 'node:http'
+import type { RequestListener, ServerResponse } from 'node:http'
 import { createServer, type Server, type Socket } from 'node:net'
-import type { Clock } from '@ringset/core/base'
+import { type Clock, networkOf, noMetrics } from '@ringset/core/base'
+import { Limiter, limiterEnv } from '@ringset/core/limits'
 import type { Certificate } from '../certificate.ts'
 import { type ClientOrigin, ClientOrigins, type OriginLimits } from './client-origins.ts'
 import {
@@ -13,6 +14,8 @@ import {
 export interface HttpLimits extends OriginLimits, Partial<HttpTimeouts> {
   /** Limit of all open connections. */
   readonly connections: number
+  /** The rate of `chargeDocument` for each client address. Default: no limit. */
+  readonly documentBytesPerMinute?: number
 }
 
 export interface HttpServerOptions
@@ -29,6 +32,8 @@ export interface HttpServerOptions
 const evictionCandidates = 32
 /** Time for the next request of a held connection. One message can end thousands of waits. */
 const heldAfterMs = 5_000
+/** The cost of a document in addition to its bytes. */
+const documentPriceBytes = 16 * 1024
 
 interface Connection {
   readonly origin: ClientOrigin
@@ -49,6 +54,7 @@ export class HttpServer {
   readonly #options: HttpServerOptions
   readonly #origins: ClientOrigins
   readonly #protocol: HttpProtocol
+  readonly #documents: Limiter
   /** The one whose last request began longest ago is first. */
   readonly #connections = new Map<Socket, Connection>()
   /** See `hold`. */
@@ -56,9 +62,12 @@ export class HttpServer {
   #isClosing = false
 
   constructor(options: HttpServerOptions, handler: RequestListener) {
+    const { limits, clock, metrics = noMetrics } = options
+    const documentBytes = () => limits.documentBytesPerMinute ?? 0
     this.#options = options
-    this.#origins = new ClientOrigins(options.limits, options.clock, options.metrics)
-    this.#protocol = new HttpProtocol({ ...options, timeouts: options.limits }, handler)
+    this.#origins = new ClientOrigins(limits, clock, metrics)
+    this.#documents = new Limiter('documentBytes', limiterEnv({ clock, metrics }), documentBytes)
+    this.#protocol = new HttpProtocol({ ...options, timeouts: limits }, handler)
     this.server = createServer({ allowHalfOpen: true, noDelay: true }, socket => {
       this.adopt(socket, socket.remoteAddress ?? '')
     })
@@ -86,6 +95,20 @@ export class HttpServer {
     const connection: Connection = { origin, http, isHeld: false, releaseTimer: undefined }
     this.#connections.set(socket, connection)
     return socket.once('close', () => this.#forget(socket))
+  }
+
+  /**
+   * Charges the bytes of a response that needs no sign-in, such as a script of the chat page, to
+   * the address of its client. Call it before the response begins. Throws RATE_LIMITED.
+   */
+  chargeDocument(response: ServerResponse): void {
+    const { socket } = response.req
+    const client = this.#origins.clientOf(socket.remoteAddress ?? '', response.req)
+    if (this.#origins.isExempt(client)) return
+    const account = () => this.#documents.of(networkOf(client))
+    const startBytes = socket.bytesWritten
+    account().take(documentPriceBytes)
+    response.once('close', () => account().charge(socket.bytesWritten - startBytes))
   }
 
   /** Stops listening, and closes each connection after its request, or else after `graceMs`. */

@@ -9,7 +9,12 @@ export {
 export type { ClientTransports } from './client-connection.ts'
 export { type ClientLimits, defaultClientLimits } from './client-limits.ts'
 export { ClientListener, type ClientPort, type Translate } from './client-listener.ts'
-export { type ClientOrigin, ClientOrigins, type OriginLimits } from './client-origins.ts'
+export {
+  type ClientOrigin,
+  ClientOrigins,
+  type OriginLimits,
+  withoutPort
+} from './client-origins.ts'
 export { readToken, signToken, type TokenCluster } from './cluster-tokens.ts'
 export { contextTrusting, gatewaySockets } from './gateway-sockets.ts'
 export type { HttpTimeouts } from './http-protocol.ts'

@@ -42,7 +42,7 @@ it.each([
 
 it.each([true, false])('a large body passes in both directions (paced: %s)', async isPaced => {
   const port = await listen((request, response) => {
-    if (!isPaced) stopPacing(request.socket)
+    if (!isPaced) stopPacing(request.socket, () => true)
     response.setHeader('peer', request.socket.remoteAddress!)
     request.pipe(response)
   })

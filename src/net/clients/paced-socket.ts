@@ -106,14 +106,15 @@ export function unpaced(stream: Duplex): Socket {
   return stream instanceof PacedSocket ? stream.detach() : (stream as Socket)
 }
 
-/** Ends the pacing of a connection that has shown the key of a back end. */
-export function stopPacing(socket: Duplex): void {
-  if (socket instanceof PacedSocket) socket.isPaced = false
+/** Suspends the pacing of a connection that has shown an API key, whenever `isUnpaced` says so. */
+export function stopPacing(socket: Duplex, isUnpaced: () => boolean): void {
+  if (socket instanceof PacedSocket) socket.isUnpaced = isUnpaced
 }
 
 /** A socket whose received data is passed on in slices, when its address has a turn. */
 class PacedSocket extends Duplex {
-  isPaced = true
+  isUnpaced: (() => boolean) | undefined
+  bytesWritten = 0
   /**
    * The address of the client. A socket forgets it at a reset, while a handler may still need it.
    */
@@ -170,7 +171,7 @@ class PacedSocket extends Duplex {
   feed(): boolean {
     if (!this.#isWanted || this.destroyed) return false
     const { readableLength } = this.#socket
-    const isAll = !this.isPaced || readableLength <= parsingLimits.sliceBytes
+    const isAll = this.isUnpaced?.() || readableLength <= parsingLimits.sliceBytes
     const slice = this.#socket.read(isAll ? undefined : parsingLimits.sliceBytes)
     if (slice === null) return false
     this.#isWanted = false
@@ -179,8 +180,8 @@ class PacedSocket extends Duplex {
   }
 
   #onReady(): void {
-    if (this.isPaced) this.#enqueue(this)
-    else while (this.feed());
+    if (this.isUnpaced?.()) while (this.feed());
+    else this.#enqueue(this)
   }
 
   override _read(): void {
@@ -191,6 +192,7 @@ class PacedSocket extends Duplex {
   }
 
   override _writev(chunks: { chunk: Buffer }[], done: (error?: Error | null) => void): void {
+    for (const { chunk } of chunks) this.bytesWritten += chunk.length
     this.#socket.cork()
     for (const { chunk } of chunks.slice(0, -1)) this.#socket.write(chunk)
     this.#socket.write(chunks.at(-1)!.chunk, done)

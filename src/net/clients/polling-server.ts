@@ -33,7 +33,11 @@ export interface PollingServerOptions {
   /** The other gateways. Without them, a request for another gateway is refused. */
   readonly peers?: PollingPeers | undefined
   /** Treats a new connection like a socket. Does not call `open` if it exceeds a limit. */
-  admit(arrival: Arrival, open: (charge: (sizeBytes: number) => void) => PollingTransport): void
+  admit(
+    arrival: Arrival,
+    request: IncomingMessage,
+    open: (charge: (sizeBytes: number) => void) => PollingTransport
+  ): void
   /** Takes a socket back. A proxy uses its idle connections for requests of any kind. */
   upgrade(arrival: Arrival, request: IncomingMessage, socket: Socket, head: Buffer): void
   /** Returns ORIGIN_REFUSED if the request comes from a page that may not connect. */
@@ -218,7 +222,7 @@ export class PollingServer {
       this.#transports.delete(key)
       this.#closeIfDone()
     }
-    this.#options.admit(this.#arrivals.get(request.socket)!, charge => {
+    this.#options.admit(this.#arrivals.get(request.socket)!, request, charge => {
       const opened = new PollingTransport({ charge, onClosed })
       this.#transports.set(key, opened)
       return opened

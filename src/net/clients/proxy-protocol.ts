@@ -14,6 +14,7 @@ export interface ProxyHeader {
   readonly address: string | undefined
 }
 
+const noHeader: ProxyHeader = { sizeBytes: 0, address: undefined }
 const textSignature = Buffer.from('PROXY ')
 const textBytesMax = 107
 const binarySignature = Buffer.from('\r\n\r\n\0\r\nQUIT\n')
@@ -93,8 +94,8 @@ export interface ProxyLimits {
 }
 
 /**
- * Finds the address of the client of each new connection. It never guesses whether there is a
- * header: a client could then send its own through a load balancer that sends none.
+ * Finds the address of the client of each new connection. A load balancer must send a header: if
+ * that were optional, a client could evade the limits of one that sends none with its own header.
  */
 export class ClientAddresses {
   readonly #limits: ProxyLimits
@@ -115,10 +116,12 @@ export class ClientAddresses {
   /**
    * Calls `onAddress` when the next byte of the socket is the first one of the client, which is
    * before TLS. Closes the socket instead if its header is invalid or late.
+   * @param mayHaveHeader the peer is exempt from all limits, so a header can only add some.
    */
-  find(socket: Socket, onAddress: (address: string) => void): void {
+  find(socket: Socket, onAddress: (address: string) => void, mayHaveHeader = false): void {
     const peer = socket.remoteAddress ?? ''
-    if (this.#isLoadBalancer(peer)) this.#readHeader(socket, peer, onAddress)
+    const isRequired = this.#isLoadBalancer(peer)
+    if (isRequired || mayHaveHeader) this.#readHeader(socket, peer, isRequired, onAddress)
     else onAddress(peer)
   }
 
@@ -135,7 +138,12 @@ export class ClientAddresses {
     return this.#blocks.some(block => block.contains(address))
   }
 
-  #readHeader(socket: Socket, peer: string, onAddress: (address: string) => void): void {
+  #readHeader(
+    socket: Socket,
+    peer: string,
+    isRequired: boolean,
+    onAddress: (address: string) => void
+  ): void {
     const [oldest] = this.#waiting
     if (oldest !== undefined && this.#waiting.size >= this.#limits.greetings) {
       this.#waiting.delete(oldest)
@@ -143,9 +151,10 @@ export class ClientAddresses {
     }
     let bytes = Buffer.alloc(0)
     const refuse = ({ message: reason }: Error): void => {
+      socket.destroy()
+      if (!isRequired) return
       this.#metrics.count('client_proxy_headers_refused_total')
       this.#failures.warn(reason, { address: peer, reason })
-      socket.destroy()
     }
     const timer = setTimeout(() => refuse(invalid('is late')), this.#limits.greetingTimeoutMs)
     const finish = (): void => {
@@ -159,14 +168,14 @@ export class ClientAddresses {
       bytes = Buffer.concat([bytes, chunk])
       let header: ProxyHeader | undefined
       try {
-        header = parseProxyHeader(bytes)
+        header = isRequired || beginsLike(bytes, textSignature) ? parseProxyHeader(bytes) : noHeader
       } catch (error) {
         refuse(error as Error)
       }
       if (header === undefined) return
       finish()
       socket.unshift(bytes.subarray(header.sizeBytes))
-      this.#metrics.count('client_proxy_headers_total')
+      if (header !== noHeader) this.#metrics.count('client_proxy_headers_total')
       onAddress(header.address ?? peer)
     }
     this.#waiting.add(socket)

@@ -1,4 +1,4 @@
-import type { ServerResponse } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pollingContentType, pollingHeader } from './polling-protocol.ts'
 
 /** The way back to the client of one request of long polling, possibly through another gateway. */
@@ -26,7 +26,8 @@ export class HttpReply implements PollingReply {
 
   /**
    * Any page may read the response, because the secret of a connection is not a cookie. A refusal
-   * closes the socket, because its request may be unread.
+   * closes the socket if more of its request is to come. Otherwise the socket stays open, because a
+   * proxy would replace it, and a TLS handshake costs much more than a refusal.
    */
   send(status: number, body?: Buffer): void {
     if (this.#isOver) return
@@ -43,7 +44,13 @@ export class HttpReply implements PollingReply {
       'Content-Length',
       `${body?.length ?? 0}`
     ]
-    if (status >= 400) headers.push('Connection', 'close')
+    if (status >= 400 && hasUnreceivedBody(this.#response.req)) headers.push('Connection', 'close')
+    else if (status >= 400) this.#response.req.resume()
     this.#response.writeHead(status, headers).end(body)
   }
+}
+
+/** A request without a body is not yet `complete` while its handler starts. */
+function hasUnreceivedBody({ complete, headers }: IncomingMessage): boolean {
+  return !complete && ('content-length' in headers || 'transfer-encoding' in headers)
 }

@@ -12,8 +12,9 @@ import { pongWith } from '@ringset/test/support/heartbeats.ts'
 import { realClock } from '@ringset/test/support/peer-network-harness.ts'
 import { frameOf, RawPeer, type RawPeerOptions } from '@ringset/test/support/raw-peer.ts'
 import { until } from '@ringset/test/support/until.ts'
+import { upgrade, webSocketFrame } from '@ringset/test/support/wire-bytes.ts'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import type { WebSocket } from 'ws'
+import { WebSocket } from 'ws'
 import { isAllowedAtGateway } from '../clients/allowed-pages.ts'
 import { parsingLimits } from '../clients/paced-socket.ts'
 
@@ -323,4 +324,22 @@ describe('the port for WebSocket', () => {
     for (let i = 0; i < 200; i++) peer.webSocket!.send(Buffer.alloc(0), { fin: false })
     expect(await closeCode(peer)).toBe(1_008)
   })
+})
+
+it.each([
+  ['ping', 9],
+  ['pong', 10],
+  ['message', 2]
+])('the parser stops after a few frames of the kind %s before CONNECT', async (event, opcode) => {
+  const under = await start({ limits: { closingMs: 1 } })
+  const emit = vi.spyOn(WebSocket.prototype, 'emit')
+  onTestFinished(() => emit.mockRestore())
+  const socket = connect(under.ports.ws, '127.0.0.1').on('error', () => {})
+  socket.write(
+    Buffer.concat([Buffer.from(upgrade()), ...Array(2_000).fill(webSocketFrame(opcode))])
+  )
+  await new Promise(resolve => socket.resume().once('close', resolve))
+  const parsed = emit.mock.calls.filter(([name]) => name === event).length
+  expect(parsed).toBeGreaterThan(10)
+  expect(parsed).toBeLessThan(40)
 })

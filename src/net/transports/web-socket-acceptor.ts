@@ -1,4 +1,4 @@
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Log, Metrics, RingsetError } from '@ringset/core/base'
 import { WebSocketServer } from 'ws'
@@ -8,6 +8,7 @@ import { HttpProtocol } from '../clients/http-protocol.ts'
 import { FailureLog } from '../failure-log.ts'
 import { MessageCompressor } from './message-compressor.ts'
 import { pollingParameter } from './polling-protocol.ts'
+import { ignoreError } from './socket-transport.ts'
 import { WebSocketTransport } from './web-socket-transport.ts'
 
 /** Limit of the frames of one message: as many as it has pieces of this size, and some more. */
@@ -32,6 +33,14 @@ export interface WebSocketOptions {
   readonly metrics: Metrics
 }
 
+/** What the owner of a connection decides when its first request arrives. */
+export interface FirstRequestHandlers {
+  /** Takes a socket for long polling. Its transport has then reported that it is closed. */
+  onPolling(): void
+  /** Whether the client of this request may open a WebSocket. Otherwise it gets status 429. */
+  mayUpgrade(request: IncomingMessage): boolean
+}
+
 /** Answers the HTTP requests by which clients open a WebSocket. Has no port of its own. */
 export class WebSocketAcceptor {
   readonly #options: WebSocketOptions
@@ -39,6 +48,7 @@ export class WebSocketAcceptor {
   readonly #webSockets: WebSocketServer
   readonly #refused: FailureLog
   readonly #compressor = new MessageCompressor()
+  readonly #handlers = new WeakMap<Socket, FirstRequestHandlers | undefined>()
 
   constructor(options: WebSocketOptions) {
     this.#options = options
@@ -57,7 +67,12 @@ export class WebSocketAcceptor {
         timeouts: { requestMs: upgradeMs },
         metrics: options.metrics,
         onRefused() {},
-        onUpgrade: (request, socket, head) => this.upgrade(request, socket, head)
+        onUpgrade: (request, socket, head) => {
+          const handlers = this.#handlers.get(socket)
+          this.#handlers.delete(socket)
+          if (handlers?.mayUpgrade(request) === false) refuseUpgrade(socket, 429)
+          else this.upgrade(request, socket, head)
+        }
       },
       requireUpgrade
     )
@@ -67,22 +82,27 @@ export class WebSocketAcceptor {
    * Reads the first request of a connection, and returns its transport.
    * @param socket a new connection, over TCP or TLS.
    * @param origin the origin of the client, whose budget pays for the parser.
-   * @param onPolling takes the socket if its first request is for long polling. The transport has
-   * then reported that it is closed.
    */
-  accept(socket: Socket, origin: ClientOrigin, onPolling?: () => void): WebSocketTransport {
+  accept(
+    socket: Socket,
+    origin: ClientOrigin,
+    handlers?: FirstRequestHandlers
+  ): WebSocketTransport {
     const transport = this.transportOf(socket)
     const read = (): void => {
       const first: Buffer | null = socket.read()
       if (first === null) return
       socket.off('readable', read).unshift(first)
       if (
-        onPolling !== undefined &&
+        handlers !== undefined &&
         pollingStart.test(first.toString('latin1', 0, requestLineBytes))
       ) {
         transport.release()
-        onPolling()
-      } else this.#http.serve(socket, origin)
+        handlers.onPolling()
+      } else {
+        this.#handlers.set(socket, handlers)
+        this.#http.serve(socket, origin)
+      }
     }
     socket.on('readable', read)
     return transport
@@ -112,8 +132,7 @@ export class WebSocketAcceptor {
     const error = this.refusalOf(request)
     if (error !== undefined) {
       if (query.get('refusal') !== 'frame') {
-        socket.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: 0\r\n\r\n')
-        socket.destroySoon()
+        refuseUpgrade(socket, 403)
         return
       }
       // Browsers hide the status from a page. The WebSocket opens only to carry the error.
@@ -127,6 +146,14 @@ export class WebSocketAcceptor {
     // The parser has read the socket in paused mode.
     socket.resume()
   }
+}
+
+/** Answers a request for a WebSocket with an HTTP status, and closes the socket. */
+export function refuseUpgrade(socket: Socket, status: number): void {
+  const statusLine = `HTTP/1.1 ${status} ${STATUS_CODES[status]}`
+  socket.on('error', ignoreError)
+  socket.end(`${statusLine}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`)
+  socket.destroySoon()
 }
 
 function requireUpgrade(_: IncomingMessage, response: ServerResponse): void {

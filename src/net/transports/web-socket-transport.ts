@@ -11,6 +11,11 @@ const noBytes = Buffer.alloc(0)
  * client would seem to read slowly.
  */
 const queueBytes = 32 * 1024
+/**
+ * Limit of the messages, control frames and socket reads of a client that has not signed in. Each
+ * takes a turn of the event loop, and there is no user yet who would pay for it.
+ */
+const earlyEventsMax = 32
 
 /** Exists while a message is being compressed. */
 interface CompressionQueue {
@@ -39,6 +44,8 @@ export class WebSocketTransport implements Transport {
   #queue: CompressionQueue | undefined
   #ending = false
   #requestBytes = 0
+  /** What is left of `earlyEventsMax`; undefined after `authenticated`. */
+  #earlyEventsLeft: number | undefined = earlyEventsMax
   readonly #unauthenticatedBytes: number
 
   /**
@@ -121,13 +128,33 @@ export class WebSocketTransport implements Transport {
 
   authenticated(): void {
     this.#socket.off('data', limitEarlyData)
+    this.#earlyEventsLeft = undefined
   }
 
+  /** Counts a frame or a read of an unauthenticated client, and fails the connection at a limit. */
   limitEarlyData(): void {
-    if (this.bytesRead <= this.#unauthenticatedBytes) return
-    // The rest of the message must not be collected.
-    this.#socket.removeAllListeners('data')
-    this.owner.failed(new RingsetError('UNEXPECTED_PACKET', 'too many bytes before CONNECT'))
+    if (this.#earlyEventsLeft === undefined) return
+    const hasEventsLeft = --this.#earlyEventsLeft >= 0
+    if (hasEventsLeft && this.bytesRead <= this.#unauthenticatedBytes) return
+    this.stopParser()
+    const text = `too many ${hasEventsLeft ? 'bytes' : 'frames'} before CONNECT`
+    this.owner.failed(new RingsetError('UNEXPECTED_PACKET', text))
+  }
+
+  /**
+   * Ignores all further input. The library has no public way to do that: it parses the data that it
+   * has buffered even after the socket has closed, and one read can hold 10,000 frames. A receiver
+   * that never finishes a write makes the library pause the socket.
+   */
+  stopParser(): void {
+    const internals = this.#webSocket as { _receiver?: { startLoop(): void } } | undefined
+    if (internals?._receiver !== undefined) internals._receiver.startLoop = () => {}
+  }
+
+  /** Passes a message to the owner; an empty one stands for a control frame. */
+  deliver(message: Buffer): void {
+    this.owner.received(message)
+    this.limitEarlyData()
   }
 
   write(bytes: Buffer): void {
@@ -172,20 +199,22 @@ type OwnedWebSocket = WebSocket & { [transportOf]: WebSocketTransport }
 
 // Shared by all connections: a closure per connection costs memory.
 function onMessage(this: WebSocket, message: RawData, isBinary: boolean): void {
-  const { owner } = (this as OwnedWebSocket)[transportOf]
-  if (isBinary) owner.received(message as Buffer)
-  else owner.failed(new RingsetError('BAD_FRAME', 'WebSocket messages must be binary'))
+  const transport = (this as OwnedWebSocket)[transportOf]
+  if (!isBinary) {
+    transport.owner.failed(new RingsetError('BAD_FRAME', 'WebSocket messages must be binary'))
+  }
+  transport.deliver(isBinary ? (message as Buffer) : noBytes)
 }
 
 function onPing(this: WebSocket, data: Buffer): void {
   const transport = (this as OwnedWebSocket)[transportOf]
   // A client that does not read gets no more answers: only the latest ping needs one.
   if (transport.writable && transport.pendingBytes === 0) this.pong(data)
-  transport.owner.received(noBytes)
+  transport.deliver(noBytes)
 }
 
 function onControl(this: WebSocket): void {
-  ;(this as OwnedWebSocket)[transportOf].owner.received(noBytes)
+  ;(this as OwnedWebSocket)[transportOf].deliver(noBytes)
 }
 
 /** The library has sent the reason as a close code. */
@@ -205,5 +234,7 @@ function onDrain(this: Socket): void {
 }
 
 function onClose(this: Socket): void {
-  ;(this as OwnedSocket)[transportOf].owner.closed()
+  const transport = (this as OwnedSocket)[transportOf]
+  transport.stopParser()
+  transport.owner.closed()
 }

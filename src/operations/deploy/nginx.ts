@@ -16,6 +16,9 @@ export interface ProxyOptions extends Setup {
 /** The highest value that nginx accepts. */
 const connectionsPerAddressMax = 65_535
 
+/** The share of the requests of an address whose bodies nginx may hold in memory. */
+const bufferedShare = 1 / 5
+
 /** A proxy asks this many nodes of its machine for the drained zones. */
 const monitorsMax = 2
 
@@ -84,11 +87,11 @@ export function monitorUrl({ monitorHost, monitorPort }: NodeConfig): string | u
 /** The URLs at which drains.sh asks for the drained nodes. */
 function monitorUrls(nodes: readonly NodeConfig[]): string[] {
   const urls = nodes.flatMap(node => monitorUrl(node) ?? [])
-  return urls.slice(0, monitorsMax).map(url => `${url}/drained`)
+  return urls.slice(0, monitorsMax).map(url => `${url}/drained?features`)
 }
 
 function nginxFile(
-  { entry, nodes, limits, presence }: ClusterConfig,
+  { cluster, entry, nodes, limits, presence }: ClusterConfig,
   options: ProxyOptions,
   site: string | undefined,
   monitors: readonly string[]
@@ -127,13 +130,14 @@ function nginxFile(
   }
   const common = {
     nodeServerName,
-    connectionsPerAddress: Math.min(limits.connectionsPerAddress, connectionsPerAddressMax),
+    connectionsPerAddress: connectionsPerAddressOf(limits),
     certificate: thumbprint ? installed.issued : 'certificate.pem',
     key: thumbprint ? installed.issued : 'key.pem'
   }
   const acme = { ...common, thumbprint, origin: url.origin, listen: listenLines(80) }
   return render('nginx.conf', {
     ...common,
+    ...nginxLimits(limits, cluster.proxies),
     servers: (thumbprint ? render('nginx-acme.conf', acme) : '') + nginxStore(nodes, options, site),
     downloads: options.seaweedfs ? render('store/nginx-location.conf', { bucket }) : '',
     mqtt: nginxMqtt(nodes, url.hostname, common),
@@ -151,6 +155,24 @@ function nginxFile(
   })
 }
 
+function connectionsPerAddressOf(limits: ClusterConfig['limits']): number {
+  return Math.min(limits.connectionsPerAddress, connectionsPerAddressMax)
+}
+
+/** The limits on each client address. The Helm chart uses the same two files. */
+function nginxLimits(limits: ClusterConfig['limits'], exemptNetworks: readonly string[]) {
+  const values = {
+    exemptNetworks: exemptNetworks.map(network => `\n    ${network} 1;`).join(''),
+    requestsPerSecond: limits.requestsPerSecondPerAddress,
+    connectionsPerAddress: connectionsPerAddressOf(limits)
+  }
+  return {
+    limitZones: render('../helm/ringset/files/limit-zones.conf', values),
+    limits: render('../helm/ringset/files/limits.conf', values),
+    bufferedPerAddress: Math.ceil(bufferedShare * values.connectionsPerAddress)
+  }
+}
+
 /** Leads to the gateways whose `mqttAddress` has the public name. Empty if there are none. */
 function nginxMqtt(nodes: readonly NodeConfig[], publicName: string, common: object): string {
   const prefix = `mqtts://${publicName}:`
@@ -160,7 +182,8 @@ function nginxMqtt(nodes: readonly NodeConfig[], publicName: string, common: obj
     for (const role of node.roles) {
       if (role.role !== 'transfer' || role.mqttPort === undefined) continue
       if (!role.mqttAddress?.startsWith(prefix)) continue
-      gateways.push(serverLine(node, role.mqttPort))
+      // nginx takes the refusal of a client for a failure of the gateway.
+      gateways.push(serverLines(node, role.mqttPort, false))
       listen.add(listenLines(role.mqttAddress.slice(prefix.length), ' ssl so_keepalive=on'))
     }
   }

@@ -1,4 +1,5 @@
 import type { Clock, Log } from '@ringset/core/base'
+import type { TenantWork } from '@ringset/core/limits'
 import type { TableKeeper } from '@ringset/core/protocol/table'
 import type { Certificate } from '@ringset/net'
 import type { PeerNetwork } from '@ringset/net/peers'
@@ -36,6 +37,8 @@ export interface NodeParts {
   readonly shortages: ShortageGuard
   readonly promises: PromiseWatch
   readonly requestLog: RequestLog
+  /** The limit that all ports of the node apply to tenants and API keys. */
+  readonly tenantWork: TenantWork
   /** The files of messages, unless the cluster keeps them in an S3 store. */
   readonly filesFolder: string
   /** Defined if the ports for clients are encrypted. */

@@ -11,13 +11,15 @@ import {
   RingsetError,
   version
 } from '@ringset/core/base'
+import { limiterEnv, noTenant, TenantWork } from '@ringset/core/limits'
 import type { EndpointId, Packet } from '@ringset/core/protocol'
 import {
   createTableKeeper,
   highestLevel,
   levelFault,
   type TableKeeper,
-  type TableView
+  type TableView,
+  tenantOf
 } from '@ringset/core/protocol/table'
 import { Certificate, type DialFailure, Periodic } from '@ringset/net'
 import { defaultPeerLimits, type PeerLimits, PeerNetwork } from '@ringset/net/peers'
@@ -163,8 +165,7 @@ export class Node implements RunningNode {
       this.#settle = { resolve, reject }
     })
     this.stopped.catch(() => {})
-    this.#folder = dataFolder(dataDirectory).nodeFolder(nodeId)
-    mkdirSync(this.#folder, { recursive: true, mode: 0o700 })
+    this.#folder = createNodeFolder(dataDirectory, nodeId)
     const log = createLog({ level: config.log.level, base: { node: nodeId } })
     this.#log = log
     const secrets = new NodeSecrets(secretsDirectory, nodeId, log, this.#metrics)
@@ -223,10 +224,23 @@ export class Node implements RunningNode {
       shortages: this.#guardShortages(),
       promises: this.#watchPromises(settings, node, clock),
       requestLog: this.#openRequestLog(config, node, bootId, clock),
+      tenantWork: this.#limitTenants(config, clock),
       filesFolder: config.files.folder ?? dataFolder(options.dataDirectory).filesFolder,
       certificate,
       faults
     }
+  }
+
+  #limitTenants({ limits }: ClusterConfig, clock: Clock): TenantWork {
+    return new TenantWork(limiterEnv({ clock, metrics: this.#metrics }), {
+      guaranteedRate: () => limits.workBytesPerSecondPerTenant,
+      tenantOf: uid => tenantOf(uid, this.#keeper.view().table?.tenants ?? [])?.id ?? noTenant,
+      // It resumes the connections of gateways, whose output the runner flushes.
+      schedule: (run, afterMs) => {
+        if (afterMs === 0) this.#runner.turnEnd(run)
+        else setTimeout(run, afterMs).unref()
+      }
+    })
   }
 
   #openRequestLog(config: ClusterConfig, node: NodeConfig, bootId: number, clock: Clock) {
@@ -611,4 +625,10 @@ function linkLimits({ nodes }: ClusterConfig): Partial<PeerLimits> {
   const { unauthenticated } = shareDescriptors(nodes.length)
   const handshakes = Math.min(defaultPeerLimits.handshakes, unauthenticated)
   return { handshakes }
+}
+
+function createNodeFolder(dataDirectory: string, nodeId: string): string {
+  const folder = dataFolder(dataDirectory).nodeFolder(nodeId)
+  mkdirSync(folder, { recursive: true, mode: 0o700 })
+  return folder
 }

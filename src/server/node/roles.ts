@@ -404,23 +404,12 @@ class RoleBuilder implements NodeRoles {
       clock: { ...clock, nowMs: runner.nowMs },
       turnEnd: runner.turnEnd,
       pages: settings.derive(() => allowedPages(this.#parts.config)),
+      tenantWork: this.#parts.tenantWork,
       faults: faults?.links,
       peers: this.forwarder.pollingPeers(config.id),
-      limits: settings.derive(() => ({
-        frameBytes: limits.frameBytes,
-        connections: connections(),
-        greetings: Math.min(greetingsMax, Math.floor(descriptors.clients / 4)),
-        connectionsPerAddress: limits.connectionsPerAddress,
-        connectionsPerSecondPerAddress: limits.connectionsPerSecondPerAddress,
-        exemptNetworks: ['127.0.0.1', '::1', ...cluster.proxies],
-        proxyProtocolFrom: cluster.proxyProtocolFrom,
-        descriptors: descriptors.clients,
-        greetingTimeoutMs: limits.handshakeMs,
-        softBacklogBytes: limits.pushBacklogSoftBytes,
-        hardBacklogBytes: limits.pushBacklogHardBytes,
-        userBytesPerSecond: limits.sendBytesPerSecondPerUser,
-        userRequestBytesPerSecond: limits.readBytesPerSecondPerUser
-      }))
+      limits: settings.derive(() =>
+        clientLimits(this.#parts.config, connections(), descriptors.clients)
+      )
     })
     const endpoints = new HandlerEndpoints(this.#parts)
     const table = () => this.#parts.keeper.view()
@@ -543,7 +532,7 @@ class RoleBuilder implements NodeRoles {
   }
 
   #env(self: EndpointId, metrics: Metrics = this.#parts.metrics): RoleEnv {
-    const { bootId, clock, keeper, log, network, runner } = this.#parts
+    const { bootId, clock, keeper, log, network, runner, tenantWork } = this.#parts
     return {
       self,
       bootId,
@@ -558,7 +547,8 @@ class RoleBuilder implements NodeRoles {
       flushIn: delayMs => runner.wakeIn(self, delayMs),
       processorWait: () => this.#processorWait.share(),
       windowBytes: to => network.windowBytes(to),
-      lagMs: peer => network.lagWithMs(peer)
+      lagMs: peer => network.lagWithMs(peer),
+      tenantWork
     }
   }
 
@@ -621,4 +611,27 @@ function coresOfGateway({ nodes }: ClusterConfig, host: string): number {
   const roles = nodes.flatMap(node => (node.host === host ? node.roles : []))
   const gateways = roles.filter(({ role }) => role === 'transfer').length
   return Math.min(availableParallelism() / gateways, 2)
+}
+
+/** @param descriptors the file descriptors that clients may use. */
+function clientLimits(
+  { cluster, limits }: ClusterConfig,
+  connections: number,
+  descriptors: number
+) {
+  return {
+    frameBytes: limits.frameBytes,
+    connections,
+    greetings: Math.min(greetingsMax, Math.floor(descriptors / 4)),
+    connectionsPerAddress: limits.connectionsPerAddress,
+    connectionsPerSecondPerAddress: limits.connectionsPerSecondPerAddress,
+    exemptNetworks: ['127.0.0.1', '::1', ...cluster.proxies],
+    proxyProtocolFrom: cluster.proxyProtocolFrom,
+    descriptors,
+    greetingTimeoutMs: limits.handshakeMs,
+    softBacklogBytes: limits.pushBacklogSoftBytes,
+    hardBacklogBytes: limits.pushBacklogHardBytes,
+    userBytesPerSecond: limits.sendBytesPerSecondPerUser,
+    userRequestBytesPerSecond: limits.readBytesPerSecondPerUser
+  }
 }

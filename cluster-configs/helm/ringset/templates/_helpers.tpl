@@ -162,7 +162,14 @@ volumeMounts:
 
 {{/* As the file of `ringset deploy init`. nginx resolves the Service of each pod at its start. */}}
 {{- define "ringset.nginx" -}}
-# Nodes that know the drained zones:{{ range until (int .Values.replicas) }} http://{{ $.Release.Name }}-{{ . }}:7041/drained{{ end }}
+{{- $connections := min 65535 (dig "limits" "connectionsPerAddress" 10000 .Values.config) }}
+{{- $rate := dig "limits" "requestsPerSecondPerAddress" 300 .Values.config | int | toString }}
+{{- /* Behind an ingress controller, all users have the address of its pod. */}}
+{{- $exempt := "" }}
+{{- range ternary .Values.proxy.networks list (eq .Values.proxy.serviceType "ClusterIP") }}
+{{- $exempt = printf "%s\n    %s 1;" $exempt . }}
+{{- end -}}
+# Nodes that know the drained zones:{{ range until (int .Values.replicas) }} http://{{ $.Release.Name }}-{{ . }}:7041/drained?features{{ end }}
 worker_processes 2;
 pid /tmp/nginx.pid;
 error_log stderr warn;
@@ -173,22 +180,30 @@ http {
   {{- range list "client_body" "proxy" "fastcgi" "scgi" "uwsgi" }}
   {{ . }}_temp_path /tmp/{{ . }};
   {{- end }}
-  limit_conn_zone $binary_remote_addr zone=addresses:16m;
+{{ .Files.Get "files/limit-zones.conf" | replace "{{exemptNetworks}}" $exempt | replace "{{requestsPerSecond}}" $rate }}
   map $http_upgrade $ringset_connection { default upgrade; "" ""; }
   upstream entry {
+    keepalive 256;
+    keepalive_timeout 1s;
     {{- range until (int .Values.replicas) }}
     server {{ $.Release.Name }}-{{ . }}:7080; # node {{ $.Release.Name }}-{{ . }}
+    server {{ $.Release.Name }}-{{ . }}:7080 backup max_fails=0; # node {{ $.Release.Name }}-{{ . }}
     {{- end }}
   }
   upstream sync {
     hash $http_authorization consistent;
+    keepalive 256;
+    keepalive_timeout 1s;
     {{- range until (int .Values.replicas) }}
     server {{ $.Release.Name }}-{{ . }}:7090 max_fails=0; # node {{ $.Release.Name }}-{{ . }}
     {{- end }}
   }
   upstream api {
+    keepalive 256;
+    keepalive_timeout 1s;
     {{- range until (int .Values.replicas) }}
     server {{ $.Release.Name }}-{{ . }}:7090; # node {{ $.Release.Name }}-{{ . }}
+    server {{ $.Release.Name }}-{{ . }}:7090 backup max_fails=0; # node {{ $.Release.Name }}-{{ . }}
     {{- end }}
   }
   {{- range $i := until (int .Values.replicas) }}
@@ -208,9 +223,7 @@ http {
     ssl_certificate_key public/tls.key;
     ssl_protocols TLSv1.2 TLSv1.3;
     ssl_session_cache shared:sessions:16m;
-    client_header_timeout 10s;
-    client_body_timeout 10s;
-    limit_conn addresses {{ min 65535 (dig "limits" "connectionsPerAddress" 10000 .Values.config) }};
+{{ .Files.Get "files/limits.conf" | replace "{{connectionsPerAddress}}" (toString $connections) | replace "{{requestsPerSecond}}" $rate }}
     proxy_ssl_protocols TLSv1.3;
     proxy_ssl_verify on;
     proxy_ssl_trusted_certificate ca.pem;
@@ -219,6 +232,7 @@ http {
     proxy_http_version 1.1;
     proxy_set_header Host $http_host;
     proxy_set_header X-Forwarded-For $remote_addr;
+    proxy_set_header Connection "";
     location / {
       proxy_pass https://entry;
       proxy_read_timeout 20s;
@@ -228,8 +242,6 @@ http {
       client_max_body_size 0;
       client_body_timeout 60s;
       client_body_buffer_size 512k;
-      proxy_request_buffering off;
-      proxy_max_temp_file_size 0;
       proxy_read_timeout 120s;
     }
     location = /v1/files { proxy_pass https://entry; }
@@ -243,9 +255,14 @@ http {
       proxy_read_timeout 320s;
       proxy_next_upstream error http_503 timeout non_idempotent;
       proxy_next_upstream_tries 2;
+      # A retry needs the body, which stays in memory.
+      proxy_request_buffering on;
+      client_max_body_size 32k;
+      client_body_buffer_size 32k;
+      limit_conn ringset_buffered {{ div (add 4 $connections) 5 }};
       recursive_error_pages on;
       error_page 502 504 = @ringset_any_server;
-      error_page 503 = @ringset_unavailable;
+      error_page 429 503 = @ringset_unavailable;
     }
     # Only this upstream has the servers of drained zones, as its last resort.
     location @ringset_any_server {
@@ -283,6 +300,7 @@ stream {
     {{- range $i := until (int .Values.replicas) }}
     {{- range until (int $.Values.sets) }}
     server {{ $.Release.Name }}-{{ $i }}:{{ add 7251 . }}; # node {{ $.Release.Name }}-{{ $i }}
+    server {{ $.Release.Name }}-{{ $i }}:{{ add 7251 . }} backup max_fails=0; # node {{ $.Release.Name }}-{{ $i }}
     {{- end }}
     {{- end }}
   }
@@ -292,7 +310,11 @@ stream {
     ssl_certificate_key public/tls.key;
     ssl_protocols TLSv1.2 TLSv1.3;
     ssl_handshake_timeout 10s;
-    limit_conn mqtt_addresses {{ min 65535 (dig "limits" "connectionsPerAddress" 10000 .Values.config) }};
+    limit_conn mqtt_addresses {{ $connections }};
+    limit_conn_log_level info;
+    # The gateways limit the rate of connections, by the address in this header. drains.sh turns it
+    # on when all of them can read it.
+    proxy_protocol off;
     proxy_pass mqtt;
     proxy_ssl on;
     proxy_ssl_protocols TLSv1.3;

@@ -69,7 +69,7 @@ export const conversationErrors = {
   ),
   STORAGE_QUOTA_EXCEEDED: refusal(
     445,
-    'The stored messages of the user, or other stored data, have reached their limit.',
+    'The stored messages or other data of the user, or of the tenant, have reached their quota.',
     'Recall large messages or delete other data, or wait until old ones expire.'
   ),
   CONVERSATION_EMPTY: refusal(446, 'The conversation has no messages.', 'Send a message first.'),

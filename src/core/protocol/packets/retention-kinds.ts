@@ -87,7 +87,10 @@ export const retentionKinds = {
     struct({ uid }),
     struct({ usedBytes: uint(), quotaBytes: uint() }),
     fromAll
-  )
+  ),
+  /** Between routers: the size of the data that a set stores for the tenant with this prefix. */
+  TENANT_STORAGE: kind(242, struct({ prefix: uid })),
+  TENANT_STORAGE_OK: kind(243, struct({ usedBytes: uint() }))
 } as const
 
 /** The policy that a message of the kind `retention` announces. */

@@ -37,6 +37,9 @@ const byName = new Map(collections.map(collection => [collection.name, collectio
 const collectionOf = (key: string): Declaration<unknown> | undefined =>
   byName.get(/^[su]\/([^/]+)\//.exec(key)?.[1] ?? '')
 
+/** See `Declaration.isContent`. */
+export const isContentKey = (key: string): boolean => collectionOf(key)?.isContent === true
+
 /** The most records that an owner may have in the collection of this key; 0 for any number. */
 export const quotaOf = (key: string): number => collectionOf(key)?.quota ?? noQuota
 

@@ -35,6 +35,11 @@ export interface Declaration<T> extends CollectionFormat<T> {
    * `recordLimits.ofUser`. Other owners are shared by users, and have no quota by default.
    */
   readonly quota?: number
+  /**
+   * New records are refused while the owner's tenant is at its storage quota. Never set it for
+   * records that a sign-in, a revocation or a deletion needs.
+   */
+  readonly isContent?: boolean
   /** Who may use it besides the nodes, by the role in the certificate. By default, no one. */
   readonly access?: {
     readonly read: readonly string[]

@@ -72,6 +72,7 @@ export const fileRecords = {
     name: 'own-file',
     // Each file counts for the quota of bytes.
     quota: noQuota,
+    isContent: true,
     schema: ownFile,
     erasure: 'owner',
     export: 'derived'

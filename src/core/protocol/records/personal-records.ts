@@ -24,6 +24,7 @@ export const personalRecords = {
   saved: collection({
     name: 'saved-message',
     quota: savedMessagesMax,
+    isContent: true,
     schema: savedMessage,
     access: { read: exporters },
     erasure: 'owner',

@@ -79,6 +79,7 @@ export const scheduleRecords = {
   item: collection({
     name: 'scheduled',
     quota: scheduleLimits.items,
+    isContent: true,
     schema: item,
     hasTasks: true,
     access: { read: exporters },

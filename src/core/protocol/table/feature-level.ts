@@ -66,7 +66,13 @@ export const featureLevels = {
   /** The tokens of a restored cluster name it, and its table has the time of its takeover. */
   clusterTokens: 7,
   /** Routers count messages, new users and the bytes of files. */
-  statistics: 7
+  statistics: 7,
+
+  // Version 3.0.0.
+  /** The MQTT port accepts a PROXY header from `cluster.proxies`. */
+  proxiedMqtt: 8,
+  /** Routers count the stored data of tenants, and apply `retention.quotas`. */
+  tenantBytes: 8
 } as const
 
 /** The highest feature level that this program knows. */

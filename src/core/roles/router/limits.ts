@@ -5,6 +5,7 @@ import type { Policies } from '#protocol/stricter-limits.ts'
 /** The section `retention` of the configuration. */
 export interface RetentionSettings extends Policies {
   readonly archiveRemoved?: boolean
+  readonly quotas?: readonly { readonly tenant: string; readonly storedBytes: number }[]
   readonly usersMaySet: boolean
   readonly graceMs: number
   readonly deduplicationMs: number

@@ -431,6 +431,9 @@ export class Router implements Role {
       case 'WITNESS':
         this.#leader.witness.onQuestion(from, received)
         break
+      case 'TENANT_STORAGE':
+        this.#leader.tenantQuota.onQuestion(from, received)
+        break
       case 'SIGNAL':
         if (requests.waiting < busyRequests) this.#leader.notices.signal(from, received.payload)
         break

@@ -128,6 +128,16 @@ const dependencies: readonly Dependency[] = [
       tenants.length === 0 && 'the cluster has no tenants; `ringset tenant add` adds one'
   },
   {
+    field: 'retention.quotas',
+    isSerious: true,
+    missing: ({ retention }, tenants) =>
+      unknown(
+        'tenant',
+        retention.quotas.map(({ tenant }) => tenant),
+        tenants
+      )
+  },
+  {
     field: 'retention.tenants',
     isSerious: true,
     missing: ({ retention }, tenants) =>

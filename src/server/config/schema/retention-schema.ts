@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { count, id, milliseconds, yesOrNo } from './fields.ts'
+import { bytes, count, id, milliseconds, yesOrNo } from './fields.ts'
 
 const dayMs = 86_400_000
 
@@ -26,9 +26,22 @@ const tenant = z.strictObject({
   ...policy
 })
 
+const quota = z.strictObject({
+  tenant: id({
+    about: 'A tenant with a [storage quota](../operate/retention.md#the-quota-of-a-tenant).',
+    tradeOff: 'Other tenants have none.'
+  }),
+  storedBytes: bytes({
+    range: { initial: 2 ** 30, min: 1, max: 2 ** 50 },
+    about: 'Approximate size of the messages, files and records of the tenant, without replicas.',
+    tradeOff: 'At the quota, its users and keys can read and delete, but cannot send or upload.'
+  })
+})
+
 export const retention = z.strictObject({
   ...policy,
   tenants: z.array(tenant).max(256).default([]),
+  quotas: z.array(quota).max(256).default([]),
   archiveRemoved: yesOrNo(false, {
     about:
       'Confirms that the sink of the archive was removed on purpose. Until then nothing expires by these policies, and reads of archived messages fail.',

@@ -105,9 +105,9 @@ export const cluster = z.strictObject({
   origins: settable(z.array(origin).max(64).default([])),
   proxies: listOf(networkText, 100, {
     about:
-      'Address or network of a proxy or load balancer in front of the gateways. `limits.connectionsPerAddress` and `limits.connectionsPerSecondPerAddress` do not apply to it.',
+      'Address or network of a proxy or load balancer in front of the gateways. The limits per address do not apply to it, but to the client that it names in `X-Forwarded-For`.',
     tradeOff:
-      'One client behind it can use all connections of a gateway. Prefer `proxyProtocolFrom`.'
+      'Without that header, one client behind it can use all connections of a gateway. For TCP, prefer `proxyProtocolFrom`.'
   }),
   proxyProtocolFrom: listOf(networkText, 100, {
     about:

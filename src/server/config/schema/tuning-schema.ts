@@ -62,6 +62,14 @@ export const limits = z.strictObject({
     tradeOff: 'Less protects the other users of the set, but a new device catches up more slowly.',
     isSettable: true
   }),
+  workBytesPerSecondPerTenant: bytes({
+    range: { initial: mib, min: 0, max: 1024 * mib },
+    about:
+      'Rate limit: work per second that each process guarantees to the users and API keys of one tenant together, and to each key without a tenant. They can use more as long as that does not delay other callers. 0 turns the limit off.',
+    tradeOff:
+      'Less protects the other tenants, but slows a busy tenant more while a process is overloaded.',
+    isSettable: true
+  }),
   storedBytesPerUser: bytes({
     range: { initial: 0, min: 0, max: 1024 * 1024 * mib },
     about:
@@ -119,6 +127,13 @@ export const limits = z.strictObject({
     tradeOff:
       'Less protects the gateway from the cost of handshakes, but after an outage the devices behind a shared address need more time to reconnect.',
     isSettable: true
+  }),
+  requestsPerSecondPerAddress: count({
+    range: { initial: 300, min: 1, max: 1_000_000 },
+    about:
+      'Rate limit of HTTP requests from one address per second at each generated nginx, unless the address is in `cluster.proxies`. Requests above it wait, and get status 429 if they would wait for ten seconds.',
+    tradeOff:
+      'Less protects the nodes from a flood. Users who share an address and use long polling need up to two requests per second each; with fewer, their messages arrive later.'
   }),
   handshakeMs: milliseconds({
     range: { initial: 5000, min: 100, max: 60_000 },

@@ -76,7 +76,7 @@ export class RouteHandler extends RouteRole {
       wallMs: clock.wallMs,
       sets: () => this.#sets()
     })
-    this.budgets = new Budgets(parts.config.limits, clock, metrics)
+    this.budgets = new Budgets(parts.config.limits, clock, metrics, parts.tenantWork)
     this.#parts = parts
     this.#logics = new LogicCallers(env, node.id)
     this.gateways = new GatewayCaller(env, standbyGateways(parts.config), gateway => {

@@ -120,6 +120,8 @@ export const metricHelp: Readonly<Record<string, string>> = {
   limit_delayed_total: 'How often a rate limit has made a caller wait, by `limit`.',
   limit_refused_total: 'How often a rate limit has refused a request, by `limit`.',
   user_delivery_bytes_total: 'Work for the events that users have got by HTTP and MQTT.',
+  key_work_bytes_total:
+    'Work that was charged to API keys, for `limits.workBytesPerSecondPerTenant`.',
   user_work_bytes_total: 'Work that was charged to users, for `limits.readBytesPerSecondPerUser`.',
   user_sent_bytes_total: 'Cost of the packets of users, for `limits.sendBytesPerSecondPerUser`.',
   transfer_queue_delay_ms: 'Time that requests of the gateway spend in queues.',

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Clock, Log } from '@ringset/core/base'
-import type { RoutingTable } from '@ringset/core/protocol/table'
+import { featureLevels, hasLevel, type RoutingTable } from '@ringset/core/protocol/table'
 import { type HostPort, listenOn } from '@ringset/net'
 import { HttpServer, type HttpTimeouts } from '@ringset/net/clients'
 import { expositionContentType } from '../observe/exposition.ts'
@@ -46,7 +46,7 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
     else if (path === '/readyz') {
       const reasons = options.unreadiness(new URLSearchParams(query).get('gateway') ?? undefined)
       send(response, reasons.length === 0 ? 200 : 503, `${reasons.join('\n') || 'ok'}\n`)
-    } else if (path === '/drained') sendDrained(response, options.table?.())
+    } else if (path === '/drained') sendDrained(response, options.table?.(), query === 'features')
     else send(response, 404, 'the paths are /metrics, /healthz, /readyz and /drained\n')
   }
 
@@ -69,11 +69,20 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
   return { ...(await listenOn(http.server, at, log)), close: () => http.close(0) }
 }
 
-/** Sends one line of words, for the shell script of a proxy: the epoch, and the drained nodes. */
-function sendDrained(response: ServerResponse, table: RoutingTable | undefined): void {
+/**
+ * Sends one line of words, for the shell script of a proxy: the epoch, and the drained nodes.
+ * @param withFeatures adds what the proxy may use because all nodes support it.
+ */
+function sendDrained(
+  response: ServerResponse,
+  table: RoutingTable | undefined,
+  withFeatures: boolean
+): void {
+  const features =
+    withFeatures && hasLevel(table, featureLevels.proxiedMqtt) ? ['+proxy-protocol'] : []
   const nodes = table?.drainedZones?.flatMap(zone => zone.nodes) ?? []
   if (table === undefined) send(response, 503, 'there is no routing table\n')
-  else send(response, 200, `${[table.epoch, ...nodes].join(' ')}\n`)
+  else send(response, 200, `${[table.epoch, ...nodes, ...features].join(' ')}\n`)
 }
 
 function send(

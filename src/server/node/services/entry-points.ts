@@ -200,6 +200,8 @@ const descriptorShare = 0.5
 const descriptorsPerConnection = 2
 /** One address may have this share of the connections of an entry point. */
 const addressShare = 0.1
+/** An address may download this much, one compressed chat page, for each anonymous request. */
+const pageLoadBytes = 384 * 1024
 
 function connectionLimits({ limits, cluster, entry, nodes }: ClusterConfig, servers: number) {
   const { clients } = shareDescriptors(nodes.length)
@@ -208,6 +210,7 @@ function connectionLimits({ limits, cluster, entry, nodes }: ClusterConfig, serv
     connections,
     connectionsPerAddress: Math.ceil(connections * addressShare),
     connectionsPerSecondPerAddress: limits.connectionsPerSecondPerAddress,
+    documentBytesPerMinute: entry.requestsPerMinutePerAddress * pageLoadBytes,
     exemptNetworks: ['127.0.0.1', '::1', ...cluster.proxies, ...entry.trustedProxies]
   }
 }

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import type { AddressInfo, Server, Socket } from 'node:net'
+import type { AddressInfo, Server } from 'node:net'
 import type { Clock, Metrics } from '@ringset/core/base'
 import { type Certificate, listenFailure } from '@ringset/net'
 import { type HttpLimits, HttpServer } from '@ringset/net/clients'
@@ -33,8 +33,10 @@ const closeGraceMs = 1_000
 export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
   const { host, httpPort, grpcPort, dispatcher, metrics } = options
   const accepting = { ...options, onRefused: () => metrics.count('api_connections_refused_total') }
-  const hold = (socket: Socket, forMs: number): void => http.hold(socket, forMs)
-  const http = new HttpServer(accepting, httpTransport(dispatcher, hold))
+  const http: HttpServer = new HttpServer(
+    accepting,
+    httpTransport(dispatcher, () => http)
+  )
   const grpc = grpcPort === undefined ? undefined : new GrpcTransport(accepting, dispatcher)
   const servers = [http.server, ...(grpc ? [grpc.server] : [])]
   const close = async (): Promise<void> => {

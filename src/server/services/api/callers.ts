@@ -132,7 +132,12 @@ export class KeyCaller implements Caller {
   /** Begins the work of a call; `end` must follow. Throws RATE_LIMITED. */
   begin(_: CallClass): CallWork {
     const { budgets } = this.limits.context
-    return budgets.admit(this.name, budgets.keyWork)
+    return budgets.admit(this.name, budgets.keyWork, this.payingTenant)
+  }
+
+  /** Its name in `TenantWork`, where a key without a tenant is its own. Undefined for a user. */
+  get payingTenant(): string | undefined {
+    return this instanceof UserCaller ? undefined : this.key.tenant || `key ${this.name}`
   }
 
   /** A call counts as several if it has stored several messages, or has sent many requests. */
@@ -140,13 +145,23 @@ export class KeyCaller implements Caller {
     this.charge(Math.max(messages, Math.floor(requests / requestsPerCall), 1) - 1)
   }
 
-  /** Receives the body of a call. The bytes of a key are free, so `read` gets no meter. */
+  /** Receives the body of a call. A key pays for its bytes as work, so `read` gets no meter. */
   receive(_: CallClass, read: (meter?: InputMeter) => Promise<Buffer>): Promise<Buffer> {
     return read()
   }
 
   /** Resolves when a refusal for a limit may be sent. */
-  async delayRefusal(): Promise<void> {}
+  delayRefusal(): Promise<void> {
+    return this.limits.context.budgets.delayRefusal(`${this.name}\nkey`)
+  }
+
+  /**
+   * Whether the key's connections may bypass the limit `parsing` of their address now. Frames that
+   * are not calls, such as pings of HTTP/2, have no other limit, so the key of a tenant may only
+   * while it has the process to itself.
+   */
+  readonly isUnpaced = (): boolean =>
+    this.key.tenant === '' || !this.limits.context.budgets.tenantWork?.rate
 
   protected callsOf(_: CallClass): Account {
     return this.limits.ofKeys.of(this.name, this.callsPerSecond)

@@ -52,7 +52,7 @@ export interface Incoming {
   readonly requests: RequestFormat
   readonly answers: AnswerFormat
   /** Receives the request. It is called only for a caller who may use the method. */
-  receive(work: CallWork, meter: InputMeter | undefined): Promise<Buffer>
+  receive(work: CallWork, meter: InputMeter | undefined, caller: KeyCaller): Promise<Buffer>
   readonly connection: Origin['connection']
 }
 
@@ -242,6 +242,7 @@ export class Dispatcher {
       else if (code === 'INTERNAL') this.#bugs.warn(method, { method, key, error })
       else this.#failures.warn(code, { method, key, code, reason: reasonOf(error) })
       if (code === 'RATE_LIMITED') await caller?.delayRefusal()
+      if (caller) await this.#ports.budgets.chargeRefusal(caller.name, caller.payingTenant)
       return { problem }
     }
   }
@@ -278,7 +279,9 @@ export class Dispatcher {
     requirePermission(caller, described)
     const field = ownFieldOf(described)
     const defaults = actsAs && field ? { [field]: actsAs } : {}
-    const body = await caller.receive(classOf(described), meter => incoming.receive(work, meter))
+    const body = await caller.receive(classOf(described), meter =>
+      incoming.receive(work, meter, caller)
+    )
     work.debit(body.length)
     await work.pace()
     const admitted = await incoming.requests(described.input, body, caller.shape)

@@ -242,12 +242,12 @@ export class GrpcTransport {
       header: name => stream.metadata.get(name)[0]?.toString(),
       requests: binaryRequests,
       answers: binaryAnswers,
-      receive: async (work, meter) => {
+      receive: async (work, meter, caller) => {
         this.#anonymous.delete(connection)
         if (meter === undefined) {
           connection.hasKey = true
           this.#addUnread(connection, -connection.unreadBytes)
-          stopPacing(connection.input!)
+          stopPacing(connection.input!, caller.isUnpaced)
         }
         // The library reports a message only when all of it is in memory.
         const message = await (meter ? work.read(() => firstMessage(stream)) : firstMessage(stream))

@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs'
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import type { Socket } from 'node:net'
 import { RingsetError } from '@ringset/core/base'
-import { stopPacing } from '@ringset/net/clients'
+import { type HttpServer, stopPacing } from '@ringset/net/clients'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { packagePath } from '#config/package-path.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
@@ -19,18 +18,15 @@ const descriptionPath = '/openapi.json'
 /** `Sync` as Server-Sent Events. */
 export const eventsPath = '/v1/events'
 
-/** See `HttpServer.hold`. */
-type Hold = (socket: Socket, forMs: number) => void
-
 /** Serves the methods as `POST /v1/NAME` with JSON, and their description without a key. */
-export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListener {
+export function httpTransport(dispatcher: Dispatcher, server: () => HttpServer): RequestListener {
   const description = readFileSync(packagePath('docs', 'openapi.json'))
   return async (request, response) => {
     const path = request.url?.split('?')[0] ?? ''
     const method = methodsByPath.get(path)
     const header = (name: string) => request.headers[name]?.toString()
     const connection = {
-      hold: (forMs: number) => hold(request.socket, forMs),
+      hold: (forMs: number) => server().hold(request.socket, forMs),
       onClose(listener: () => void): void {
         if (request.socket.destroyed) listener()
         else response.once('close', listener)
@@ -53,7 +49,7 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
       if (response.headersSent || (isEventSource && mayPass)) stream.end(problem)
       else respond(response, outcome)
     } else if (request.method === 'GET' && path === descriptionPath) {
-      response.writeHead(200, { 'content-type': 'application/json' }).end(description)
+      sendDescription(server(), response, description)
     } else if (method === undefined) {
       const text = `no method has this path; GET ${descriptionPath} lists all`
       respond(response, { problem: problemOf(new RingsetError('METHOD_UNKNOWN', text)) })
@@ -67,8 +63,8 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
         connection,
         requests: jsonRequests(header('content-type')),
         answers: jsonAnswers,
-        receive(_, meter) {
-          if (meter === undefined) stopPacing(request.socket)
+        receive(_, meter, caller) {
+          if (meter === undefined) stopPacing(request.socket, caller.isUnpaced)
           return readBody(request, meter)
         }
       })
@@ -76,6 +72,15 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
       // The rest of a refused body is discarded.
       request.resume()
     }
+  }
+}
+
+function sendDescription(server: HttpServer, response: ServerResponse, description: Buffer): void {
+  try {
+    server.chargeDocument(response)
+    response.writeHead(200, { 'content-type': 'application/json' }).end(description)
+  } catch (error) {
+    respond(response, { problem: problemOf(error) })
   }
 }
 

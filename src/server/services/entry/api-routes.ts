@@ -84,11 +84,12 @@ export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
     return { uid, token, expiresInMs, renewal, renewableForMs: untilMs - nowMs, ...choice }
   }
 
-  app.get('/openapi.json', { schema: { hide: true } }, async () => ({
-    ...app.swagger(),
-    // Relative, because a proxy may serve the entry point below a path.
-    servers: [{ url: '..' }]
-  }))
+  let description: Buffer | undefined
+  app.get('/openapi.json', { schema: { hide: true } }, async (_, reply) => {
+    // The URL is relative, because a proxy may serve the entry point below a path.
+    description ??= Buffer.from(JSON.stringify({ ...app.swagger(), servers: [{ url: '..' }] }))
+    return reply.type('application/json; charset=utf-8').send(description)
+  })
   app.get('/sign-in', { schema: routeSchemas.signInMethod }, async (): Promise<SignInMethod> => {
     const { signIn, jwt, oidc, accounts } = settings
     return {

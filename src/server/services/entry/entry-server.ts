@@ -42,6 +42,8 @@ export interface EntryServer {
   close(): Promise<void>
 }
 
+/** The routes with large responses that need no sign-in. */
+const documentRoutes = new Set(['/*', '/console/*', '/v1/openapi.json'])
 const maxBodyBytes = 16 * 1024
 /** Timeout of the requests in progress when the server is closed. */
 const closeGraceMs = 1_000
@@ -71,6 +73,9 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
   readJsonBodies(app)
   handleErrors(app, log, metrics)
   readForwardedFor(app, log, metrics)
+  app.addHook('onRequest', async (request, reply) => {
+    if (documentRoutes.has(request.routeOptions.url ?? '')) http.chargeDocument(reply.raw)
+  })
   if (settings.hstsMs > 0 && settings.publicUrl?.startsWith('https:')) {
     app.addHook('onSend', async (_, reply) => {
       reply.header('strict-transport-security', `max-age=${Math.floor(settings.hstsMs / 1_000)}`)

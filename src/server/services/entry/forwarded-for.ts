@@ -1,5 +1,6 @@
 import type { Log, Metrics } from '@ringset/core/base'
 import { FailureLog } from '@ringset/net'
+import { withoutPort } from '@ringset/net/clients'
 import type { FastifyInstance } from 'fastify'
 
 /** Reads the address of a client behind a proxy. Fastify decides which proxies are trusted. */
@@ -10,22 +11,10 @@ export function readForwardedFor(app: FastifyInstance, log: Log, metrics: Metric
     const { 'x-forwarded-for': list } = headers
     if (typeof list !== 'string') return
     // Some proxies add the port of the client, which differs for each of its connections.
-    headers['x-forwarded-for'] = withoutPorts(list)
+    headers['x-forwarded-for'] = list.split(',').map(withoutPort).join(', ')
     // Those of a trusted proxy have its own address and that of the client.
     if ((request.ips?.length ?? 0) > 1) return
     metrics.count('entry_untrusted_proxies_total')
     untrusted.warn('', { address: socket.remoteAddress })
   })
-}
-
-function withoutPorts(list: string): string {
-  const address = /^(?:\[([\da-f:.]+)\]|([\d.]+))(?::\d{1,5})?$/i
-  return list
-    .split(',')
-    .map(entry => {
-      const text = entry.trim()
-      const match = address.exec(text)
-      return match?.[1] ?? match?.[2] ?? text
-    })
-    .join(', ')
 }

@@ -40,6 +40,8 @@ export interface ClientPortsOptions extends Instruments {
 
 /** Limit of the connections that no gateway has accepted yet. */
 const greetingsMax = 4_000
+/** Limit of the reads from such a connection, including those after a refusal. */
+const greetingReadsMax = 256
 /** No allowed origin is longer. */
 const originCharactersMax = 300
 const { greetingFrameBytes, greetingBytes } = defaultClientLimits
@@ -103,6 +105,7 @@ export class ClientPorts {
 
   #greet(client: Transport, address: string, onClosed: () => void): void {
     let bytes: Buffer | undefined = Buffer.alloc(0)
+    let reads = 0
     const refuse = ({ code, message: text }: RingsetError): void => {
       if (bytes === undefined) return
       bytes = undefined
@@ -115,7 +118,8 @@ export class ClientPorts {
     client.owner = {
       transport: client,
       received: chunk => {
-        if (bytes === undefined) return
+        if (++reads > greetingReadsMax) client.destroy()
+        if (bytes === undefined || reads > greetingReadsMax) return
         bytes = Buffer.concat([bytes, chunk])
         try {
           const request = readRequest(bytes)

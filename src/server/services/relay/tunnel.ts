@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError, TokenBucket } from '@ringset/core/base'
 import { FrameReader, hardLimits, kinds } from '@ringset/core/protocol'
 import type { Transport, TransportOwner } from '@ringset/net'
 
@@ -6,6 +6,11 @@ import type { Transport, TransportOwner } from '@ringset/net'
 const closingMs = 1_000
 /** Of the kind, in the header of a frame. */
 const kindOffset = 5
+/**
+ * The rate of a client's inputs that are not forwarded, such as WebSocket pings. The gateway cannot
+ * charge them to the user, so the relay closes a connection that exceeds it.
+ */
+const unforwardedRate = { perSecond: 10, capacity: 256 }
 
 export interface TunnelEvents {
   /** The gateway has accepted the token of the client. */
@@ -28,13 +33,17 @@ export function closeSoon(transport: Transport): NodeJS.Timeout {
  */
 export function joinTunnel(client: Transport, gateway: Transport, events: TunnelEvents = {}): void {
   const reader = new FrameReader(hardLimits.frameBytes)
+  const unforwarded = new TokenBucket(unforwardedRate, performance.now())
   let isClientClosed = false
   let closing: NodeJS.Timeout | undefined
 
   client.owner = {
     transport: client,
     received: chunk => {
-      if (chunk.length === 0 || !gateway.writable) return
+      if (chunk.length === 0 || !gateway.writable) {
+        if (unforwarded.take(performance.now()) === 0) client.destroy()
+        return
+      }
       gateway.write(chunk)
       if (gateway.full) client.reading = false
     },
@@ -58,9 +67,10 @@ export function joinTunnel(client: Transport, gateway: Transport, events: Tunnel
     while (reader.next()) {
       const frame = reader.buffer.subarray(reader.start, reader.end)
       frames.push(frame)
-      if (frame[kindOffset] !== kinds.CONNECTED.number) continue
-      client.authenticated?.()
-      events.onConnected?.()
+      const isConnected = frame[kindOffset] === kinds.CONNECTED.number
+      // A client in the sign-in queue has shown a valid token, and may send heartbeats for long.
+      if (isConnected || frame[kindOffset] === kinds.QUEUED.number) client.authenticated?.()
+      if (isConnected) events.onConnected?.()
     }
     // A copy: the chunk is part of a buffer of the link, which a slow client would keep alive.
     return Buffer.concat(frames)

@@ -47,7 +47,7 @@ export const chineseErrors: Texts['errors'] = {
   ROOM_BUSY: '聊天室繁忙，请稍后再试。',
   SIGN_IN_REFUSED: '登录名或密码错误。',
   SIGNED_OUT: '你已退出登录。',
-  STORAGE_QUOTA_EXCEEDED: '你的存储空间已用完，请删除一些消息。',
+  STORAGE_QUOTA_EXCEEDED: '你或团队的存储空间已用完，请删除一些消息或文件。',
   TOO_MANY_NEW_CONVERSATIONS: '你发起的会话过多，请稍后再试。',
   TOO_MANY_NEW_GROUPS: '你创建的群组过多，请稍后再试。',
   TOO_MANY_REACTIONS: '这条消息的表情回应种类过多。',

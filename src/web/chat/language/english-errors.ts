@@ -51,7 +51,8 @@ export const englishErrors = {
   ROOM_BUSY: 'The room is too busy. Try again in a moment.',
   SIGN_IN_REFUSED: 'The user name or the password is wrong.',
   SIGNED_OUT: 'You were signed out.',
-  STORAGE_QUOTA_EXCEEDED: 'Your messages use all of your storage. Delete some of them.',
+  STORAGE_QUOTA_EXCEEDED:
+    'You or your team have run out of storage. Delete some messages or files.',
   TOO_MANY_NEW_CONVERSATIONS: 'You have begun too many conversations. Try again later.',
   TOO_MANY_NEW_GROUPS: 'You have created too many groups. Try again later.',
   TOO_MANY_REACTIONS: 'This message has too many different reactions.',

@@ -45,6 +45,7 @@ import { Expiry } from './retention/expiry.ts'
 import { JournalLimits } from './retention/journal-limits.ts'
 import { SlotPolicies } from './retention/slot-policies.ts'
 import { StorageQuota } from './retention/storage-quota.ts'
+import { TenantQuota } from './retention/tenant-quota.ts'
 import { RoomHome } from './rooms/room-home.ts'
 import { SessionRoutes } from './session-routes.ts'
 import type { SharedPorts } from './shared-ports.ts'
@@ -126,11 +127,10 @@ export function createLeaderParts(ports: LeaderPorts) {
   const leases = new Leases(shared, ports.transferLeaseMs)
   const sequences = new SequenceAllocator(shared)
   const groups = new GroupRequests(parts, proposals, limits)
-  const quotas = new Quotas(env, limits)
-  const storage = new StorageQuota(parts, limits)
+  const { quotas, storage, tenantQuota } = createQuotas(shared)
   const notifier = new Notifier(shared, ports.transferLeaseMs)
   const plans = new MessagePlans(shared, notifier)
-  const handlers = { leases, sequences, groups, quotas, storage, plans }
+  const handlers = { leases, sequences, groups, quotas, storage, tenantQuota, plans }
   const requests = new Requests({ ...shared, ...handlers })
   const puller = new GapPuller(parts, routes, proposals)
   const eraser = new Eraser(parts, proposals)
@@ -159,13 +159,14 @@ export function createLeaderParts(ports: LeaderPorts) {
     sequences,
     quotas,
     storage,
+    tenantQuota,
     clock,
     journalLimits,
     policies: new SlotPolicies(shared),
     expiry: new Expiry(shared, groups),
     archiveWatch: new ArchiveWatch(parts, proposals),
-    records: new RecordRequests(shared, fencing.fence),
-    rooms: new RoomHome(shared),
+    records: new RecordRequests(shared, fencing.fence, tenantQuota),
+    rooms: new RoomHome(shared, tenantQuota),
     notifier,
     events: new EventSource(shared),
     journalUpkeep: new JournalUpkeep(shared, journalLimits),
@@ -180,6 +181,15 @@ export function createLeaderParts(ports: LeaderPorts) {
     balancer: new LeaderBalancer(parts, ports.balance),
     ...createMoves({ ...shared, survives, arbiterReachable }, puller, ports.arbiters)
   } satisfies Record<string, LeaderPart>
+}
+
+function createQuotas(shared: SharedPorts) {
+  const { parts, limits } = shared
+  return {
+    quotas: new Quotas(parts.env, limits),
+    storage: new StorageQuota(parts, limits),
+    tenantQuota: new TenantQuota(shared)
+  }
 }
 
 /** The parts that detect a set which has gone back in time: this one, or another one. */

@@ -15,6 +15,7 @@ export type CallKind =
   | 'RESTRICT'
   | 'READ'
   | 'STORAGE'
+  | 'TENANT_STORAGE'
   | 'LOOKUP'
   | 'RECORDS_READ'
   | 'RECORDS_WRITE'

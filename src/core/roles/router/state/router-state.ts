@@ -20,6 +20,7 @@ import { Permits } from './records/permits.ts'
 import { type RecordListener, Records } from './records/records.ts'
 import { Retention } from './retention/retention.ts'
 import { StoredBytes } from './retention/stored-bytes.ts'
+import { TenantBytes } from './retention/tenant-bytes.ts'
 import { Rooms } from './rooms/rooms.ts'
 import { RowCatalog } from './rows/row-kind.ts'
 import { StoredKeys } from './rows/stored-keys.ts'
@@ -108,6 +109,7 @@ export class RouterState {
   readonly settings: UserSettings
   readonly retention: Retention
   readonly storedBytes: StoredBytes
+  readonly tenantBytes: TenantBytes
   readonly erasures: Erasures
   readonly records: Records
   readonly permits: Permits
@@ -143,7 +145,8 @@ export class RouterState {
     this.access = new Access(catalog)
     this.users = new UserIndex(catalog, (slot, uid) => listener.indexed?.(slot, uid))
     this.sequences = new Sequences(catalog)
-    this.rooms = new Rooms(catalog, this.divisions)
+    this.tenantBytes = new TenantBytes(catalog, this.ownership)
+    this.rooms = new Rooms(catalog, this.divisions, this.tenantBytes)
     this.journal = new Journal(catalog, this.eras, this.divisions, this.history)
     this.members = new Members(this)
     this.groups = new Groups(catalog)
@@ -151,9 +154,9 @@ export class RouterState {
     this.amendments = new Amendments(catalog)
     this.settings = new UserSettings(catalog)
     this.retention = new Retention(catalog)
-    this.storedBytes = new StoredBytes(catalog, this.ownership)
+    this.storedBytes = new StoredBytes(catalog, this.ownership, this.tenantBytes)
     this.erasures = new Erasures(catalog, this.ownership)
-    this.records = new Records(catalog, this.keys, listener)
+    this.records = new Records(catalog, this.keys, this.tenantBytes, listener)
     this.permits = new Permits(this.records)
     this.orders = new StoredOrders(this)
   }

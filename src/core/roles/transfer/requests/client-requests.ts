@@ -3,6 +3,8 @@ import { Tally } from '#base/collections/tally.ts'
 import { restMs, type Ticking } from '#base/collections/tick-list.ts'
 import { type ErrorCode, errorCodes } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
+import { TenantReads } from '#limits/tenant-reads.ts'
+import { noTenant } from '#limits/tenant-work.ts'
 import type { ClientLinks } from '#protocol/client-links.ts'
 import { clientError } from '#protocol/packets/client-errors.ts'
 import {
@@ -61,6 +63,8 @@ interface Read {
   readonly connection: Connection
   readonly request: Packet<'HISTORY' | 'PING' | 'WATCH' | LogicRequest>
   readonly costBytes: number
+  /** Frees the place of a started read among those of its tenant. */
+  end?(): void
 }
 
 type Changes = Omit<PayloadOf<'PONG'>, 'serverTimeMs' | 'more'>
@@ -93,6 +97,7 @@ export class ClientRequests {
   readonly #options: TransferOptions
   /** Size of the unanswered messages of each user, including the cost of each message. */
   readonly #heldBytes = new Tally()
+  readonly #tenantReads: TenantReads
   readonly #reads: WorkQueue<Read>
   readonly #signals: Signals
   readonly #receipts: Receipts
@@ -120,6 +125,7 @@ export class ClientRequests {
     this.#options = options
     this.#signals = new Signals(env, caller)
     this.watches = new Watches(env, links, caller)
+    this.#tenantReads = new TenantReads(env, env.tenantWork)
     this.#reads = new WorkQueue('work', env, options, readsAtOnce, asked => this.#read(asked))
   }
 
@@ -312,8 +318,18 @@ export class ClientRequests {
   }
 
   #read(read: Read): boolean {
+    if (read.connection.phase !== 'open') return false
+    const tenant = this.#env.tenantWork?.tenantOf(read.connection.uid) ?? noTenant
+    this.#tenantReads.run(tenant, end => {
+      read.end = end
+      if (read.connection.phase === 'open') this.#startRead(read)
+      else this.#finished(read, 0)
+    })
+    return true
+  }
+
+  #startRead(read: Read): void {
     const { connection, request } = read
-    if (connection.phase !== 'open') return false
     if (request.kind === 'PING') this.#catchUp(read as SyncPart)
     else if (request.kind === 'HISTORY') {
       const { session, from, limit } = request.payload
@@ -325,7 +341,6 @@ export class ClientRequests {
       const subscribed = this.watches.subscribe(connection, uids)
       this.#ask(read, 'CONTACTS', { uid: connection.uid, uids }, 'WATCH_OK', subscribed)
     } else this.#ask(read, request.kind, request.payload, answerTo[request.kind])
-    return true
   }
 
   #catchUp(part: SyncPart): void {
@@ -413,7 +428,8 @@ export class ClientRequests {
     )
   }
 
-  #finished({ connection, costBytes }: Read, workBytes: number): void {
+  #finished({ connection, costBytes, end }: Read, workBytes: number): void {
+    end?.()
     this.#reads.finished(connection.uid, costBytes, workBytes)
   }
 

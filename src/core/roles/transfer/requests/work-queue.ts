@@ -1,5 +1,6 @@
 import type { Waiter } from '#limits/account.ts'
 import { Limiter, type LimiterEnv } from '#limits/limiter.ts'
+import type { RoleEnv } from '#protocol/role.ts'
 import { prices } from '#protocol/work/work.ts'
 
 /**
@@ -8,13 +9,15 @@ import { prices } from '#protocol/work/work.ts'
  */
 const pacing = { turnCost: 256 * 1024, turnMs: 20 } as const
 
+type WorkEnv = LimiterEnv & Pick<RoleEnv, 'tenantWork'>
+
 interface QueuedRequest<T> extends Waiter {
   readonly request: T
 }
 
 /** The requests of a gateway that wait for a limit on work, in the order of their arrival. */
 export class WorkQueue<T> {
-  readonly #env: LimiterEnv
+  readonly #env: WorkEnv
   readonly #limiter: Limiter
   readonly #start: (request: T) => boolean
 
@@ -26,7 +29,7 @@ export class WorkQueue<T> {
    */
   constructor(
     limit: 'work' | 'handlerWork',
-    env: LimiterEnv,
+    env: WorkEnv,
     options: { readonly limits: { readonly readBytesPerSecond: number } },
     seats: number,
     start: (request: T) => boolean
@@ -67,6 +70,8 @@ export class WorkQueue<T> {
   /** A request has ended. Its expected cost was `expectedBytes`, the real one is `costBytes`. */
   finished(uid: string, expectedBytes: number, costBytes: number): void {
     this.#env.metrics.count('user_work_bytes_total', costBytes)
+    const { tenantWork } = this.#env
+    tenantWork?.charge(tenantWork.tenantOf(uid), costBytes)
     this.#limiter.of(uid).end(expectedBytes, costBytes)
   }
 

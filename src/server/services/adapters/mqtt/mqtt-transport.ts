@@ -17,6 +17,8 @@ import { MqttConnection, type MqttEnv, type MqttLink } from './mqtt-connection.t
 const connectBytesMax = 4 * 1024
 /** Time for a client to read the last packets. */
 const closingMs = 1_000
+/** A closing connection discards its input, for which no user pays, up to this number of reads. */
+const discardedReadsMax = 64
 /** Time for the gateway of a forwarded client to read the last packets. */
 const lingerMs = 30_000
 
@@ -51,6 +53,7 @@ export class MqttTransport implements Transport, MqttLink {
   #isEnded = false
   /** This side has nothing more to say. */
   #isClosing = false
+  #discardedReads = 0
   #isSocketClosed = false
   #isClosed = false
   #timer: NodeJS.Timeout | undefined
@@ -174,7 +177,10 @@ export class MqttTransport implements Transport, MqttLink {
   }
 
   readonly #onData = (chunk: Buffer): void => {
-    if (this.#isClosing) return
+    if (this.#isClosing) {
+      if (++this.#discardedReads > discardedReadsMax) this.#socket.pause()
+      return
+    }
     const { bytesRead } = this
     this.codec.push(chunk)
     this.#run()

@@ -73,7 +73,10 @@ export class FileCatalog {
     return files?.dueAtMs !== 0
   }
 
-  /** Creates the record of a new file and returns its id. Throws FILE_QUOTA_EXCEEDED. */
+  /**
+   * Creates the record of a new file and returns its id. Throws FILE_QUOTA_EXCEEDED, and
+   * STORAGE_QUOTA_EXCEEDED for the quota of the tenant.
+   */
   async create(file: FileRecord, lifetimeMs: number, quotaBytes: number): Promise<string> {
     const owner = ownerOf(file.session)
     const id = randomBytes(16).toString('hex')
@@ -81,7 +84,8 @@ export class FileCatalog {
     try {
       await this.quota.charge(id, file, quotaBytes)
     } catch (error) {
-      const isRefused = (error as { code?: string }).code === 'FILE_QUOTA_EXCEEDED'
+      const { code } = error as { code?: string }
+      const isRefused = code === 'FILE_QUOTA_EXCEEDED' || code === 'STORAGE_QUOTA_EXCEEDED'
       if (isRefused) await this.#files.delete(owner, id)
       throw error
     }

@@ -55,7 +55,7 @@ async function decodePaced(encoded: Encoded): Promise<Content> {
   return decodeBody(encoded).content
 }
 
-/** The routers refuse a write over either quota without saying which. */
+/** The routers refuse a write over any quota without saying which. */
 function explainQuota(error: unknown): never {
   if (!(error instanceof RingsetError) || error.code !== 'STORAGE_QUOTA_EXCEEDED') throw error
   const { parts, partBytes, partValues, items } = scheduleLimits
@@ -63,7 +63,8 @@ function explainQuota(error: unknown): never {
     `a user can have ${parts} reminders and scheduled messages that wait or have failed ` +
     `(each further ${partBytes} bytes or ${partValues} values count as one more): ` +
     'remove some with CancelScheduled. ' +
-    `With those that have ended within a day, the limit is ${items}`
+    `With those that have ended within a day, the limit is ${items}. ` +
+    'The storage quota of the tenant applies too'
   throw new RingsetError(error.code, text, error.facts)
 }
 

@@ -5,11 +5,18 @@ import {
   Limiter,
   type LimiterEnv,
   limiterEnv,
+  noTenant,
   SentBytes,
+  TenantReads,
+  type TenantWork,
   waitMaxMs
 } from '@ringset/core/limits'
 import { CallWork } from './call-work.ts'
 
+/** The work to receive, authenticate and answer a call, whatever it does. */
+const callBytes = 4 * 1024
+/** The further work to create and report an error. */
+const refusalBytes = 12 * 1024
 /** The first bytes of a request are part of the price of a call. */
 const freeInputBytes = 1024
 /** A body waits only if it and the earlier ones of its user are paid within this time. */
@@ -31,7 +38,11 @@ export const userPacing = {
   startsPerTurn: 1
 } as const
 
-/** A key has no rate of work, only a rate of calls. */
+/**
+ * One key may use this share of the rate of its tenant. The rest remains for the tenant's users.
+ */
+const keyShare = 0.75
+/** The pacing of a key that has the process to itself. Otherwise its tenant has shorter turns. */
 const keyPacing = {
   turnCost: 1024 * 1024,
   seats: 256,
@@ -65,17 +76,28 @@ export class Budgets {
    */
   readonly delivery: Limiter
   readonly keyWork: Limiter
+  readonly tenantWork: TenantWork | undefined
+  readonly #tenantReads: TenantReads
   readonly #sent: SentBytes
   readonly #refusals: Limiter
 
-  constructor(rates: BudgetRates, clock: Clock, metrics: Metrics = noMetrics) {
+  constructor(
+    rates: BudgetRates,
+    clock: Clock,
+    metrics: Metrics = noMetrics,
+    tenantWork?: TenantWork
+  ) {
     const env = limiterEnv({ clock, metrics })
     this.env = env
+    this.tenantWork = tenantWork
+    this.#tenantReads = new TenantReads(env, tenantWork)
     const workBytes = (): number => rates.readBytesPerSecondPerUser
     const ofUsers = (metric: string) => ({ ...userPacing, schedule, metric })
     this.work = new Limiter('work', env, workBytes, ofUsers('user_work_bytes_total'))
     this.delivery = new Limiter('delivery', env, workBytes, ofUsers('user_delivery_bytes_total'))
-    this.keyWork = new Limiter('keyWork', env, 0, { ...keyPacing, schedule })
+    const keyBytes = (): number => keyShare * (tenantWork?.rate ?? 0)
+    const ofKeys = { ...keyPacing, schedule, metric: 'key_work_bytes_total' }
+    this.keyWork = new Limiter('keyWork', env, keyBytes, ofKeys)
     this.#refusals = new Limiter('refusals', env, refusalsPerSecond)
     const sentRates = {
       get userBytesPerSecond() {
@@ -88,16 +110,48 @@ export class Budgets {
     this.#sent = new SentBytes(env, sentRates, { schedule, metric: 'user_sent_bytes_total' })
   }
 
-  /** Begins a call of a client. Throws RATE_LIMITED. */
-  admit(caller: string, limiter = this.work): CallWork {
+  /**
+   * Begins a call of a user or a key. Throws RATE_LIMITED.
+   * @param tenant default: the tenant of the user `caller`.
+   */
+  admit(caller: string, limiter = this.work, tenant = this.#tenantOf(caller)): CallWork {
     const account = limiter.of(caller)
     if (account.debtMs > waitMaxMs) throw account.refuse(account.debtMs)
-    return new CallWork(limiter, caller)
+    const work = this.#begin(limiter, caller, tenant)
+    // A user's rate of calls bounds the cost of HTTP itself, but a tenant has any number of users.
+    if (limiter === this.keyWork) work.debit(callBytes)
+    else this.tenantWork?.charge(tenant, callBytes)
+    return work
+  }
+
+  #begin(limiter: Limiter, caller: string, tenant: string): CallWork {
+    const { tenantWork } = this
+    return new CallWork({ limiter, caller, tenant, tenantWork, tenantReads: this.#tenantReads })
+  }
+
+  /**
+   * Charges a refused call to its tenant, and resolves when the refusal may be sent. Such a call
+   * may have had no step that waits, so its caller could otherwise repeat it at any rate.
+   */
+  chargeRefusal(caller: string, tenant = this.#tenantOf(caller)): Promise<void> {
+    return new Promise(resolve => {
+      const start = (): void => {
+        this.tenantWork?.charge(tenant, refusalBytes)
+        resolve()
+      }
+      const queue = this.tenantWork?.queueOf(tenant)
+      if (queue === undefined) start()
+      else queue.enqueue({ rank: 0, cost: 0, start })
+    })
+  }
+
+  #tenantOf(uid: string): string {
+    return this.tenantWork?.tenantOf(uid) ?? noTenant
   }
 
   /** Runs work for a connected user. It waits for the limit, and is never refused. */
   run<T>(uid: string, task: (work: CallWork) => Promise<T>, limiter = this.work): Promise<T> {
-    const work = new CallWork(limiter, uid)
+    const work = this.#begin(limiter, uid, this.#tenantOf(uid))
     work.accept()
     return work.run(() => task(work)).finally(() => work.release())
   }
@@ -135,7 +189,7 @@ export class Budgets {
     }
   }
 
-  /** Delays a user who gets many refusals. Call it before a refusal for a limit is sent. */
+  /** Delays a caller who gets many refusals. Call it before a refusal for a limit is sent. */
   async delayRefusal(uid: string): Promise<void> {
     const account = this.#refusals.of(uid)
     const { debtMs } = account

@@ -1,10 +1,31 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { Queue, type RingsetError } from '@ringset/core/base'
-import { type Account, type Limiter, type Waiter, waitMaxMs } from '@ringset/core/limits'
+import {
+  type Account,
+  type Limiter,
+  type TenantReads,
+  type TenantWork,
+  type Waiter,
+  waitMaxMs
+} from '@ringset/core/limits'
 import { type Effect, type WorkMeter, workOfValue } from '@ringset/core/protocol'
 
 /** The price of a request of a service to a set, in addition to the work that its answer states. */
 export const stepBytes = 4 * 1024
+
+/** The part of its tenant's turn that a step takes when it starts. Its real work follows later. */
+const stepTurnBytes = 8 * 1024
+
+/** Who pays for a call. */
+export interface Payer {
+  readonly limiter: Limiter
+  /** The name of the user's or key's account in `limiter`. */
+  readonly caller: string
+  /** The tenant pays too, if the process has this limit. */
+  readonly tenantWork: TenantWork | undefined
+  readonly tenantReads: TenantReads
+  readonly tenant: string
+}
 
 interface Step {
   readonly isRead: boolean
@@ -34,8 +55,7 @@ export class CallWork implements Waiter {
   messages = 0
   /** What the call has changed so far: see `afterEffect`. */
   effect: Effect | undefined
-  readonly #limiter: Limiter
-  readonly #caller: string
+  readonly #payer: Payer
   readonly #steps = new Queue<Step>()
   /** The number of reads in progress. While the call has any, it has one seat of the account. */
   #reads = 0
@@ -45,13 +65,12 @@ export class CallWork implements Waiter {
   #isRunning = false
 
   /** A call is refused if a step waits too long, until `accept` or its first request to a set. */
-  constructor(limiter: Limiter, caller: string) {
-    this.#limiter = limiter
-    this.#caller = caller
+  constructor(payer: Payer) {
+    this.#payer = payer
   }
 
   get #account(): Account {
-    return this.#limiter.of(this.#caller)
+    return this.#payer.limiter.of(this.#payer.caller)
   }
 
   /**
@@ -80,6 +99,7 @@ export class CallWork implements Waiter {
   /** Charges work that is done. */
   debit(bytes: number): void {
     this.spentBytes += bytes
+    this.#payer.tenantWork?.charge(this.#payer.tenant, bytes)
     this.#account.charge(bytes)
   }
 
@@ -138,13 +158,21 @@ export class CallWork implements Waiter {
     try {
       const answer = await (isMessage
         ? this.#step(false, stepBytes).then(sendOnce)
-        : this.read(sendOnce, stepBytes))
+        : this.read(() => this.#asTenantRead(sendOnce), stepBytes))
       this.hold(workOfValue(answer))
       return answer
     } finally {
       this.debit(meter.bytes)
       if (this.effect !== 'data') this.effect = meter.effect ?? this.effect
     }
+  }
+
+  #asTenantRead<T>(send: () => Promise<T>): Promise<T> {
+    const { tenant, tenantReads } = this.#payer
+    const sendUnlessCancelled = async () => (this.#error ? Promise.reject(this.#error) : send())
+    return new Promise(resolve => {
+      tenantReads.run(tenant, end => resolve(sendUnlessCancelled().finally(end)))
+    })
   }
 
   isReady(): boolean {
@@ -154,9 +182,7 @@ export class CallWork implements Waiter {
   start(): void {
     const account = this.#account
     do {
-      const step = this.#steps.shift()!
-      this.#begin(step)
-      step.start()
+      this.#begin(this.#steps.shift()!)
     } while (this.#steps.size > 0 && account.hasRoom && this.isReady())
     if (this.#steps.size > 0) account.enqueue(this)
     else clearTimeout(this.#refusalTimer)
@@ -166,25 +192,38 @@ export class CallWork implements Waiter {
     return (!isRead || this.#reads > 0 || account.hasSeat) && account.mayHold(this)
   }
 
+  /** A step waits first for its tenant, in the order of arrival, and then for its user or key. */
   #step(isRead: boolean, priceBytes: number): Promise<void> {
-    if (this.#error !== undefined) return Promise.reject(this.#error)
-    const account = this.#account
-    const isNext = this.#steps.size === 0 && account.hasRoom && this.#mayBegin(account, isRead)
-    if (isNext && !account.hasReadyBefore(this.rank)) {
-      this.#begin({ isRead, priceBytes })
-      return Promise.resolve()
-    }
     return new Promise((start, fail) => {
-      this.#steps.push({ isRead, priceBytes, start, fail })
-      if (this.#steps.size > 1) return
-      account.enqueue(this)
-      if (this.#isRefusable) this.#refusalTimer = setTimeout(() => this.#refuse(), waitMaxMs)
+      const step = { isRead, priceBytes, start, fail }
+      const queue = this.#payer.tenantWork?.queueOf(this.#payer.tenant)
+      if (queue === undefined) return this.#offer(step)
+      const pass = (): void => {
+        queue.charge(0, stepTurnBytes)
+        this.#offer(step)
+      }
+      queue.enqueue({ rank: 0, cost: 0, start: pass })
     })
   }
 
-  #begin({ isRead, priceBytes }: Pick<Step, 'isRead' | 'priceBytes'>): void {
+  /** Starts a step, or queues it for the account of the user or key. */
+  #offer(step: Step): void {
+    const account = this.#account
+    const isNext = this.#steps.size === 0 && account.hasRoom && this.#mayBegin(account, step.isRead)
+    if (this.#error !== undefined) step.fail(this.#error)
+    else if (isNext && !account.hasReadyBefore(this.rank)) this.#begin(step)
+    else {
+      this.#steps.push(step)
+      if (this.#steps.size > 1) return
+      account.enqueue(this)
+      if (this.#isRefusable) this.#refusalTimer = setTimeout(() => this.#refuse(), waitMaxMs)
+    }
+  }
+
+  #begin({ isRead, priceBytes, start }: Step): void {
     if (isRead && this.#reads++ === 0) this.#account.begin(0)
     if (priceBytes > 0) this.debit(priceBytes)
+    start()
   }
 
   /** A call that waits only because the set or this machine is slow has not reached a limit. */

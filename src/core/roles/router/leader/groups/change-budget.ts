@@ -3,6 +3,7 @@ import { Limiter } from '#limits/limiter.ts'
 import { firstKeyId } from '#protocol/message-key.ts'
 import { encodeGroupEvent, groupLimits } from '#protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { workOfValue } from '#protocol/work/work.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { changeSender } from '../../state/commands/group-commands.ts'
 import { decide } from '../../state/groups/group-rules.ts'
@@ -10,6 +11,7 @@ import { isPresent } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
 import { sessionRowOf } from '../conversations/user-views.ts'
 import type { StorageQuota } from '../retention/storage-quota.ts'
+import type { TenantQuota } from '../retention/tenant-quota.ts'
 
 /**
  * These actions are not limited: they write no event, or they end something that was counted when
@@ -22,14 +24,36 @@ export class ChangeBudget {
   readonly #parts: RouterParts
   readonly #limits: RouterLimits
   readonly #storage: StorageQuota
+  readonly #tenantQuota: TenantQuota
   /** The recent joins, by group, joining user and adding member. */
   readonly #joins: Limiter
 
-  constructor(parts: RouterParts, limits: RouterLimits, storage: StorageQuota) {
+  constructor(
+    parts: RouterParts,
+    limits: RouterLimits,
+    storage: StorageQuota,
+    tenantQuota: TenantQuota
+  ) {
+    this.#tenantQuota = tenantQuota
     this.#parts = parts
     this.#limits = limits
     this.#storage = storage
     this.#joins = new Limiter('groupJoins', parts.env, () => limits.joinsPerHour)
+  }
+
+  /** Refuses a change of a user or a back end if the tenant of the group has reached its quota. */
+  tenantRefusal({ uid, session, id, change }: PayloadOf<'GROUP_CHANGE'>): ErrorCode | undefined {
+    if (freeActions.has(change.action) || !this.#limits.retention.quotas?.length) return undefined
+    if (this.#isRetry(uid, session, id)) return undefined
+    const { slot } = sessionRowOf(this.#parts, session)
+    const isExceeded = this.#tenantQuota.isExceeded(slot, workOfValue(change, 0))
+    return isExceeded ? 'STORAGE_QUOTA_EXCEEDED' : undefined
+  }
+
+  #isRetry(uid: string, session: string, id: number): boolean {
+    const { machine, rows } = this.#parts
+    const sent = machine.dedup.get(rows, sessionRowOf(this.#parts, session), changeSender(uid))
+    return machine.dedup.find(sent, firstKeyId + id) > 0
   }
 
   /**
@@ -42,7 +66,7 @@ export class ChangeBudget {
   ): ErrorCode | { giveBack(): void } {
     const {
       env,
-      machine: { dedup, groups },
+      machine: { groups },
       rows
     } = this.#parts
     const taken: string[] = []
@@ -51,8 +75,7 @@ export class ChangeBudget {
     }
     if (uid === '' || freeActions.has(change.action)) return { giveBack }
     const group = sessionRowOf(this.#parts, session)
-    if (dedup.find(dedup.get(rows, group, changeSender(uid)), firstKeyId + id) > 0)
-      return { giveBack }
+    if (this.#isRetry(uid, session, id)) return { giveBack }
     const request = { uid, change, wallMs: env.wallMs(), membersMax: groupLimits.members }
     if (isSettled && typeof decide({ groups, rows, group }, request) !== 'object')
       return { giveBack }

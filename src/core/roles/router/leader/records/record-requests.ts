@@ -9,12 +9,13 @@ import {
   recordLimits,
   type StoredRecord
 } from '#protocol/packets/record-kinds.ts'
-import { quotaOf } from '#protocol/records/collections.ts'
+import { isContentKey, quotaOf } from '#protocol/records/collections.ts'
 import { keyIn } from '#protocol/records/declaration.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
 import { scheduleRecords } from '#protocol/records/schedule-records.ts'
 import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { isDrainedService } from '#protocol/table/zones.ts'
+import { workOfValue } from '#protocol/work/work.ts'
 import type { RowPage } from '#raft/replica/store.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { decodeRecord, duePrefix, recordOwner, recordRows } from '../../state/records/records.ts'
@@ -26,6 +27,7 @@ import {
   sortable
 } from '../../state/rows/row-keys.ts'
 import type { Fence } from '../fence/fence.ts'
+import type { TenantQuota } from '../retention/tenant-quota.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import { checkRecordNames } from './record-reads.ts'
 
@@ -54,10 +56,12 @@ const followUpMs = 600_000
 export class RecordRequests {
   readonly #ports: SharedPorts
   readonly #fence: Pick<Fence, 'mayBeOutdated'>
+  readonly #tenantQuota: TenantQuota
   /** No record is due before this time, so the index need not be read. */
   #earliestMs = 0
 
-  constructor(ports: SharedPorts, fence: Pick<Fence, 'mayBeOutdated'>) {
+  constructor(ports: SharedPorts, fence: Pick<Fence, 'mayBeOutdated'>, tenantQuota: TenantQuota) {
+    this.#tenantQuota = tenantQuota
     this.#ports = ports
     this.#fence = fence
   }
@@ -115,6 +119,13 @@ export class RecordRequests {
       (adds ? admission.room() : undefined)
     if (refusal !== undefined) return refusal
     const write = { slot, slotEpoch, ...payload }
+    const addsContent = changes.some(
+      ({ key, content }) =>
+        content && isContentKey(key) && !parts.machine.records.get(parts.rows, write, key)
+    )
+    if (addsContent && this.#tenantQuota.isExceeded(slot, workOfValue(changes, 0))) {
+      return 'STORAGE_QUOTA_EXCEEDED'
+    }
     const quotas = changes.map(({ key, content }) => (content ? quotaOf(key) : 0))
     const isCounted =
       quotas.some(Boolean) && hasLevel(parts.env.table().table, featureLevels.recordQuotas)

@@ -6,6 +6,7 @@ import { actorOf, isFrom } from '#protocol/endpoint.ts'
 import { answerTo, type KindName, type PayloadOf } from '#protocol/packets/kinds.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import { checkUid, isGroup } from '#protocol/session.ts'
+import { tenantOfSlot } from '#protocol/table/tenants/placements.ts'
 import { readKinds } from '#protocol/work/effects.ts'
 import { prices } from '#protocol/work/work.ts'
 import type { RouterLimits } from '../../limits.ts'
@@ -288,7 +289,11 @@ export class Reads {
 
   #addDue(read: DueRead): void {
     const { payload } = read.request
-    this.#due.add('uid' in payload ? payload.uid : read.from, read, 1)
+    // The reads of a tenant that need further time slices share one turn. Otherwise a tenant could
+    // delay each other read by one slice for each of its users.
+    const tenant = read.rest && tenantOfSlot(this.#parts.env.table().table!, read.request.slot)
+    const caller = 'uid' in payload ? payload.uid : read.from
+    this.#due.add(tenant ? `\n${tenant.id}` : caller, read, 1)
     this.hasWork = true
   }
 

@@ -22,6 +22,7 @@ import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RetentionPolicy } from '#protocol/packets/retention-kinds.ts'
 import { checkUid, isGroup, p2pSession, positionOf } from '#protocol/session.ts'
 import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
+import { workOfValue } from '#protocol/work/work.ts'
 import type { Readiness } from '#raft/replica/read-ahead.ts'
 import { type AppendResult, type AppendRouting, writeAppend } from '../../state/commands/append.ts'
 import { isCommandError } from '../../state/commands/command.ts'
@@ -53,6 +54,7 @@ import type { Leases } from '../leases.ts'
 import { ArchivedTargets } from '../retention/archived-targets.ts'
 import { checkRetention, needsQuota, retentionOf } from '../retention/policy-requests.ts'
 import type { StorageQuota } from '../retention/storage-quota.ts'
+import type { TenantQuota } from '../retention/tenant-quota.ts'
 import type { SessionRoute } from '../session-routes.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import { isRolledBack } from '../sync/branch-start.ts'
@@ -66,6 +68,7 @@ interface RequestHandlers extends SharedPorts {
   readonly groups: GroupRequests
   readonly quotas: Quotas
   readonly storage: StorageQuota
+  readonly tenantQuota: TenantQuota
 }
 
 /** Size of a waiting message, without its body. */
@@ -102,7 +105,12 @@ export class Requests {
 
   constructor(handlers: RequestHandlers) {
     this.#targets = new ArchivedTargets(handlers.parts)
-    this.#changes = new ChangeBudget(handlers.parts, handlers.limits, handlers.storage)
+    this.#changes = new ChangeBudget(
+      handlers.parts,
+      handlers.limits,
+      handlers.storage,
+      handlers.tenantQuota
+    )
     this.#with = handlers
   }
 
@@ -185,6 +193,10 @@ export class Requests {
       return
     }
     const { uid } = payload
+    // The sender's gateway charges the work. It may be in another process, and the tenants that use
+    // the ports of this one must learn that they are not alone.
+    const { tenantWork } = this.#with.parts.env
+    if (!isBackEnd(from)) tenantWork?.charge(tenantWork.tenantOf(uid), 0)
     const costBytes = messageBytes(payload) + appendCostBytes
     // A user may use as much space as remains for all others (Choudhury, Hahne 1998).
     const leftBytes = limits.pendingBytes - this.#appends.cost
@@ -297,10 +309,13 @@ export class Requests {
       routing = { localMembers: 0, targetSets }
     }
     const { 0: blocksPeer, 1: withheld } = blocksAtHome(this.#with.parts, route, payload)
-    const isFree = isExempt || payload.header?.kind === messageKinds.recall
+    const isRecall = payload.header?.kind === messageKinds.recall
+    const isFree = isExempt || isRecall
+    const { length } = payload.body
     const isOverQuota =
-      !isFree &&
-      this.#with.storage.isExceeded(payload.header?.onBehalfOf ?? payload.uid, payload.body.length)
+      (!isFree &&
+        this.#with.storage.isExceeded(payload.header?.onBehalfOf ?? payload.uid, length)) ||
+      (!isRecall && this.#with.tenantQuota.isExceeded(route.slot, length))
     const { editWindowMs } = this.#with.limits
     const isToDeactivated = !isFree && hasDeactivated(this.#with.parts, route.members)
     const rights = {
@@ -366,6 +381,9 @@ export class Requests {
       ? 'USER_BLOCKED'
       : admission.room()
     if (refusal !== undefined) throw new RingsetError(refusal)
+    if (this.#with.tenantQuota.isExceeded(route.slot, workOfValue(payload, 0))) {
+      throw new RingsetError('STORAGE_QUOTA_EXCEEDED')
+    }
     const command = {
       slot,
       slotEpoch,
@@ -418,7 +436,7 @@ export class Requests {
     if (
       isUser &&
       needsQuota(this.#with.parts, payload, policy) &&
-      this.#with.storage.isExceeded(uid, 0)
+      (this.#with.storage.isExceeded(uid, 0) || this.#with.tenantQuota.isExceeded(slot, 0))
     ) {
       throw new RingsetError('STORAGE_QUOTA_EXCEEDED')
     }
@@ -441,6 +459,7 @@ export class Requests {
     checkDeactivated(this.#with.parts, request.payload.change, isUser)
     const charge =
       refusal ??
+      this.#changes.tenantRefusal(request.payload) ??
       (isUser ? this.#changes.take(request.payload, groups.isSettled(session)) : undefined)
     if (typeof charge === 'string') {
       replies.error(from, request, charge)

@@ -11,6 +11,7 @@ import { checkRoom, checkRoomMessage, leastCostBytes } from '#protocol/room.ts'
 import { checkUid } from '#protocol/session.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { type Published, senderRefusal } from '../../state/rooms/room-commands.ts'
+import type { TenantQuota } from '../retention/tenant-quota.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import { type Audience, Subscriptions } from './subscriptions.ts'
 
@@ -42,10 +43,12 @@ export class RoomHome {
   readonly #ports: SharedPorts
   readonly #subscriptions: Subscriptions
   readonly #rates: Limiter
+  readonly #tenantQuota: TenantQuota
   /** What the gateways receive at the end of the turn. */
   readonly #news = new Map<Audience, News>()
 
-  constructor(ports: SharedPorts) {
+  constructor(ports: SharedPorts, tenantQuota: TenantQuota) {
+    this.#tenantQuota = tenantQuota
     this.#ports = ports
     this.#rates = new Limiter('roomBytes', ports.parts.env, roomBytesPerSecond)
     this.#subscriptions = new Subscriptions(ports.parts.env)
@@ -155,6 +158,9 @@ export class RoomHome {
     const isUser = !isBackEnd(from)
     const refusal = (isUser ? senderRefusal(settings, uid) : undefined) ?? admission.room()
     if (refusal !== undefined) return refusal
+    if (settings.keep > 0 && this.#tenantQuota.isExceeded(request.slot, body.length)) {
+      return 'STORAGE_QUOTA_EXCEEDED'
+    }
     const rate = this.#rates.of(`${isUser ? 'users' : 'back ends'} in ${room}`)
     // A large message may overdraw the bucket. Otherwise small ones would always displace it.
     if (rate.waitMsAfter(leastCostBytes) > 0) {

@@ -58,7 +58,7 @@ export function storeMessage(
   putMessage(rows, row.slot, row.session, msgid, stored)
   if (isPlain) return
   const message = stored.subarray(1)
-  if (state.storedBytes.isCounting(rows) && kindOf(message) === messageKinds.recall) {
+  if (state.storedBytes.countsAny(rows) && kindOf(message) === messageKinds.recall) {
     freeRecalled(state, entry, row, decodeMessage(message).header!)
   }
   changeEarlier(state, entry, row, message)
@@ -109,7 +109,7 @@ function freeRecalled(
   const { edits } = state.amendments.ofMessage(entry.rows, row, target)
   for (const msgid of new Set([target, ...late, ...edits.map(edit => edit.msgid)])) {
     const message = readMessage(entry.rows, row, msgid)
-    if (message !== undefined) state.storedBytes.free(entry, message, message.body.length)
+    if (message !== undefined) state.storedBytes.free(entry, row.slot, message, message.body.length)
   }
 }
 
@@ -135,7 +135,7 @@ export function publishMessage(
     if (message.header?.thread) reportInvolved(state, entry, row, involvedBy(row.session, message))
   }
   state.count(row, message)
-  if (state.storedBytes.isCounting(entry.rows)) state.storedBytes.add(entry, message)
+  if (state.storedBytes.countsAny(entry.rows)) state.storedBytes.add(entry, row.slot, message)
   if (message.header?.kind !== messageKinds.expiry) scheduleNewest(state, entry, row)
   else deleteExpired(state, entry, row, expiryIn(message)!)
   if (row.localMembers !== 0) state.appended(row, msgid, message)

@@ -82,13 +82,14 @@ function planTarget(
 }
 
 function planRetention({ state, rows, space, attempt }: Planning, message: PlannedMessage): void {
-  const { retention, storedBytes } = state
+  const { retention, storedBytes, tenantBytes } = state
   const policy = attempt(() => retention.ofSlot(rows, message.slot))
   if (policy !== undefined && (policy.hasOwnPolicies || isLimited(policy))) {
     attempt(() => retention.ofSession(rows, message))
     if (policy.hasOwnPolicies) attempt(() => retention.timers.of(rows, message))
     if (policy.maxCount > 0) attempt(() => retention.base(rows, message))
   }
+  attempt(() => tenantBytes.isCounting(rows) && tenantBytes.of(rows, message.slot))
   if (!attempt(() => storedBytes.isCounting(rows))) return
   const from = message.from()
   attempt(() => storedBytes.of(rows, slotOfKey(from, space), from))

@@ -11,6 +11,7 @@ import {
   retentionPolicy
 } from '#protocol/packets/retention-kinds.ts'
 import { isGroup, parseSession } from '#protocol/session.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import { rulesOf } from '../participants/session-rules.ts'
 import { MessageFiles } from '../records/message-files.ts'
 import { firstAfter, installBase } from '../retention/bases.ts'
@@ -55,6 +56,17 @@ export const retentionCommands = {
         if (ownership.state(rows, slot) !== 'owned' || row.tableEpoch > tableEpoch) continue
         retention.slots.touch(Object.assign(row, policy, { tableEpoch, scheduledIn: 0 }))
       }
+      return done
+    }
+  }),
+
+  /** From this entry on, the set counts the stored data of tenants. */
+  countTenantBytes: command({
+    number: 251,
+    level: featureLevels.tenantBytes,
+    layout: struct({}),
+    apply({ tenantBytes }, _, { rows }) {
+      tenantBytes.start(rows)
       return done
     }
   }),

@@ -8,6 +8,7 @@ import {
 } from '#protocol/packets/record-kinds.ts'
 import { decodeRow, encodeRow, storedRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
+import type { TenantBytes } from '../retention/tenant-bytes.ts'
 import { groupPrefix, slotRowKey, slotRowName, sortable } from '../rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import type { RowOwner } from '../rows/row-owners.ts'
@@ -86,8 +87,15 @@ export class Records {
   readonly #listener: RecordListener
 
   readonly #keys: StoredKeys
+  readonly #tenantBytes: TenantBytes
 
-  constructor(catalog: RowCatalog, keys: StoredKeys, listener: RecordListener) {
+  constructor(
+    catalog: RowCatalog,
+    keys: StoredKeys,
+    tenantBytes: TenantBytes,
+    listener: RecordListener
+  ) {
+    this.#tenantBytes = tenantBytes
     this.#keys = keys
     this.#listener = listener
     this.deactivated = new Deactivated(catalog)
@@ -184,6 +192,10 @@ export class Records {
     const rowKey = recordRowPrefix(at, key) + recordSeparator
     const row = content && encodeRow(recordRows, { version, content })
     this.#reindex(rows, rowKey, row)
+    if (this.#tenantBytes.isCounting(rows)) {
+      const sizeOf = (stored?: Buffer) => (stored === undefined ? 0 : rowKey.length + stored.length)
+      this.#tenantBytes.change(rows, at.slot, sizeOf(row) - sizeOf(rows.get(rowKey)))
+    }
     if (row === undefined && rows.get(rowKey)) this.#counts.add(rows, at, key, -1)
     if (row === undefined) rows.delete(rowKey)
     else rows.put(rowKey, row)

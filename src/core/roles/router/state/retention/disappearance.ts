@@ -47,7 +47,7 @@ export function applyDisappearance(
     if (stored === undefined || stub === undefined) return
     const sizeBytes = isContent(stored) ? undefined : stored.body.length
     // A slot move stores messages before it counts them.
-    if (stored.msgid <= row.latest) storedBytes.free(entry, stored, sizeBytes)
+    if (stored.msgid <= row.latest) storedBytes.free(entry, row.slot, stored, sizeBytes)
     replaceMessage(rows, row, stub)
   }
   let runs = retention.timers.stubs(rows, row)

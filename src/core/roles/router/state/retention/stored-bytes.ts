@@ -7,6 +7,7 @@ import type { Ownership } from '../ownership.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { rowOwners } from '../rows/row-owners.ts'
 import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
+import type { TenantBytes } from './tenant-bytes.ts'
 
 /** The bytes that a message counts in addition to its body. */
 export const storedOverheadBytes = 64
@@ -29,14 +30,16 @@ interface Applying {
 /**
  * The size of the stored messages of each user. The user's set has a copy of all of them, and
  * counts them as they arrive and expire. It misses those of the moment in which the user's slot is
- * sealed.
+ * sealed. Each change is also reported to `TenantBytes`.
  */
 export class StoredBytes {
   readonly #usage: SlotTable<UsageRow>
   readonly #switch: GroupTable<SwitchRow>
   readonly #ownership: Ownership
+  readonly #tenants: TenantBytes
 
-  constructor(catalog: RowCatalog, ownership: Ownership) {
+  constructor(catalog: RowCatalog, ownership: Ownership, tenants: TenantBytes) {
+    this.#tenants = tenants
     this.#ownership = ownership
     this.#usage = new SlotTable<UsageRow>(catalog, {
       name: 'stored-bytes',
@@ -62,6 +65,11 @@ export class StoredBytes {
     return this.#switch.ofGroup(rows).isCounting
   }
 
+  /** Whether `add` and `free` have any effect. */
+  countsAny(rows: RowReader): boolean {
+    return this.isCounting(rows) || this.#tenants.isCounting(rows)
+  }
+
   start(rows: RowReader): void {
     this.#switch.touch(Object.assign(this.#switch.ofGroup(rows), { isCounting: true }))
   }
@@ -70,23 +78,30 @@ export class StoredBytes {
     return this.#usage.ofSlot(rows, slot, uid).usedBytes
   }
 
-  add(at: Applying, message: Message): void {
+  /** Adds a message to the usage of its sender, and to that of the tenant of its home slot. */
+  add(at: Applying, homeSlot: number, message: Message): void {
+    if (hasDisappeared(message)) return
+    const sizeBytes = message.body.length + storedOverheadBytes
+    this.#tenants.change(at.rows, homeSlot, sizeBytes, storedAtMs(message))
     const row = this.#rowOf(at, message)
     if (row === undefined) return
-    row.usedBytes += message.body.length + storedOverheadBytes
+    row.usedBytes += sizeBytes
     row.sinceMs = Math.min(row.sinceMs || storedAtMs(message), storedAtMs(message))
     this.#usage.touch(row)
   }
 
   /**
-   * Subtracts a message from the usage of its sender.
+   * Undoes `add`.
    * @param sizeBytes default: the whole message.
    */
   free(
     at: Applying,
+    homeSlot: number,
     message: Message,
     sizeBytes = message.body.length + storedOverheadBytes
   ): void {
+    if (hasDisappeared(message)) return
+    this.#tenants.change(at.rows, homeSlot, -sizeBytes, storedAtMs(message))
     const row = this.#rowOf(at, message)
     if (row === undefined || row.sinceMs === 0 || storedAtMs(message) < row.sinceMs) return
     row.usedBytes = Math.max(row.usedBytes - sizeBytes, 0)
@@ -95,7 +110,7 @@ export class StoredBytes {
 
   #rowOf({ rows, space }: Applying, message: Message): UsageRow | undefined {
     const from = message.header?.onBehalfOf ?? message.from
-    if (from === '' || hasDisappeared(message) || !this.isCounting(rows)) return undefined
+    if (from === '' || !this.isCounting(rows)) return undefined
     const slot = slotOfKey(from, space)
     const isHere = this.#ownership.state(rows, slot) === 'owned'
     return isHere ? this.#usage.ofSlot(rows, slot, from) : undefined

@@ -8,6 +8,8 @@ import {
   roomSettings
 } from '#protocol/packets/room-kinds.ts'
 import { newestWithin } from '#protocol/room.ts'
+import { storedOverheadBytes } from '../retention/stored-bytes.ts'
+import type { TenantBytes } from '../retention/tenant-bytes.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
@@ -77,8 +79,10 @@ export class Rooms {
   readonly #messages: SlotTable<MessageRow>
 
   readonly #divisions: Divisions
+  readonly #tenantBytes: TenantBytes
 
-  constructor(catalog: RowCatalog, divisions: Divisions) {
+  constructor(catalog: RowCatalog, divisions: Divisions, tenantBytes: TenantBytes) {
+    this.#tenantBytes = tenantBytes
     this.#divisions = divisions
     this.#counters = new SlotTable<CounterRow>(catalog, {
       ...common,
@@ -187,6 +191,7 @@ export class Rooms {
     // The body is copied, because it is a view that would keep the whole log entry in memory.
     row.message = { ...message, body: Buffer.from(message.body) }
     this.#messages.touch(row)
+    this.#count(rows, slot, message, 1)
   }
 
   /** The kept messages with an id above `after`, oldest first. */
@@ -221,12 +226,17 @@ export class Rooms {
     const range = this.#ranges.ofSlot(rows, slot, room)
     while (range.end - range.first > countMax) {
       const row = this.#messageRow(rows, slot, room, range.first++)
+      if (row.message !== undefined) this.#count(rows, slot, row.message, -1)
       row.message = undefined
       this.#messages.touch(row)
     }
     if (range.first === range.end) Object.assign(range, { first: 0, end: 0 })
     this.#ranges.touch(range)
     return range
+  }
+
+  #count(rows: RowReader, slot: number, { body, atMs }: RoomMessage, sign: 1 | -1): void {
+    this.#tenantBytes.change(rows, slot, sign * (body.length + storedOverheadBytes), atMs)
   }
 
   #messageRow(rows: RowReader, slot: number, room: string, number: number): MessageRow {

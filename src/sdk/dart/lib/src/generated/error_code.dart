@@ -284,7 +284,7 @@ extension type const ErrorCode(String name) {
   /// The user has created too many groups in the last hour.
   static const tooManyNewGroups = ErrorCode('TOO_MANY_NEW_GROUPS');
 
-  /// The stored messages of the user, or other stored data, have reached their limit.
+  /// The stored messages or other data of the user, or of the tenant, have reached their quota.
   static const storageQuotaExceeded = ErrorCode('STORAGE_QUOTA_EXCEEDED');
 
   /// The conversation has no messages.

@@ -1,0 +1,173 @@
+/*
+ * Shares the CPU of one process between tenants (ADR 403).
+ *
+ * The problem: each user has a rate limit, but a tenant can have any number of users, and its API
+ * keys must be fast. A fixed rate for a tenant would either waste an idle machine or fail to
+ * protect a slow one.
+ *
+ * The approach: all users and keys of a tenant are charged to one account, and all tenants have the
+ * same adaptive rate. The rate grows while the event loop is responsive, and is halved when it is
+ * not. A tenant that uses less than the rate never notices it, so only the busiest tenants slow
+ * down (max-min fairness). CockroachDB adapts its CPU limit for background work to the same signal,
+ * the scheduling latency.
+ *
+ * Invariants:
+ * - A tenant that has the process to itself has no limit.
+ * - The rate is never below `limits.workBytesPerSecondPerTenant`.
+ * - The account of a tenant only delays work. It refuses none.
+ *
+ * `ClientPacer` holds back the connections of a gateway, and `CallWork` the steps of HTTP calls.
+ */
+import { getOrInsert } from '#base/collections/lookup.ts'
+import type { Account } from './account.ts'
+import { AdaptiveWindow, type WindowRule } from './adaptive-window.ts'
+import { limitTable } from './limit-table.ts'
+import { Limiter, type LimiterEnv } from './limiter.ts'
+
+/**
+ * Stands for all users outside the tenants. Their activity makes the limit apply to the tenants,
+ * but they have only their own limits: in most clusters they are all the users.
+ */
+export const noTenant = ''
+
+const mib = 1024 * 1024
+/** The size of this window is the rate of each tenant, in bytes of work per second. */
+const rateRule: WindowRule = {
+  first: 8 * mib,
+  min: 1,
+  max: 1024 * mib,
+  increase: 0.05,
+  decrease: 0.5
+}
+/** The work of one tenant in one turn of the event loop. */
+const turnCostBytes = 32 * 1024
+/** A tenant counts as active for this time after its last work. */
+const activeMs = 5_000
+/** The rate changes once in this time. */
+const roundMs = 100
+/** The interval of the timer whose lateness shows how long the event loop was blocked. */
+const probeMs = 4
+/** Timers are this late on an idle event loop too. */
+const timerSlackMs = 1.5
+/** A round is congested if the event loop was blocked for more than this share of it. */
+const blockedShareMax = 0.2
+
+export interface TenantWorkOptions {
+  /** The lowest rate of a tenant, in bytes of work per second; 0 turns the limit off. */
+  guaranteedRate(): number
+  /** The id of a user's tenant, or `noTenant`. */
+  tenantOf(uid: string): string
+  /** Runs a function after a time; for 0, in the next turn of the event loop. */
+  schedule(run: () => void, afterMs: number): void
+}
+
+interface Activity {
+  roundBytes: number
+  lastAtMs: number
+}
+
+/** The limit `tenantWork` of one process. An API key without a tenant counts as a tenant. */
+export class TenantWork {
+  readonly tenantOf: (uid: string) => string
+  readonly #env: LimiterEnv
+  readonly #options: TenantWorkOptions
+  readonly #limiter: Limiter
+  readonly #window = new AdaptiveWindow(rateRule)
+  readonly #active = new Map<string, Activity>()
+  #round: { readonly startMs: number; blockedMs: number }
+  /** When a tenant was last near or above the guaranteed rate, and its rate in that round. */
+  #peak = { rate: 0, atMs: Number.NEGATIVE_INFINITY }
+  /** When the timer should run; undefined while there is none. */
+  #probeDueMs: number | undefined
+
+  constructor(env: LimiterEnv, options: TenantWorkOptions) {
+    const pacing = { turnCost: turnCostBytes, schedule: options.schedule }
+    this.tenantOf = options.tenantOf
+    this.#env = env
+    this.#options = options
+    this.#limiter = new Limiter('tenantWork', env, () => this.rate, pacing)
+    this.#round = { startMs: env.nowMs(), blockedMs: 0 }
+  }
+
+  /** The present rate of each tenant, in bytes of work per second; 0 = no limit. */
+  get rate(): number {
+    this.#endRoundIfDue(this.#env.nowMs())
+    const guaranteedRate = this.#options.guaranteedRate()
+    if (guaranteedRate === 0 || this.#active.size < 2) return 0
+    return Math.max(this.#window.size, guaranteedRate)
+  }
+
+  /** The account for which the next work of a tenant must wait; undefined if it may start now. */
+  queueOf(tenant: string): Account | undefined {
+    if (tenant === noTenant) return undefined
+    const account = this.#limiter.of(tenant)
+    return account.hasRoom && !account.hasWaiters ? undefined : account
+  }
+
+  /** Charges work that is done. With 0 bytes, it only notes that the tenant is active. */
+  charge(tenant: string, workBytes: number): void {
+    const nowMs = this.#env.nowMs()
+    const activity = getOrInsert(this.#active, tenant, newActivity)
+    activity.lastAtMs = nowMs
+    const rate = tenant === noTenant ? 0 : this.rate
+    activity.roundBytes += workBytes
+    if (rate === 0) return
+    // One large request must not stop all users of its tenant for long. The account of its user or
+    // key has the whole debt.
+    const burstBytes = (rate * limitTable.tenantWork.burstMs!) / 1_000
+    this.#limiter.of(tenant, rate).charge(Math.min(workBytes, burstBytes))
+    const roundRate = (activity.roundBytes * 1_000) / roundMs
+    if (roundRate <= this.#options.guaranteedRate() / 2) return
+    const isSameRound = this.#peak.atMs >= this.#round.startMs
+    this.#peak = { rate: Math.max(roundRate, isSameRound ? this.#peak.rate : 0), atMs: nowMs }
+    if (this.#probeDueMs === undefined) this.#scheduleProbe(nowMs)
+  }
+
+  #scheduleProbe(nowMs: number): void {
+    this.#probeDueMs = nowMs + probeMs
+    this.#options.schedule(this.#probe, probeMs)
+  }
+
+  /** The timer runs only while a tenant is busy, so a quiet process does not wake up for it. */
+  readonly #probe = (): void => {
+    const nowMs = this.#env.nowMs()
+    this.#countLateness(nowMs)
+    this.#endRoundIfDue(nowMs)
+    if (nowMs - this.#peak.atMs < activeMs) this.#scheduleProbe(nowMs)
+    else this.#probeDueMs = undefined
+  }
+
+  #countLateness(nowMs: number): void {
+    if (this.#probeDueMs === undefined) return
+    const blockedFromMs = Math.max(this.#probeDueMs + timerSlackMs, this.#round.startMs)
+    this.#round.blockedMs += Math.max(nowMs - blockedFromMs, 0)
+    this.#probeDueMs = Math.max(this.#probeDueMs, nowMs - timerSlackMs)
+  }
+
+  #endRoundIfDue(nowMs: number): void {
+    const elapsedMs = nowMs - this.#round.startMs
+    if (elapsedMs < roundMs) return
+    this.#countLateness(nowMs)
+    for (const [tenant, { lastAtMs }] of this.#active) {
+      if (nowMs - lastAtMs > activeMs) this.#active.delete(tenant)
+    }
+    if (this.#probeDueMs === undefined) this.#window.restart()
+    else if (this.#active.size > 1) this.#adaptRate(elapsedMs)
+    for (const activity of this.#active.values()) activity.roundBytes = 0
+    this.#round = { startMs: nowMs, blockedMs: 0 }
+  }
+
+  #adaptRate(elapsedMs: number): void {
+    const window = this.#window
+    const rateOf = (activity?: Activity) => ((activity?.roundBytes ?? 0) * 1_000) / elapsedMs
+    if (this.#round.blockedMs > blockedShareMax * elapsedMs) window.congested()
+    else window.succeeded(window.size < 2 * this.#peak.rate)
+    // A lower rate must benefit a lighter tenant. It would not if all are about equally busy, or if
+    // the users outside the tenants cause more of the load.
+    const lightestRate = Math.min(...[...this.#active.values()].map(rateOf))
+    const fairRate = Math.max(2 * lightestRate, rateOf(this.#active.get(noTenant)))
+    window.resize(Math.max(window.size, fairRate, this.#options.guaranteedRate()))
+  }
+}
+
+const newActivity = (): Activity => ({ roundBytes: 0, lastAtMs: 0 })

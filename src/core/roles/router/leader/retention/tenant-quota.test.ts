@@ -1,0 +1,98 @@
+import { codeOf } from '@ringset/test/support/codes.ts'
+import { twoSetTable } from '@ringset/test/support/router-table.ts'
+import { UserWorld } from '@ringset/test/support/user-world.ts'
+import { expect, it } from 'vitest'
+import { accountRecords } from '#protocol/records/account-records.ts'
+import { keyIn } from '#protocol/records/declaration.ts'
+import { fileRecords } from '#protocol/records/file-records.ts'
+import { groupSession, p2pSession } from '#protocol/session.ts'
+import { compileTable } from '#protocol/table/compile-table.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
+import { defaultRouterLimits } from '../../limits.ts'
+
+const full = 'STORAGE_QUOTA_EXCEEDED'
+const half = 'x'.repeat(5_000)
+
+/** The tenant has slots in both sets. `ann` lives in the first, and `bob` in the second. */
+function setUp(level: number = featureLevels.tenantBytes) {
+  const tenants = [{ id: 'acme', prefix: 'acme-', first: 16, count: 48 }]
+  const view = compileTable({ ...twoSetTable().table!, tenants, level })
+  const quotas = [{ tenant: 'acme', storedBytes: 10_000 }]
+  const retention = { ...defaultRouterLimits.retention, graceMs: 0, quotas }
+  const world = new UserWorld({ retention }, {}, view)
+  const uids = Array.from({ length: 50 }, (_, n) => `acme-${n}`)
+  const userOf = (setId: string) => uids.find(uid => view.owner(view.slotOf(uid))?.setId === setId)!
+  const note = (uid: string, text = 'a') => world.sendAsBackEnd(uid, p2pSession(uid, uid), text)
+  const usedBytes = (setId: string) => {
+    const asked = world.ask(
+      world.leader(setId).endpoint,
+      'TENANT_STORAGE',
+      { prefix: 'acme-' },
+      {},
+      'router/s9/1'
+    )
+    return asked.kind === 'TENANT_STORAGE_OK' ? asked.payload.usedBytes : Number.NaN
+  }
+  /** The first write after a pause makes a leader ask the other set. */
+  const settledNote = (uid: string) => {
+    world.pass(1_100)
+    note(uid)
+    return note(uid)
+  }
+  world.pass(1_100)
+  return { world, retention, note, settledNote, usedBytes, ann: userOf('s1'), bob: userOf('s2') }
+}
+
+it('adds up all sets, and refuses users and back ends, but no retry, recall or other tenant', () => {
+  const { world, ann, bob, note, settledNote } = setUp()
+  const group = groupSession('acme-team')
+  expect(world.changeGroup(ann, group, { action: 'create', uids: [bob] })).toBe('OK')
+  const first = world.message(ann, p2pSession(ann, ann), half)
+  world.call('APPEND', first)
+  expect(note(bob, half)).toBe('OK')
+  expect([settledNote(ann), settledNote(bob), note('other')]).toEqual([full, full, 'OK'])
+  expect(world.send(ann, group, 'a')).toBe(full)
+  expect(world.changeGroup(ann, group, { action: 'add', uids: ['acme-x'] })).toBe(full)
+  expect(world.changeGroup(ann, group, { action: 'remove', uids: [bob] })).toBe('OK')
+  expect(world.call('APPEND', first).duplicate).toBe(true)
+  expect(world.send(ann, first.session, '', 'recall', 1)).toBeTypeOf('number')
+  expect([settledNote(ann), settledNote(bob)]).toEqual(['OK', 'OK'])
+})
+
+it('counts a message once, also in a copy and after a slot move, until it expires', () => {
+  const { world, retention, ann, bob, usedBytes } = setUp()
+  world.send(ann, p2pSession(ann, bob), half)
+  world.pass(500)
+  expect(usedBytes('s1') + usedBytes('s2')).toBe(5_064)
+  world.move(ann, 's2')
+  expect([usedBytes('s1'), usedBytes('s2')]).toEqual([0, 5_064])
+  for (const uid of [ann, bob]) world.move(uid, 's1')
+  expect([usedBytes('s1'), usedBytes('s2')]).toEqual([5_064, 0])
+  retention.maxAgeMs = 1_000
+  world.pass(10_000)
+  expect(usedBytes('s1')).toBeLessThan(500)
+})
+
+it('counts files and records, and then refuses new files, but not sign-ins', () => {
+  const { world, ann, settledNote } = setUp()
+  let id = 0
+  const write = (key: string, json: string) => {
+    const content = { value: Buffer.from(json), dueAtMs: 0, isTask: false }
+    const request = { owner: ann, id: ++id, changes: [{ key, version: undefined, content }] }
+    return codeOf(
+      world.ask(world.leaderOf(ann), 'RECORDS_WRITE', request, world.routedBy(ann), 'control/n1')
+    )
+  }
+  expect(write(keyIn(fileRecords.usage), '7000')).toBe('OK')
+  expect(settledNote(ann)).toBe('OK')
+  expect(write(`${keyIn(fileRecords.own)}1`, `"${half.slice(2_000)}"`)).toBe('OK')
+  expect(settledNote(ann)).toBe(full)
+  expect(write(`${keyIn(fileRecords.own)}2`, '{}')).toBe(full)
+  expect(write(`${keyIn(accountRecords.signIn)}1`, '{}')).toBe('OK')
+})
+
+it('stores no count, which an older node could not read, before its feature level', () => {
+  const { ann, note, usedBytes } = setUp(featureLevels.tenantBytes - 1)
+  expect([1, 2, 3].map(() => note(ann, half))).toEqual(['OK', 'OK', 'OK'])
+  expect(usedBytes('s1')).toBe(0)
+})

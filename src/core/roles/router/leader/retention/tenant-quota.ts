@@ -1,0 +1,124 @@
+import { getOrInsert } from '#base/collections/lookup.ts'
+import { RingsetError } from '#base/errors.ts'
+import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
+import type { Tenant } from '#protocol/table/table.ts'
+import { tenantOfSlot } from '#protocol/table/tenants/placements.ts'
+import { writeCommand } from '../../state/commands.ts'
+import { storedOverheadBytes } from '../../state/retention/stored-bytes.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+
+/** While a tenant writes, its usage is added up again after this time. */
+const refreshMs = 1_000
+
+/** What this leader knows about the usage of one tenant. */
+interface Estimate {
+  /** The usage in this set at the last refresh, plus what the leader has accepted since. */
+  ownBytes: number
+  /** The last answer of each other set. */
+  readonly otherBytes: Map<string, number>
+  refreshedAtMs: number
+}
+
+/**
+ * Applies `retention.quotas` (ADR 404). The data of a tenant is spread over the sets, each of which
+ * counts its part in `TenantBytes`. A leader asks the other sets in the background, so no write
+ * waits for them (I-5), and a tenant can exceed its quota by what it writes there in a second.
+ */
+export class TenantQuota {
+  readonly #ports: SharedPorts
+  /** By the prefix of the tenant. */
+  readonly #estimates = new Map<string, Estimate>()
+  #isStarting = false
+
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
+  }
+
+  onLeadership(): void {
+    this.#estimates.clear()
+    this.#isStarting = false
+  }
+
+  /** Begins the counting with the first tenant, so that a later quota includes earlier data. */
+  tick(): number {
+    const { parts, proposals } = this.#ports
+    const { table } = parts.env.table()
+    const isWanted = hasLevel(table, featureLevels.tenantBytes) && table!.tenants.length > 0
+    const isDue = isWanted && !this.#isStarting && !parts.machine.tenantBytes.isCounting(parts.rows)
+    const writer = isDue ? proposals.open() : undefined
+    if (writer === undefined) return refreshMs
+    this.#isStarting = true
+    writeCommand(writer, 'countTenantBytes', {})
+    proposals.own(() => {
+      this.#isStarting = false
+    })
+    return refreshMs
+  }
+
+  /** Whether the tenant of a slot has reached its quota. Otherwise counts a write of this size. */
+  isExceeded(slot: number, bodyBytes: number): boolean {
+    const { quotas } = this.#ports.limits.retention
+    if (quotas === undefined || quotas.length === 0) return false
+    const { env, machine, rows } = this.#ports.parts
+    const tenant = tenantOfSlot(env.table().table!, slot)
+    const quota = quotas.find(one => one.tenant === tenant?.id)
+    if (!tenant || !quota || !machine.tenantBytes.isCounting(rows)) return false
+    const estimate = this.#estimateOf(tenant)
+    let usedBytes = estimate.ownBytes
+    for (const sizeBytes of estimate.otherBytes.values()) usedBytes += sizeBytes
+    const isExceeded = usedBytes >= quota.storedBytes
+    if (isExceeded) env.metrics.limited('tenantStorage', tenant.id, 'refused')
+    else estimate.ownBytes += bodyBytes + storedOverheadBytes
+    return isExceeded
+  }
+
+  /** Answers TENANT_STORAGE. Throws FORBIDDEN. */
+  onQuestion(from: EndpointId, request: Packet<'TENANT_STORAGE'>): void {
+    const { admission, parts, proposer, replies } = this.#ports
+    if (!isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
+    const tenant = parts.env
+      .table()
+      .table?.tenants.find(one => one.prefix === request.payload.prefix)
+    const refusal = admission.leadership() ?? (tenant ? undefined : 'ROUTER_BEHIND')
+    if (refusal !== undefined) proposer.refuse(from, request, refusal)
+    else replies.ok(from, request, 'TENANT_STORAGE_OK', { usedBytes: this.#ownBytes(tenant!) })
+  }
+
+  #estimateOf(tenant: Tenant): Estimate {
+    const { env, calls, setId } = this.#ports.parts
+    const { prefix } = tenant
+    const estimate = getOrInsert(this.#estimates, prefix, newEstimate)
+    if (env.nowMs() - estimate.refreshedAtMs < refreshMs) return estimate
+    estimate.refreshedAtMs = env.nowMs()
+    estimate.ownBytes = this.#ownBytes(tenant)
+    const others = new Set(slotsOf(tenant).flatMap(slot => env.table().owner(slot)?.setId ?? []))
+    others.delete(setId)
+    for (const id of estimate.otherBytes.keys()) if (!others.has(id)) estimate.otherBytes.delete(id)
+    for (const id of others) {
+      calls.send(id, 'TENANT_STORAGE', { prefix }, {}, result => {
+        if (typeof result !== 'string') estimate.otherBytes.set(id, result.usedBytes)
+      })
+    }
+    return estimate
+  }
+
+  #ownBytes(tenant: Tenant): number {
+    const { machine, rows } = this.#ports.parts
+    const fileBytes = machine.records.fileBytes.of(rows, tenant.prefix)
+    return slotsOf(tenant).reduce(
+      (sum, slot) => sum + machine.tenantBytes.of(rows, slot),
+      fileBytes
+    )
+  }
+}
+
+const slotsOf = ({ first, count }: Tenant): number[] =>
+  Array.from({ length: count }, (_, i) => first + i)
+
+const newEstimate = (): Estimate => ({
+  ownBytes: 0,
+  otherBytes: new Map(),
+  refreshedAtMs: Number.NEGATIVE_INFINITY
+})
