@@ -67,6 +67,8 @@ const signInMs = 500
 export interface CorpusContext {
   readonly facts: Facts
   readonly isEncrypted: boolean
+  /** The clients connect to the nginx of `deploy init`, and not to the ports of the node. */
+  readonly isProxied: boolean
 }
 
 interface Entry {
@@ -78,6 +80,30 @@ interface Entry {
 const entries: readonly Entry[] = Object.entries(corpus).flatMap(([port, { exchanges }]) =>
   Object.entries(exchanges).map(([name, exchange]) => ({ port, name, exchange }))
 )
+
+/** The ports that the generated nginx leads to, and what replaces the first `/` of their paths. */
+export const proxiedPorts: Readonly<Record<string, string>> = {
+  'nodes[].roles[entry].httpPort': '/',
+  'nodes[].roles[api].httpPort': '/api/',
+  'nodes[].roles[transfer].wsPort': '/gateway/s1-t1',
+  'nodes[].roles[transfer].mqttPort': '/'
+}
+
+const proxiedEntries: readonly Entry[] = entries
+  .filter(({ port }) => port in proxiedPorts)
+  .map(({ port, name, exchange }) => {
+    const moved = (message: Message): Message =>
+      message instanceof RegExp
+        ? message
+        : Buffer.from(latin1(message).replace(/(?<=^[A-Z]+ )\//, proxiedPorts[port]!), 'latin1')
+    return {
+      port,
+      name,
+      exchange: { ...exchange, messages: scene => exchange.messages(scene).map(moved) }
+    }
+  })
+
+const entriesOf = ({ isProxied }: CorpusContext) => (isProxied ? proxiedEntries : entries)
 
 const latin1 = (bytes: Buffer): string => bytes.toString('latin1')
 
@@ -94,7 +120,7 @@ export function bystanderCases(
   waitMs: number
 ): [FuzzCase, RegExp][] {
   const mutator = new Mutator(random, 0)
-  const answered = entries.filter(({ exchange }) => exchange.answer)
+  const answered = entriesOf(context).filter(({ exchange }) => exchange.answer)
   return answered.map((entry, index) => {
     const { answer, messages } = entry.exchange
     const uid = bystanderPrefix + index.toString(36)
@@ -110,6 +136,7 @@ export function bystanderCases(
 /** A mutated exchange at any port, with any timing and ending. */
 export function randomCase(random: Prng, context: CorpusContext): FuzzCase {
   const mutator = new Mutator(random, [0, 0.02, 0.05, 0.1, 0.2][random.below(5)]!)
+  const entries = entriesOf(context)
   const entry = mutator.pick(entries)
   const { port, name: exchange } = entry
   // Some routes end the sign-ins of their user, and each user and address has rate limits.

@@ -16,8 +16,15 @@ import { pollingHeadBytes, secretBytes } from '../../src/net/transports/polling-
 import { certificateFiles } from '../support/certificates.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
+import { DeployedNginx } from '../support/perimeter/deployed-nginx.ts'
 import { TestCluster } from '../support/test-cluster.ts'
-import { bystanderPrefix, type CorpusContext, corpus, loadBalancer } from './corpus.ts'
+import {
+  bystanderPrefix,
+  type CorpusContext,
+  corpus,
+  loadBalancer,
+  proxiedPorts
+} from './corpus.ts'
 import { type Facts, placeholder, placeholders, tokenExpiryMs } from './exchange.ts'
 import type { Access, TlsStart } from './fuzz-case.ts'
 import { operationsOf } from './openapi-requests.ts'
@@ -35,7 +42,11 @@ const gatewayAddressOf = (isEncrypted: boolean) => `${isEncrypted ? 'tls' : 'tcp
 const inHex = (text: string) => Buffer.from(text, 'latin1').toString('hex')
 
 /** One node with all roles and all ports, and one relay. */
-function configOf(ports: ReadonlyMap<string, number>, isEncrypted: boolean): ClusterConfigInput {
+function configOf(
+  ports: ReadonlyMap<string, number>,
+  isEncrypted: boolean,
+  isProxied = false
+): ClusterConfigInput {
   const fieldsOf = (prefix: string) => {
     const own = [...ports].filter(([name]) => name.replace(/\.\w+$/, '') === prefix)
     return Object.fromEntries(own.map(([name, port]) => [name.slice(prefix.length + 1), port]))
@@ -68,6 +79,7 @@ function configOf(ports: ReadonlyMap<string, number>, isEncrypted: boolean): Clu
     // Each method of sign-in has its own routes.
     entry: {
       signIn: isEncrypted ? 'accounts' : 'demo',
+      trustedProxies: isProxied ? ['127.0.0.1'] : [],
       requestsPerMinutePerAddress: 100_000,
       requestsPerMinutePerUser: 100_000
     },
@@ -77,11 +89,20 @@ function configOf(ports: ReadonlyMap<string, number>, isEncrypted: boolean): Clu
   } as ClusterConfigInput
 }
 
+/** How clients reach the node. A proxy needs encryption. */
+export interface Setting {
+  readonly isEncrypted: boolean
+  readonly isProxied?: boolean
+}
+
 /** The real processes that the fuzzer attacks. */
 export class FuzzTarget implements Access, CorpusContext {
   readonly isEncrypted: boolean
   readonly processes: WatchedProcess[] = []
   facts!: Facts
+  #proxy:
+    | { readonly nginx: DeployedNginx; readonly https: number; readonly mqtts: number }
+    | undefined
   readonly #ports: ReadonlyMap<string, number>
   readonly #cluster: TestCluster
   readonly #contexts = new Map<string | undefined, SecureContext>()
@@ -95,7 +116,10 @@ export class FuzzTarget implements Access, CorpusContext {
   }
 
   /** @param programFile `dist/bin/ringset.js` of any build. */
-  static async start(programFile: string, isEncrypted: boolean): Promise<FuzzTarget> {
+  static async start(
+    programFile: string,
+    { isEncrypted, isProxied }: Setting
+  ): Promise<FuzzTarget> {
     const names = Object.keys(corpus)
     const free = await freePorts(names.length)
     const ports = new Map(names.map((name, i) => [name, free[i]!]))
@@ -104,10 +128,15 @@ export class FuzzTarget implements Access, CorpusContext {
       program: ['--no-warnings', '--import', probe, programFile],
       variables: { RINGSET_PROBE_FOLDER: directory }
     }
-    const cluster = await TestCluster.startIn(directory, configOf(ports, isEncrypted), spawning)
+    const cluster = await TestCluster.startIn(
+      directory,
+      configOf(ports, isEncrypted, isProxied),
+      spawning
+    )
     const target = new FuzzTarget(cluster, ports, isEncrypted)
     try {
       await target.#prepare(spawning.program)
+      if (isProxied) await target.#startProxy(programFile)
       return target
     } catch (error) {
       await target.close()
@@ -138,8 +167,13 @@ export class FuzzTarget implements Access, CorpusContext {
     return [...this.#ports].find(([, used]) => used === port)?.[0] ?? `${port}`
   }
 
+  get isProxied(): boolean {
+    return this.#proxy !== undefined
+  }
+
   portOf(name: string): number {
-    return this.#ports.get(name)!
+    if (this.#proxy === undefined || !(name in proxiedPorts)) return this.#ports.get(name)!
+    return name.endsWith('mqttPort') ? this.#proxy.mqtts : this.#proxy.https
   }
 
   tlsOptions({ protocol, holder }: TlsStart, uid: string): ConnectionOptions {
@@ -175,7 +209,23 @@ export class FuzzTarget implements Access, CorpusContext {
   async close(): Promise<void> {
     const relay = this.processes[1]
     if (relay?.isAlive) process.kill(relay.pid, 'SIGKILL')
+    await this.#proxy?.nginx.close()
     await this.#cluster.close()
+  }
+
+  async #startProxy(program: string): Promise<void> {
+    const [https = 0, mqtts = 0] = await freePorts(2)
+    const [entry = 0, api = 0, ws = 0, mqtt = 0] = Object.keys(proxiedPorts).map(name =>
+      this.portOf(name)
+    )
+    const trust = { trustFile: certificateFiles('first').certificate, nodeName: 'localhost' }
+    const nginx = new DeployedNginx({
+      program,
+      ports: { https, mqtts, entry, api, ws, mqtt },
+      ...trust
+    })
+    this.#proxy = { nginx, https, mqtts }
+    await nginx.start()
   }
 
   async #prepare(program: readonly string[]): Promise<void> {
@@ -271,7 +321,7 @@ export class FuzzTarget implements Access, CorpusContext {
   async #fetch(name: string, path: string, body?: Buffer, headers = {}): Promise<Buffer> {
     const isSecure = this.isEncrypted && corpus[name]!.tls === 'optional'
     const options = {
-      ...{ host: '127.0.0.1', port: this.portOf(name), path, method: body ? 'POST' : 'GET' },
+      ...{ host: '127.0.0.1', port: this.#ports.get(name), path, method: body ? 'POST' : 'GET' },
       ...{
         headers,
         agent: false,

@@ -2,14 +2,13 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { FuzzCase } from './fuzz-case.ts'
-import { FuzzTarget } from './fuzz-target.ts'
+import { FuzzTarget, type Setting } from './fuzz-target.ts'
 import { Fuzzer } from './fuzzer.ts'
 
 /** The content of a file with failing inputs. */
-export interface KeptCases {
+export interface KeptCases extends Setting {
   /** What the cases caused. */
   readonly finding: string
-  readonly isEncrypted: boolean
   readonly cases: readonly FuzzCase[]
 }
 
@@ -43,9 +42,9 @@ export function keep(name: string, kept: KeptCases): string {
 /** The one case that also ends a new process; undefined if none does so alone. */
 export async function causeOfCrash(
   programFile: string,
-  { isEncrypted, cases }: KeptCases
+  { cases, ...setting }: KeptCases
 ): Promise<FuzzCase | undefined> {
-  const target = await FuzzTarget.start(programFile, isEncrypted)
+  const target = await FuzzTarget.start(programFile, setting)
   const fuzzer = new Fuzzer(target)
   try {
     for (const suspect of cases.slice(-suspectsMax).reverse()) {

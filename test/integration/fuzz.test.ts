@@ -28,17 +28,18 @@ it('each port of the configuration has a corpus, with an exchange for the bystan
 })
 
 async function fuzz(target: FuzzTarget, fuzzer: Fuzzer): Promise<number> {
-  const { isEncrypted } = target
+  const { isEncrypted, isProxied } = target
   const random = new Prng(seed, `${isEncrypted}`)
   const endMs = performance.now() + durationMs
   let round = 0
-  for (; round < shortRounds || performance.now() < endMs; round++) {
+  for (; round < shortRounds / (isProxied ? 4 : 1) || performance.now() < endMs; round++) {
     await fuzzer.attack(Array.from({ length: casesPerRound }, () => randomCase(random, target)))
     await fuzzer.checkServed()
     fuzzer.checkLogs()
   }
   for (const kept of replayFile === undefined ? regressions() : [readKept(replayFile)]) {
-    if (kept.isEncrypted === isEncrypted) await fuzzer.attack(repeated(kept.cases))
+    const isSame = kept.isEncrypted === isEncrypted && !!kept.isProxied === isProxied
+    if (isSame) await fuzzer.attack(repeated(kept.cases))
   }
   await fuzzer.checkServed()
   await fuzzer.checkReturned()
@@ -47,13 +48,14 @@ async function fuzz(target: FuzzTarget, fuzzer: Fuzzer): Promise<number> {
 }
 
 it.runIf(process.platform === 'linux').concurrent.for([
-  ['without', false],
-  ['with', true]
+  ['without TLS', { isEncrypted: false }],
+  ['with TLS', { isEncrypted: true }],
+  ['through nginx', { isEncrypted: true, isProxied: true }]
 ] as const)(
-  'no input at any port harms a node or a relay, %s TLS',
+  'no input at any port harms a node or a relay, %s',
   { timeout: 600_000 + durationMs },
-  async ([name, isEncrypted], { onTestFinished }) => {
-    const target = await FuzzTarget.start(program, isEncrypted)
+  async ([name, setting], { onTestFinished }) => {
+    const target = await FuzzTarget.start(program, setting)
     const fuzzer = new Fuzzer(target)
     onTestFinished(async () => {
       fuzzer.close()
@@ -67,8 +69,8 @@ it.runIf(process.platform === 'linux').concurrent.for([
       const count = await fuzz(target, fuzzer)
       if (durationMs > 0) console.log(`${count} cases, seed ${seed}, Node ${process.version}`)
     } catch (cause) {
-      const kept = { finding: (cause as Error).message, isEncrypted, cases: fuzzer.recent }
-      const fileName = `fuzz-${seed}-${name}-tls`
+      const kept = { finding: (cause as Error).message, ...setting, cases: fuzzer.recent }
+      const fileName = `fuzz-${seed}-${name.toLowerCase().replace(' ', '-')}`
       const file = keep(fileName, kept)
       const hasCrashed = target.processes.some(({ isAlive }) => !isAlive)
       const single = hasCrashed ? await causeOfCrash(program, kept) : undefined

@@ -1,13 +1,12 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
-import { certificateFiles } from './certificates.ts'
 import { programPath } from './programs.ts'
 import { ServerProcess } from './receivers.ts'
 
-abstract class TcpServer extends ServerProcess {
+export abstract class TcpServer extends ServerProcess {
   protected probe(): Promise<unknown> {
     const socket = connect(this.port, '127.0.0.1')
     return once(socket, 'connect').finally(() => socket.destroy())
@@ -76,44 +75,6 @@ export class Squid extends TcpServer {
   }
 
   /** SIGKILL would leave its shared memory. */
-  override kill(): Promise<void> {
-    return super.kill('SIGTERM')
-  }
-}
-
-/** The nginx of `deploy init` for one machine, with the ports and the authority of a test. */
-export class DeployedNginx extends TcpServer {
-  /**
-   * @param program `dist/bin/ringset.js` of any build.
-   * @param ports the used port for each one of the deployment, also for 443.
-   */
-  constructor(program: string, ports: Readonly<Record<number, number>>, trustFile: string) {
-    super()
-    this.port = ports[443]!
-    const folder = join(this.directory, 'deploy')
-    const options = ['--hosts', '10.0.0.1', '--public-url', 'https://chat.example.com', '--no-mqtt']
-    execFileSync(process.execPath, [program, 'deploy', 'init', folder, ...options], {
-      stdio: 'pipe'
-    })
-    const { certificate, key } = certificateFiles('first')
-    const config = readFileSync(join(folder, 'machines/10.0.0.1/proxy/nginx.conf'), 'utf8')
-      .replace(/^include .*|^ *listen \[::\].*/gm, '')
-      .replace('listen 443', `listen 127.0.0.1:${this.port}`)
-      .replace(/worker_processes \w+/, 'worker_processes 2')
-      .replaceAll('/tmp/', `${this.directory}/`)
-      .replaceAll(/10\.0\.0\.1:(\d+)/g, (_, port) => `127.0.0.1:${ports[port] ?? 1}`)
-      .replace(' certificate.pem', ` ${certificate}`)
-      .replace(' key.pem', ` ${key}`)
-      .replace(' ca.pem', ` ${trustFile}`)
-    this.file('nginx.conf', (process.getuid?.() === 0 ? 'user root;\n' : '') + config)
-  }
-
-  protected spawn(): ChildProcess {
-    const words = ['-g', 'daemon off;', '-e', 'stderr', '-c', join(this.directory, 'nginx.conf')]
-    return spawn(programPath('nginx'), words, { stdio: 'ignore' })
-  }
-
-  /** SIGKILL would leave the workers. */
   override kill(): Promise<void> {
     return super.kill('SIGTERM')
   }

@@ -5,10 +5,10 @@
  * It fails if a delivery is missing, if a client reconnects, or if polling costs the node more than
  * twice the CPU time. It needs Linux.
  */
-import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { waitUntil } from '@ringset/core/base/wait.ts'
 import type { PollingMode } from '../../src/sdk/client/api.ts'
+import { cpuMsOf } from './cpu-time.ts'
 import { Office, type OfficeProxy } from './office.ts'
 
 const [givenMembers = 200, givenRate = 1, chosen = 'both', build] = process.argv.slice(2)
@@ -19,11 +19,6 @@ const seconds = 15
 const warmUpSeconds = 5
 const lateMs = 20_000
 const ratioMax = 2
-
-function cpuMsOf(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ')
-  return 10 * (Number(fields[11]) + Number(fields[12]))
-}
 
 /** Resolves with the number of the expected deliveries. */
 async function talk(office: Office, forSeconds: number, rate: number): Promise<number> {

@@ -9,7 +9,8 @@ import pMap from 'p-map'
 import type { PollingMode } from '../../src/sdk/client/api.ts'
 import { root } from '../tidy/files.ts'
 import { testAuthorities } from './certificates.ts'
-import { DeployedNginx, Squid } from './company-servers.ts'
+import { Squid } from './company-servers.ts'
+import { DeployedNginx } from './perimeter/deployed-nginx.ts'
 import { TestCluster } from './test-cluster.ts'
 
 export type OfficeProxy = 'nginx' | 'Squid'
@@ -78,9 +79,9 @@ export class Office {
       await squid?.close()
       throw error
     })
-    const ports = { 443: port, 7080: httpPort, 7131: wsPort }
+    const ports = { https: port, entry: httpPort, ws: wsPort }
     const { trustFile } = dataFolder(cluster.directory)
-    const proxy = squid ?? (await new DeployedNginx(program, ports, trustFile).start())
+    const proxy = squid ?? (await new DeployedNginx({ program, ports, trustFile }).start())
     return new Office(cluster, proxy, { url, gatewayPort: wsPort, build })
   }
 

@@ -20,13 +20,13 @@ export async function startOneNode(
   program: string[] | undefined,
   settings: Partial<ClusterConfigInput> = {}
 ) {
-  const [peerPort, controlPort, ...free] = (await freePorts(7)) as [number, number, ...number[]]
-  const [tcp, mqtt, api, grpc, entry] = free as [number, number, number, number, number]
+  const [peerPort, controlPort, ...free] = (await freePorts(8)) as [number, number, ...number[]]
+  const [tcp, ws, mqtt, api, grpc, entry] = free as [number, number, number, number, number, number]
   const set = 's1'
   const roles: ClusterConfigInput['nodes'][number]['roles'] = [
     { role: 'arbiter', replica: 1 },
     { role: 'router', set, replica: 1 },
-    { role: 'transfer', id: 't1', set, tcpPort: tcp, mqttPort: mqtt },
+    { role: 'transfer', id: 't1', set, tcpPort: tcp, wsPort: ws, mqttPort: mqtt },
     { role: 'logic', id: 'l1', set },
     { role: 'entry', id: 'e1', httpPort: entry },
     { role: 'api', id: 'api1', httpPort: api, grpcPort: grpc }
@@ -36,7 +36,7 @@ export async function startOneNode(
     { sets: [{ id: set }], nodes, api: { callsPerSecond: 1_000_000 }, ...settings },
     program && { program }
   )
-  const ports = { tcp, mqtt, api, grpc, entry }
+  const ports = { tcp, ws, mqtt, api, grpc, entry }
 
   /** Calls a method of the server API, or a route of the entry point. */
   async function post(
