@@ -13,23 +13,30 @@ const ceilings = {
   answerBytes: 2.5 * 1024 * 1024
 } as const
 
-it('no request of a user causes much more work than it is charged', async () => {
-  const program = packagePath('dist', 'bin', 'ringset.js')
-  const only = new RegExp(process.env.RINGSET_PROBES ?? '')
-  const columns = Object.entries(ceilings) as [keyof typeof ceilings, number][]
-  const needsConfirmation = (finding: Finding): boolean =>
-    columns.some(([column, ceiling]) => finding[column] > ceiling)
-  const findings = await searchCosts({ program, isCounting: true, only, needsConfirmation })
-  for (const [column, ceiling] of columns) {
-    console.table(worstOf(findings, column, 10))
-    const above = findings.filter(finding => !(finding[column] <= ceiling))
-    expect.soft(worstOf(above, column, 20), column).toEqual({})
-  }
-  const failed = findings.filter(({ outcome }) => /INTERNAL|TIMEOUT|closed/.test(outcome))
-  expect.soft(failed.map(({ probe, outcome }) => `${probe.name}: ${outcome}`)).toEqual([])
-  // Otherwise the probes do not reach the hostile state, or the counting is broken.
-  expect(Math.max(...findings.map(({ rowsRead }) => rowsRead))).toBeGreaterThan(1_000)
-}, 1_200_000)
+/** Each kind of caller gets a node of its own, because the probes change the stored data. */
+const callers = { 'a user or an anonymous client': '^(?!key )', 'an API key': '^(?=key )' }
+
+it.each(Object.entries(callers))(
+  'no request of %s causes much more work than it is charged',
+  async (_, names) => {
+    const program = packagePath('dist', 'bin', 'ringset.js')
+    const only = new RegExp(`${names}.*(${process.env.RINGSET_PROBES ?? ''})`)
+    const columns = Object.entries(ceilings) as [keyof typeof ceilings, number][]
+    const needsConfirmation = (finding: Finding): boolean =>
+      columns.some(([column, ceiling]) => finding[column] > ceiling)
+    const findings = await searchCosts({ program, isCounting: true, only, needsConfirmation })
+    for (const [column, ceiling] of columns) {
+      console.table(worstOf(findings, column, 10))
+      const above = findings.filter(finding => !(finding[column] <= ceiling))
+      expect.soft(worstOf(above, column, 20), column).toEqual({})
+    }
+    const failed = findings.filter(({ outcome }) => /INTERNAL|TIMEOUT|closed/.test(outcome))
+    expect.soft(failed.map(({ probe, outcome }) => `${probe.name}: ${outcome}`)).toEqual([])
+    // Otherwise the probes do not reach the hostile state, or the counting is broken.
+    expect(Math.max(...findings.map(({ rowsRead }) => rowsRead))).toBeGreaterThan(1_000)
+  },
+  1_200_000
+)
 
 const mib = 1024 * 1024
 /**

@@ -193,7 +193,7 @@ export class FloodRunner {
   }
 }
 
-const answers = new Set(['HISTORY_OK', 'PONG', 'ERROR'])
+const answers = new Set(['ACK', 'HISTORY_OK', 'PONG', 'ERROR'])
 const kindNames = new Map(Object.entries(kinds).map(([name, { number }]) => [number, name]))
 const upgradeRequest = [
   'GET / HTTP/1.1',

@@ -43,9 +43,11 @@ export const wideFields = (values: number) => ({
 
 /** All that a process needs to attack the node. */
 export interface Target {
-  readonly ports: Readonly<Record<'tcp' | 'mqtt' | 'api' | 'grpc' | 'entry', number>>
+  readonly ports: Readonly<Record<'tcp' | 'ws' | 'mqtt' | 'api' | 'grpc' | 'entry', number>>
   readonly token: string
   readonly botKey: string
+  /** An API key with all scopes. */
+  readonly key: string
 }
 
 /** One process with all roles, as on one server. It listens for the inspector. */
@@ -57,11 +59,11 @@ export async function startTarget(program: string, settings: Partial<ClusterConf
     return test.close()
   }
   try {
-    const botKey = await addPeople(test, ports.api)
+    const keys = await addPeople(test, ports.api)
     await addConversations(test.logicClient({ deadlineMs: 60_000 }))
     const echo: Handler = ({ data }) => data
     await test.logicClient().serve({ a: echo, 'orders.cancel': echo })
-    const target: Target = { ports, botKey, token: test.token(attacker) }
+    const target: Target = { ports, ...keys, token: test.token(attacker) }
     await addScheduled(target)
     for (let n = 0; n < devices; n++) sockets.push(...connectDevices(target, n))
     return { test, target, close }
@@ -74,8 +76,8 @@ export async function startTarget(program: string, settings: Partial<ClusterConf
 const times = (count: number, task: (n: number) => Promise<unknown>) =>
   pMap(Array(count).keys(), task, { concurrency: 200 })
 
-/** Creates profiles, and returns the key of the attacker's bot. */
-async function addPeople(test: TestCluster, port: number): Promise<string> {
+/** Creates profiles, and returns the attacker's keys. */
+async function addPeople(test: TestCluster, port: number) {
   const rights = { name: 'setup', tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
   const keys = new KeyOperator(test.cluster.control)
   const { secret } = await keys.create({ ...rights, scopes: Object.keys(apiScopes) })
@@ -91,7 +93,7 @@ async function addPeople(test: TestCluster, port: number): Promise<string> {
     const status = '界'.repeat(140)
     await times(10, i => call('update-profile', { uid: memberOf(n + i), name: name(i), status }))
   }
-  return (await call('create-bot', { uid: attackerBot })).key
+  return { key: secret, botKey: (await call('create-bot', { uid: attackerBot })).key }
 }
 
 async function addConversations(logic: LogicClient): Promise<void> {

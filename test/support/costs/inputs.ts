@@ -28,6 +28,7 @@ type Make = (scene: Scene) => unknown
 const conventions: Readonly<Record<string, Make>> = {
   uid: ({ uid }) => uid,
   owner: ({ uid }) => uid,
+  from: ({ uid }) => uid,
   group: ({ place }) => place,
   session: ({ place }) => groupSession(place),
   place: ({ place }) => groupSession(place),
@@ -57,6 +58,14 @@ const textUnits = {
   words: 'a ',
   scripts: 'ǅ界 ',
   tokens: ':1'
+}
+/** Prefixes and words that match nothing, so that a search must examine all that it has. */
+const misses = {
+  'in ASCII': 'zz',
+  'in two bytes': 'é',
+  'in three bytes': '世',
+  'in four bytes': '👍',
+  'by its last letter': memberOf(0).replace('0', 'é')
 }
 const filled = (unit: string, bytes: number): string =>
   unit.repeat(Math.floor(bytes / Buffer.byteLength(unit)))
@@ -101,6 +110,13 @@ function itemOf(shape: Shape, list: string, scene: Scene, i: number): unknown {
 
 /** The largest, deepest and most numerous values for one place in a request. */
 function* extremesOf(shape: Shape, name: string): Generator<[string, Make]> {
+  if (
+    shape.type === 'text' &&
+    /^(prefix|words|text)$/.test(name) &&
+    (name !== 'text' || shape.max <= 256)
+  ) {
+    for (const [kind, text] of Object.entries(misses)) yield [`missing ${kind}`, () => text]
+  }
   if (shape.type === 'text') {
     for (const bytes of upTo(textSizes, shape.max).filter(
       size => size > 256 || shape.max <= 256 || name === 'words'

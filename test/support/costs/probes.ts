@@ -24,6 +24,7 @@ import { generate, type Packet as MqttPacket, parser } from 'mqtt-packet'
 import { kindsOfUsers, unansweredKinds } from '../access-probes.ts'
 import { packetSamples } from '../packet-samples.ts'
 import { frameOf } from '../raw-peer.ts'
+import { controlFrameProbes } from './control-frames.ts'
 import { attacker, attackerBot, type Target, targetMsgid, wideFields } from './hostile-state.ts'
 import { type Input, inputsOf } from './inputs.ts'
 import {
@@ -34,7 +35,16 @@ import {
   shapeOfSchema
 } from './shapes.ts'
 
-export type Port = 'http' | 'grpc' | 'entry' | 'gateway' | 'mqtt'
+/** `key`: the server API by HTTP, with an API key. `anonymous`: a gateway before the sign-in. */
+export type Port =
+  | 'http'
+  | 'grpc'
+  | 'entry'
+  | 'gateway'
+  | 'mqtt'
+  | 'key'
+  | 'websocket'
+  | 'anonymous'
 
 export interface Answer {
   /** `ok`, or the code of the error. */
@@ -91,7 +101,14 @@ export class Attack {
   }
 
   async probes(): Promise<Probe[]> {
-    return [...this.#ofApi(), ...(await this.#ofEntry()), ...this.#ofGateway(), ...this.#ofMqtt()]
+    return [
+      ...this.#ofApi(),
+      ...(await this.#ofEntry()),
+      ...this.#ofGateway(),
+      ...this.#ofMqtt(),
+      ...controlFrameProbes(this.#target),
+      ...this.#ofKey()
+    ]
   }
 
   /** Later probes connect again. */
@@ -128,6 +145,21 @@ export class Attack {
         ? rawBodies(1024 * 1024)
         : []) {
         yield probeOf('http', operation, name, () => post(body))
+      }
+    }
+  }
+
+  /** A key can call more methods than a user, with larger requests. */
+  *#ofKey(): Generator<Probe> {
+    const { ports, key } = this.#target
+    for (const method of ServerApi.methods) {
+      for (const input of inputsOf(shapeOfMessage(method.input), attacker)) {
+        // Users and keys share the code that reads a text.
+        if (/bytes (escaped|marks|scripts|tokens)/.test(input.name)) continue
+        const json = encoder(input, jsonBytes)
+        yield probeOf('key', pathOf(method).slice('/v1/'.length), input.name, () =>
+          this.#http(ports.api, 'POST', pathOf(method), key, json())
+        )
       }
     }
   }

@@ -24,15 +24,25 @@ export interface Finding {
   readonly stretchMs: number
 }
 
-/** The default limits of a user, per second. The search turns them off, and counts the charges. */
+/**
+ * The default limits of a user, per second. The search turns them off, and counts the charges. The
+ * rate of a key varies, so its work is compared at the rate of a user.
+ */
 const allowed = { workBytes: 2 * 1024 * 1024, sentBytes: 64 * 1024 }
 const callsPerSecond: Partial<Record<Port, number>> = {
   http: botLimits.callsPerSecond,
   grpc: botLimits.callsPerSecond,
-  entry: 20
+  entry: 20,
+  key: 1_000,
+  // Each of these probes is a new connection.
+  anonymous: 100
 }
 const withoutLimits = {
-  limits: { readBytesPerSecondPerUser: 0, sendBytesPerSecondPerUser: 0 },
+  limits: {
+    readBytesPerSecondPerUser: 0,
+    workBytesPerSecondPerTenant: 0,
+    sendBytesPerSecondPerUser: 0
+  },
   entry: { requestsPerMinutePerUser: 1_000_000 }
 }
 
@@ -42,7 +52,8 @@ const destructive = [
   /recall/,
   /RETENTION|SETTINGS/,
   /leave-group|dissolve/,
-  /DELETE.*devices|logout|sign-out/
+  /DELETE.*devices|logout|sign-out/,
+  /(ban|deactivate|erase)-user|delete-bot/
 ]
 
 /** A probe is repeated until it has taken this time, at most this often. */
@@ -100,7 +111,7 @@ export async function meterUsage(node: Inspected): Promise<() => Promise<Usage>>
 async function countersOf(test: TestCluster) {
   const { metrics } = await test.cluster.control.node('n1').status()
   return {
-    workBytes: metrics.user_work_bytes_total ?? 0,
+    workBytes: (metrics.user_work_bytes_total ?? 0) + (metrics.key_work_bytes_total ?? 0),
     deliveryBytes: metrics.user_delivery_bytes_total ?? 0,
     sentBytes: metrics.user_sent_bytes_total ?? 0,
     rowsRead: metrics.router_rows_read_total ?? 0
@@ -178,7 +189,8 @@ export async function searchCosts({
         : after.sentBytes - before.sentBytes
       const seconds = Math.max(
         rate ? sums.requests / rate : 0,
-        sentBytes / allowed.sentBytes,
+        // Only users have a rate of bytes.
+        ['key', 'anonymous'].includes(probe.port) ? 0 : sentBytes / allowed.sentBytes,
         (after.workBytes - before.workBytes) / allowed.workBytes,
         // For other probes, the readers pay for the events, which does not slow the sender.
         probe.operation === 'sync'
