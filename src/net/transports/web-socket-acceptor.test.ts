@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
@@ -342,4 +343,12 @@ it.each([
   const parsed = emit.mock.calls.filter(([name]) => name === event).length
   expect(parsed).toBeGreaterThan(10)
   expect(parsed).toBeLessThan(40)
+})
+
+it('a message has fewer fragments before CONNECT than after it', async () => {
+  const under = await start()
+  const peer = dial(under)
+  await once(peer.webSocket!, 'open')
+  for (let n = 0; n < 9; n++) peer.webSocket!.send(Buffer.of(0), { fin: false })
+  expect(await closeCode(peer)).toBe(1008)
 })

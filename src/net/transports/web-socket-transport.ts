@@ -16,6 +16,14 @@ const queueBytes = 32 * 1024
  * takes a turn of the event loop, and there is no user yet who would pay for it.
  */
 const earlyEventsMax = 32
+/** Limit of the fragments of each of these messages. The library reports no event for them. */
+const earlyFragmentsMax = 8
+
+/** The private frame parser of `ws`. A test fails if a new version changes these members. */
+interface Receiver {
+  _maxFragments: number
+  startLoop(): void
+}
 
 /** Exists while a message is being compressed. */
 interface CompressionQueue {
@@ -44,6 +52,8 @@ export class WebSocketTransport implements Transport {
   #queue: CompressionQueue | undefined
   #ending = false
   #requestBytes = 0
+  /** The limit of fragments that applies after `authenticated`. */
+  #fragmentsMax = 0
   /** What is left of `earlyEventsMax`; undefined after `authenticated`. */
   #earlyEventsLeft: number | undefined = earlyEventsMax
   readonly #unauthenticatedBytes: number
@@ -73,6 +83,8 @@ export class WebSocketTransport implements Transport {
   open(webSocket: WebSocket, headBytes: number, compressor: MessageCompressor | undefined): void {
     this.#webSocket = webSocket
     this.#compressor = compressor
+    this.#fragmentsMax = this.#receiver!._maxFragments
+    this.#receiver!._maxFragments = earlyFragmentsMax
     this.#requestBytes = this.#socket.bytesRead - headBytes
     ;(webSocket as OwnedWebSocket)[transportOf] = this
     this.#socket.on('data', limitEarlyData)
@@ -129,6 +141,11 @@ export class WebSocketTransport implements Transport {
   authenticated(): void {
     this.#socket.off('data', limitEarlyData)
     this.#earlyEventsLeft = undefined
+    if (this.#receiver !== undefined) this.#receiver._maxFragments = this.#fragmentsMax
+  }
+
+  get #receiver(): Receiver | undefined {
+    return (this.#webSocket as { _receiver?: Receiver } | undefined)?._receiver
   }
 
   /** Counts a frame or a read of an unauthenticated client, and fails the connection at a limit. */
@@ -147,8 +164,7 @@ export class WebSocketTransport implements Transport {
    * that never finishes a write makes the library pause the socket.
    */
   stopParser(): void {
-    const internals = this.#webSocket as { _receiver?: { startLoop(): void } } | undefined
-    if (internals?._receiver !== undefined) internals._receiver.startLoop = () => {}
+    if (this.#receiver !== undefined) this.#receiver.startLoop = () => {}
   }
 
   /** Passes a message to the owner; an empty one stands for a control frame. */

@@ -10,16 +10,20 @@ const opcodes = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 
 const empty = Buffer.alloc(0)
 const linkPing = frameOf(packet('LINK_PING', {}, { bootId: 7, sequence: 1 }))
 
+const inFragments = (count: number): Buffer =>
+  Buffer.concat([
+    webSocketFrame(opcodes.binary, empty, false),
+    ...Array(count - 2).fill(webSocketFrame(opcodes.continuation, empty, false)),
+    webSocketFrame(opcodes.continuation)
+  ])
+
 /** The smallest inputs of a WebSocket. None of them is a request. */
 const units: Record<string, Buffer> = {
   ...Object.fromEntries(
     Object.entries(opcodes).map(([name, opcode]) => [name, webSocketFrame(opcode)])
   ),
-  fragments: Buffer.concat([
-    webSocketFrame(opcodes.binary, empty, false),
-    ...Array(60).fill(webSocketFrame(opcodes.continuation, empty, false)),
-    webSocketFrame(opcodes.continuation)
-  ]),
+  'few fragments': inFragments(8),
+  'many fragments': inFragments(64),
   LINK_PING: webSocketFrame(opcodes.binary, linkPing),
   'LINK_PING in one message': webSocketFrame(
     opcodes.binary,

@@ -89,7 +89,7 @@ function plainOf(shape: Shape, name: string, scene: Scene): unknown {
     return shape.plain ?? (shape.type === 'bytes' ? Buffer.from('a') : 'a')
   const isWanted = (field: string): boolean =>
     shape.required.includes(field) ||
-    (['group', 'session', 'text', 'waitSeconds', 'words'].includes(field) &&
+    (['from', 'group', 'session', 'text', 'waitSeconds', 'words'].includes(field) &&
       alternatives.every(
         all => !all.includes(field) || all.find(one => one in shape.fields) === field
       ))

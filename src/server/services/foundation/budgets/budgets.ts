@@ -14,9 +14,9 @@ import {
 import { CallWork } from './call-work.ts'
 
 /** The work to receive, authenticate and answer a call, whatever it does. */
-const callBytes = 4 * 1024
+const callBytes = 8 * 1024
 /** The further work to create and report an error. */
-const refusalBytes = 12 * 1024
+const refusalBytes = 8 * 1024
 /** The first bytes of a request are part of the price of a call. */
 const freeInputBytes = 1024
 /** A body waits only if it and the earlier ones of its user are paid within this time. */
