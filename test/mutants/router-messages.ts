@@ -48,11 +48,17 @@ export const messageMutants: readonly Mutant[] = [
     breaks: 'A message is stored although its permit was used or revoked.',
     noticedBy: ['permits'],
     world: { permits: true, users: 2, backends: 0, faults: [] },
+    tamper: () => ({ machine: ignoringPermits })
+  },
+  {
+    name: 'permit-ignored-silently',
+    breaks: 'A message is stored without an open permit, and no acknowledgement reveals it.',
+    noticedBy: ['permits'],
+    world: { permits: true, retention: true, keptMessages: 2, users: 2, backends: 0, faults: [] },
     tamper: () => ({
-      machine: machine => {
-        if (machine instanceof RouterMachine) machine.permits.isOpen = () => true
-        return machine
-      }
+      machine: ignoringPermits,
+      packet: (sent, { to }) =>
+        sent.kind === 'APPEND_OK' && to === 'control/scheduler' ? undefined : sent
     })
   },
   {
@@ -77,6 +83,11 @@ export const messageMutants: readonly Mutant[] = [
     })
   }
 ]
+
+function ignoringPermits(machine: StateMachine): StateMachine {
+  if (machine instanceof RouterMachine) machine.permits.isOpen = () => true
+  return machine
+}
 
 /** All replicas lose the data at the same entry: the first that a leader proposes. */
 function forgetsWithLeader(): Tampering {

@@ -1,6 +1,6 @@
 import {
   type AnswerKind,
-  eraMessages,
+  ordinalOf,
   type PayloadOf,
   p2pSession,
   parseSession,
@@ -20,6 +20,15 @@ const deadlineMs = 2_000
 const pauseMs = 100
 const uid = 'p0'
 const sessions = ['p1', 'p2', 'p3'].map(peer => p2pSession(uid, peer))
+
+/** The end of a session. Expiry notices take msgids too, so `messages` may be less than `msgid`. */
+interface Head {
+  readonly msgid: number
+  /** The number of content messages, including expired ones. */
+  readonly messages: number
+}
+
+const emptyHead: Head = { msgid: 0, messages: 0 }
 
 /** One scheduled message. */
 interface Round {
@@ -41,8 +50,8 @@ export class SimScheduler extends RouteRole {
   isBusy = false
   readonly #world: SimContext
   readonly #env: RoleEnv
-  /** The newest msgid after the last round, by session. */
-  readonly #latest = new Map<string, number>()
+  /** The head after the last round, by session. */
+  readonly #heads = new Map<string, Head>()
   #retries: (() => void)[] = []
   #nextAtMs = 0
   #lastId = 0
@@ -118,22 +127,34 @@ export class SimScheduler extends RouteRole {
     this.#insist(owner, 'RECORDS_WRITE', { owner, id: this.#env.random.id48(), changes }, done)
   }
 
-  #check({ session, owner, permit, acknowledged }: Round, msgid: number): void {
-    this.#insist(owner, 'LATEST', { sessions: [session] }, ({ cursors }) => {
-      const before = this.#latest.get(session) ?? 0
-      const latest = cursors[0]!.msgid
-      this.#latest.set(session, latest)
+  #check(round: Round, msgid: number): void {
+    const { session, permit, acknowledged } = round
+    this.#readHead(round, head => {
+      const before = this.#heads.get(session) ?? emptyHead
+      this.#heads.set(session, head)
       this.isBusy = false
       this.#world.counted(msgid > 0 ? 'permit used' : 'permit revoked')
-      const hasGrown = msgid === 0 ? latest === before : latest === before + 1 && latest === msgid
-      // Notices of expiry take msgids too, so only the acknowledgements tell in such a world.
-      const { retention, groups, keptMessages } = this.#world.swarm
-      const expires = retention && !groups && keptMessages > 0
-      const isRight = (hasGrown || expires) && [...acknowledged].every(one => one === msgid)
-      // The loss of a set may lose messages and permits.
-      if (isRight || latest >= eraMessages) return
-      const text = `permit ${permit} has msgid ${msgid}, but ${session} has grown from ${before} to ${latest}, with acknowledgements for [${[...acknowledged]}]`
+      const added = head.messages - before.messages
+      if (head.msgid - before.msgid > added) this.#world.counted('expiry notice between permits')
+      const isNew = before.msgid < msgid && msgid <= head.msgid
+      const isCountRight = msgid === 0 ? added === 0 : added === 1 && isNew
+      if (isCountRight && [...acknowledged].every(one => one === msgid)) return
+      const text = `permit ${permit} has msgid ${msgid}, but ${session} has grown by ${added} messages from msgid ${before.msgid} to ${head.msgid}, with acknowledgements for [${[...acknowledged]}]`
       throw new SimFailure('permits', text)
+    })
+  }
+
+  #readHead(round: Round, done: (head: Head) => void): void {
+    const { session, owner } = round
+    this.#insist(owner, 'LATEST', { sessions: [session] }, ({ cursors }) => {
+      const from = cursors[0]!.msgid
+      if (from === 0) return done(emptyHead)
+      const range = { uid, session, from, limit: 1, copy: false }
+      this.#insist(owner, 'HISTORY_READ', range, ({ messages: [newest] }) => {
+        // A copy that lags may answer, or the message may have expired meanwhile.
+        if (newest === undefined) this.#retries.push(() => this.#readHead(round, done))
+        else done({ msgid: newest.msgid, messages: ordinalOf(newest)! })
+      })
     })
   }
 
