@@ -6,7 +6,10 @@ export interface Mutant extends Variant {
   readonly name: string
   /** The defect in one sentence. */
   readonly breaks: string
-  /** Checks of the simulation. One of them must detect the defect. */
+  /**
+   * The checks of the broken rule, one of which must detect the defect: names of the simulation's
+   * checks, or the full text of an `assert` in the product. No other exception counts.
+   */
   readonly noticedBy: readonly [string, ...string[]]
   tamper(...world: Parameters<Variant['tamper']>): Defects
 }

@@ -89,8 +89,9 @@ export const pushMutants: readonly Mutant[] = [
   {
     name: 'wrong-sender',
     breaks: 'A push names the other member of the conversation as the sender.',
-    noticedBy: ['phantoms', 'reassigned', 'sending-order'],
-    world: calm,
+    noticedBy: ['phantoms', 'reassigned'],
+    // If the messages of two members cross, the check of the sending order fails first.
+    world: { ...calm, users: 2, sendEveryMs: 3_000 },
     tamper: () =>
       toClients(sent =>
         withMessages(sent, (message, session) => {

@@ -71,7 +71,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'stale-append',
     breaks: 'A follower accepts appends of a deposed leader as appends of the current term.',
-    noticedBy: ['INTERNAL', 'log-matching', 'quorum'],
+    noticedBy: ['a term has at most one leader', 'log-matching', 'quorum'],
     world: leaderFailures,
     tamper: () => ({
       replica: replica =>
@@ -86,7 +86,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'truncates-matching',
     breaks: 'A follower truncates its log after every append, also after a late one.',
-    noticedBy: ['quorum', 'leader-completeness', 'INTERNAL'],
+    noticedBy: ['quorum', 'leader-completeness'],
     world: { ...leaderFailures, repeats: 0.2 },
     tamper: () => ({ core: truncatesAlways })
   }

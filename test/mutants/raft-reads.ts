@@ -33,7 +33,8 @@ export const readMutants: readonly Mutant[] = [
   {
     name: 'early-reads',
     breaks: 'A new leader serves before an entry of its own term is committed and applied.',
-    noticedBy: ['session-log', 'sequences', 'reads', 'INTERNAL', 'throw'],
+    // The assertion fails when the leader works on an outbox whose entries it has not all applied.
+    noticedBy: ['session-log', 'sequences', 'reads', 'an unacknowledged outbox block exists'],
     world: { ...readers, faults: [{ kind: 'crash', everyMs: 200 }], diskMeanMs: 8 },
     tamper: () => ({
       core: state => {

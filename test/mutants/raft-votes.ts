@@ -13,7 +13,7 @@ export const voteMutants: readonly Mutant[] = [
   {
     name: 'lost-vote',
     breaks: 'A vote is not stored, so after a restart a replica votes again in the same term.',
-    noticedBy: ['votes', 'leaders', 'INTERNAL'],
+    noticedBy: ['votes', 'leaders'],
     world: { ...storms, latencyMinMs: 2, latencyMeanMs: 8, diskMinMs: 0.5, diskMeanMs: 8 },
     tamper: () => ({
       store: store =>
@@ -29,14 +29,14 @@ export const voteMutants: readonly Mutant[] = [
   {
     name: 'double-vote',
     breaks: 'A replica votes for several candidates in one term.',
-    noticedBy: ['votes', 'leaders', 'INTERNAL', 'throw'],
+    noticedBy: ['votes', 'leaders'],
     world: { ...storms, latencyMinMs: 2, latencyMeanMs: 8 },
     tamper: () => ({ core: votesForAll })
   },
   {
     name: 'stale-log-wins',
     breaks: 'A replica votes without comparing logs.',
-    noticedBy: ['leader-completeness', 'INTERNAL', 'log-matching'],
+    noticedBy: ['leader-completeness', 'log-matching'],
     world: {
       faults: [
         { kind: 'isolate', everyMs: 400 },
@@ -66,7 +66,7 @@ export const voteMutants: readonly Mutant[] = [
   {
     name: 'quarantine-votes',
     breaks: 'A replica that has lost its disk votes and campaigns before it has caught up.',
-    noticedBy: ['leader-completeness', 'quorum', 'INTERNAL', 'log-matching'],
+    noticedBy: ['leader-completeness', 'quorum', 'log-matching'],
     world: {
       faults: [
         { kind: 'wipe', everyMs: 400 },
@@ -87,8 +87,10 @@ export const voteMutants: readonly Mutant[] = [
 
 function votesForAll(state: RaftState): void {
   let own = state.vote
-  Object.defineProperty(state, 'vote', { get: () => (state.role === 'follower' ? 0 : own) })
-  state.voteFor = candidate => {
-    own = candidate
-  }
+  Object.defineProperty(state, 'vote', {
+    get: () => (state.role === 'follower' ? 0 : own),
+    set: vote => {
+      own = vote
+    }
+  })
 }

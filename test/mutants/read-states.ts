@@ -1,4 +1,3 @@
-import { newState } from '../../src/core/roles/router/state/sessions/sessions.ts'
 import type { Mutant } from './mutant.ts'
 
 /** Users write and read in two sets, without faults. */
@@ -8,16 +7,15 @@ export const readStateMutants: readonly Mutant[] = [
   {
     name: 'reads-stay-behind',
     breaks: 'The read cursors of a user do not move with the slot.',
-    noticedBy: ['read-state', 'presence'],
+    noticedBy: ['read-state'],
     world: { ...busy, faults: [{ kind: 'moveSlots', everyMs: 300 }] },
     tamper: () => ({
       packet: sent => {
         if (sent.kind !== 'SLOT_READ_OK') return sent
-        const { members } = newState()
-        const sessions = sent.payload.sessions.map(session => ({
-          ...session,
-          state: { ...session.state, members }
-        }))
+        const sessions = sent.payload.sessions.map(session => {
+          const members = session.state.members.map(member => ({ ...member, readTo: 0, seen: 0 }))
+          return { ...session, state: { ...session.state, members } }
+        })
         return { ...sent, payload: { ...sent.payload, sessions } }
       }
     })

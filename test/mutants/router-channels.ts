@@ -1,6 +1,7 @@
 import { decodeMessage, encodeMessage } from '@ringset/core/protocol'
 import { RouterMachine } from '@ringset/core/roles/router/state'
 import type { Channels } from '../../src/core/roles/router/state/channels.ts'
+import { isState } from '../../src/core/roles/router/state/sessions/session-state.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { Mutant } from './mutant.ts'
 
@@ -28,7 +29,7 @@ export const channelMutants: readonly Mutant[] = [
   {
     name: 'channel-repeats',
     breaks: 'A channel item is applied a second time instead of the next one.',
-    noticedBy: ['reassigned', 'copies', 'duplicates', 'times', 'BAD_PACKET'],
+    noticedBy: ['reassigned', 'copies', 'duplicates', 'times'],
     world: { ...crossings, diskMeanMs: 8, faults: [] },
     tamper: () => ({
       packet: sent => {
@@ -36,6 +37,7 @@ export const channelMutants: readonly Mutant[] = [
         const items = sent.payload.items.map((item, i, all) => {
           const before = all[i - 1]
           if (before?.session !== item.session) return item
+          if (isState(before.message) || isState(item.message)) return item
           const { msgid } = decodeMessage(item.message)
           return { ...item, message: encodeMessage({ ...decodeMessage(before.message), msgid }) }
         })

@@ -84,7 +84,7 @@ export const moveMutants: readonly Mutant[] = [
   {
     name: 'batch-taken-as-plain',
     breaks: 'A slot with sessions moves with only its rows, like the empty slots of its batch.',
-    noticedBy: ['sending-order', 'liveness', 'loss', 'copies', 'reassigned', 'INTERNAL'],
+    noticedBy: ['sending-order', 'liveness', 'loss', 'copies', 'reassigned'],
     world: moves,
     tamper: () =>
       ofReads(read => ({ ...read, slots: read.slots?.map(slot => ({ ...slot, isPlain: true })) }))
@@ -125,7 +125,7 @@ export const moveMutants: readonly Mutant[] = [
   {
     name: 'index-left-behind',
     breaks: 'The session lists of users do not move with the slot.',
-    noticedBy: ['liveness', 'INTERNAL', 'copies', 'read-state'],
+    noticedBy: ['liveness', 'copies', 'read-state'],
     world: moves,
     tamper: () =>
       ofReads(read => ({ ...read, rows: read.rows.filter(({ key }) => !isOf('user-page', key)) }))

@@ -55,7 +55,7 @@ export const storageMutants: readonly Mutant[] = [
   {
     name: 'drops-tail',
     breaks: 'At its start, a replica drops the log entries that are not applied to its rows yet.',
-    noticedBy: ['leader-completeness', 'INTERNAL'],
+    noticedBy: ['leader-completeness'],
     world: powerLosses,
     tamper: () => ({
       store: store => {
@@ -72,7 +72,7 @@ export const storageMutants: readonly Mutant[] = [
   {
     name: 'rows-ahead',
     breaks: 'Rows are written before the index of their entry, and survive a crash.',
-    noticedBy: ['state-machine', 'reassigned', 'INTERNAL'],
+    noticedBy: ['state-machine', 'reassigned'],
     world: { ...powerLosses, trailingEntries: 10_000 },
     tamper: () => ({
       store: store => {

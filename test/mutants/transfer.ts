@@ -36,20 +36,21 @@ export const transferMutants: readonly Mutant[] = [
   },
   {
     name: 'new-id-on-retry',
-    breaks: 'A gateway retries a request with a new clientMsgId.',
-    noticedBy: ['duplicates', 'reassigned', 'errors'],
-    world: losses,
+    breaks: 'A gateway or a logic role retries a request with a new clientMsgId.',
+    noticedBy: ['duplicates', 'reassigned'],
+    world: { ...losses, sets: 1, users: 4, sendEveryMs: 1_500, diskMeanMs: 8, latencyMeanMs: 8 },
     tamper: () => {
       const attempts = new Map<string, number>()
       return {
         packet: (sent, { from }) => {
-          if (sent.kind !== 'APPEND' || !from.startsWith('transfer/')) return sent
+          if (sent.kind !== 'APPEND' || !/^(transfer|logic)\//.test(from)) return sent
           const id = `${from} ${sent.bootId} ${sent.sequence}`
           const attempt = attempts.get(id) ?? 0
           attempts.set(id, attempt + 1)
           if (attempt === 0) return sent
           const clientMsgId = sent.payload.clientMsgId + attempt * 1_000_000
-          return { ...sent, payload: { ...sent.payload, clientMsgId } }
+          // Otherwise the router would recognize the retry by its position in the sender's stream.
+          return { ...sent, payload: { ...sent.payload, clientMsgId, order: undefined } }
         }
       }
     }
@@ -57,7 +58,8 @@ export const transferMutants: readonly Mutant[] = [
   {
     name: 'cursor-beyond',
     breaks: 'A catch-up skips one message after the cursor of the device.',
-    noticedBy: ['liveness', 'loss', 'contiguity', 'receipts'],
+    // A cursor is also a receipt, so the skipped message counts as delivered.
+    noticedBy: ['receipts', 'loss', 'contiguity'],
     world: { ...losses, faults: [{ kind: 'clientRestart', everyMs: 300 }] },
     tamper: () => ({
       packet: (sent, { from }) => {

@@ -145,7 +145,7 @@ export const requestMutants: readonly Mutant[] = [
   {
     name: 'drain-drops',
     breaks: 'A draining gateway acknowledges messages and discards them.',
-    noticedBy: ['reassigned', 'loss', 'copies', 'liveness', 'sending-order'],
+    noticedBy: ['reassigned', 'loss', 'copies', 'liveness'],
     world: { ...calm, sendEveryMs: 100, faults: [{ kind: 'drain', everyMs: 500 }] },
     tamper: () => ({
       transfer: (role, _process, toClient) => {

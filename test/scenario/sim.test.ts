@@ -1,6 +1,7 @@
 import { Marks, simulate } from '@ringset/verify/sim'
 import { describe, expect, it } from 'vitest'
 import type { World } from '../../src/verify/sim/world.ts'
+import { judge } from '../mutants/judge.ts'
 import { mutantNamed, mutants } from '../mutants/registry.ts'
 import { isLongRun, sample } from '../support/sample.ts'
 import { calm } from '../support/scripted-world.ts'
@@ -46,15 +47,11 @@ describe('the simulation', () => {
   it.each(sample(broken, 1))(
     'notices the broken rule %s within a few seeds, and nothing without it',
     name => {
-      const { world, noticedBy } = mutantNamed(name)
       const faultMs = isLongRun ? 10_000 : 2_000
-      let seed = 0
-      let check: string | undefined
-      while (check === undefined && ++seed <= 8) {
-        check = simulate({ seed, faultMs, variant: mutantNamed(name) }).check
-      }
-      expect(noticedBy).toContain(check)
-      expect(simulate({ seed, faultMs, swarm: world }).check).toBeUndefined()
+      const { outcome, failures } = judge(mutantNamed(name), 8, (seed, variant) =>
+        simulate({ seed, faultMs, variant })
+      )
+      expect(outcome, failures.join('\n')).toBe('detected')
     }
   )
 
