@@ -1,5 +1,8 @@
+import { createHash } from 'node:crypto'
+import { readdirSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
+import { join } from 'node:path'
+import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { CountReporter } from './test/support/count-reporter.ts'
 import { isLongRun } from './test/support/sample.ts'
 
@@ -54,24 +57,55 @@ const slowIntegration = [
   'three-machines'
 ].map(name => `test/integration/${name}.test.ts`)
 
+/** `npm test` and `npm run test:unit` set RINGSET_QUICK, which leaves these files out. */
+const slowFiles = [
+  '**/*.slow.test.ts',
+  'src/net/clients/{client-backlogs,client-listener,polling-server}.test.ts'
+]
+const exclude = [...defaultExclude, ...(process.env.RINGSET_QUICK ? slowFiles : [])]
+
+/**
+ * Projects and runs share their compiled modules. These contain resolved import paths, so the cache
+ * is valid only for the same package manifests, which Vitest does not check.
+ */
+function moduleCachePath(): string {
+  const root = import.meta.dirname
+  const packages = readdirSync(join(root, 'src')).filter(name => !name.startsWith('.'))
+  const hash = createHash('sha256')
+  for (const folder of ['cmd', 'test', ...packages.map(name => `src/${name}`)]) {
+    hash.update(readFileSync(join(root, folder, 'package.json')))
+  }
+  return join(root, 'node_modules/.cache/vitest', hash.digest('hex'))
+}
+
 function project(name: string, options: Options): TestProjectInlineConfiguration {
-  return { test: { name, include: [`test/${name}/**/*.test.ts`], testTimeout, expect, ...options } }
+  const include = [`test/${name}/**/*.test.ts`]
+  return { test: { name, include, exclude, testTimeout, expect, ...options } }
 }
 
 /**
- * docs/internals/testing.md describes the projects. `npm test` runs all except `integration` and
- * `long`.
+ * docs/internals/testing.md describes the projects. `npm run test:full` runs all except
+ * `integration` and `long`.
  */
 export default defineConfig({
   test: {
     reporters: ['default', new CountReporter()],
     globalSetup: 'test/support/run-folder.ts',
+    // The media tests run as root, and must not leave root's files in the cache.
+    experimental: {
+      fsModuleCache: !process.env.RINGSET_MEDIA,
+      fsModuleCachePath: moduleCachePath()
+    },
     // Many tests wait for timers or other processes. A long run measures times.
     maxWorkers: isLongRun ? 1 : Math.min(availableParallelism() + 1, 8),
     projects: [
       project('unit', {
         ...shared,
-        include: ['src/**/*.test.ts', 'cmd/**/*.test.ts', 'test/{script,scenario}/**/*.test.ts'],
+        include: [
+          'src/**/*.test.ts',
+          'cmd/**/*.test.ts',
+          'test/{script,scenario,mutants}/**/*.test.ts'
+        ],
         setupFiles: [...setupFiles, 'test/support/cheap-scrypt.ts'],
         testTimeout: 120_000,
         // The simulation allocates many short-lived objects.

@@ -26,7 +26,7 @@ import { gatewayAddress, RelayHarness } from '../support/relay-harness.ts'
 import { http, http2Post, upgrade, webSocketFrame } from '../support/wire-bytes.ts'
 import type { Request, Step } from './hostile-client.ts'
 
-/** A kind of port that must pass `listeners.test.ts`. */
+/** A kind of port that must pass `listeners.slow.test.ts`. */
 export interface Listener {
   readonly name: string
   /** The file that opens the port. */

@@ -1,5 +1,6 @@
+import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:net'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { beforeEach, describe, expect, it } from 'vitest'
 import { dynamicPortsFrom, isFree } from './free-ports.ts'
 
 const portsPerBlock = 256
@@ -7,8 +8,9 @@ const blockOf = (port: number): number => Math.floor(port / portsPerBlock)
 
 /** The ports that another process would choose. */
 async function chooser(): Promise<(count: number) => Promise<number[]>> {
-  vi.resetModules()
-  return (await import('./free-ports.ts')).freePorts
+  // The query loads a new instance. `vi.resetModules` would make later files reload every module.
+  const path = `./free-ports.ts?instance=${randomUUID()}`
+  return (await import(path)).freePorts
 }
 
 describe('free ports', () => {
@@ -16,7 +18,6 @@ describe('free ports', () => {
   beforeEach(async () => {
     freePorts = await chooser()
   })
-  afterEach(() => vi.resetModules())
 
   it('are unique and outside the range for outgoing connections', async () => {
     const ports = [...(await freePorts(40)), ...(await freePorts(40))]
