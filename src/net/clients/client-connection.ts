@@ -19,6 +19,8 @@ export interface ClientConnectionLimits {
 
 export interface ClientConnectionOptions {
   readonly limits?: Partial<ClientConnectionLimits> | undefined
+  /** Called before the other events, which may come before `connect` resolves. */
+  onOpen?(connection: ClientConnection): void
   onPacket(packet: Packet): void
   /** Called once when an established connection has ended; undefined after `close`. */
   onClose(error: RingsetError | undefined): void
@@ -65,7 +67,11 @@ export class ClientConnection implements StreamOwner {
     address: string,
     options: ClientConnectionOptions
   ): Promise<ClientConnection> {
-    return new ClientConnection(await transports.open(address), transports.turn, options)
+    const transport = await transports.open(address)
+    const connection = new ClientConnection(transport, transports.turn, options)
+    options.onOpen?.(connection)
+    transport.start?.()
+    return connection
   }
 
   private constructor(transport: Transport, turn: WriteTurn, options: ClientConnectionOptions) {

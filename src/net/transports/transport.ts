@@ -31,6 +31,11 @@ export interface Transport {
   /** The error that closed the connection, if any. */
   readonly error: Error | null
   /**
+   * The owner is ready for events. For transports of clients that can get data together with their
+   * handshake, before they have an owner: they hold all events until this call.
+   */
+  start?(): void
+  /**
    * The peer may send large amounts of data from now on. For transports that collect data before
    * they deliver it.
    */

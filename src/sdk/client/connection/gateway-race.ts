@@ -1,5 +1,6 @@
 import { packet, RingsetError } from '@ringset/core/portable'
 import { ClientConnection, type ClientTransports } from '@ringset/net/portable'
+import { asRingsetError } from '../client-ended.ts'
 import type { ClientLink, DialEvents, Route } from '../core-env.ts'
 import { StallWatch } from './stall-watch.ts'
 
@@ -131,6 +132,16 @@ function race(transports: ClientTransports, routes: readonly Route[], events: Di
     let answerTimer: ReturnType<typeof setTimeout> | undefined
     const hasWon = (): boolean => own !== undefined && own === winner
     ClientConnection.connect(transports, isDirect ? route : route.relay, {
+      onOpen: connection => {
+        own = connection
+        opened.add(connection)
+        if (winner !== undefined) connection.close()
+        else if (isDirect) win(connection, { address: route })
+        else {
+          connection.send(packet('RELAY', { addresses: [...route.gateways] }))
+          answerTimer = setTimeout(() => connection.close(), relayAnswerMs)
+        }
+      },
       onPacket: received => {
         clearTimeout(answerTimer)
         if (hasWon()) events.onPacket(received)
@@ -142,19 +153,7 @@ function race(transports: ClientTransports, routes: readonly Route[], events: Di
         if (hasWon()) events.onClose(error)
         else fail(route, error ?? new RingsetError('UNREACHABLE'))
       }
-    }).then(
-      connection => {
-        own = connection
-        opened.add(connection)
-        if (winner !== undefined) connection.close()
-        else if (isDirect) win(connection, { address: route })
-        else {
-          connection.send(packet('RELAY', { addresses: [...route.gateways] }))
-          answerTimer = setTimeout(() => connection.close(), relayAnswerMs)
-        }
-      },
-      error => fail(route, error)
-    )
+    }).catch(error => fail(route, asRingsetError(error)))
   }
   start()
 }

@@ -141,6 +141,7 @@ class PollingClientTransport implements Transport {
   readonly error = null
   bytesRead = 0
   pendingBytes = 0
+  readonly start: () => void
   readonly #http: PollingHttp
   readonly #turn: WriteTurn
   readonly #urls: Readonly<Record<PollingRequest['method'], string>>
@@ -167,8 +168,7 @@ class PollingClientTransport implements Transport {
     this.#urls = { POST: url, GET: `${url}${url.includes('?') ? '&' : '?'}${query}` }
     this.#place = http.placeAt?.(url)
     this.#secret = opened.slice(0, secretBytes)
-    // The owner is set after `openPolling` has resolved.
-    setTimeout(() => void this.#receiveAll(opened.subarray(secretBytes)))
+    this.start = () => void this.#receiveAll(opened.subarray(secretBytes))
   }
 
   get writable(): boolean {

@@ -20,7 +20,7 @@ class FakeSocket implements StandardWebSocket {
   }
 }
 
-async function open(onFirst?: () => void) {
+async function open(onFirst?: () => void, onHandshake?: (socket: FakeSocket) => void) {
   const socket = new FakeSocket()
   let address = ''
   const opening = openWebSocket(created => {
@@ -28,6 +28,7 @@ async function open(onFirst?: () => void) {
     return socket
   }, 'ws://gateway:7131/path?a=b')
   socket.onopen?.({} as never)
+  onHandshake?.(socket)
   const transport = await opening
   const got: string[] = []
   const failures: RingsetError[] = []
@@ -45,11 +46,20 @@ async function open(onFirst?: () => void) {
     closed: () => got.push('closed')
   }
   transport.owner = owner
+  transport.start?.()
   return { socket, transport, address, got, failures }
 }
 
 it('asks for compression', async () => {
   expect((await open()).address).toBe('ws://gateway:7131/path?a=b&compress=zlib')
+})
+
+it('delivers a message and the end that arrive together with the handshake', async () => {
+  const { got } = await open(undefined, socket => {
+    socket.emit(Buffer.from('refusal'))
+    socket.onclose?.({} as never)
+  })
+  expect(got).toEqual(['refusal', 'closed'])
 })
 
 it('delivers compressed messages in order with others, and the end last', async () => {

@@ -70,8 +70,8 @@ class WebSocketClientTransport implements Transport {
   readonly error = null
   bytesRead = 0
   readonly #socket: StandardWebSocket
-  /** Messages behind one that is being decompressed; undefined while there is none. */
-  #queuedMessages: (Message | undefined)[] | undefined
+  /** Messages that wait for `start` or for a decompression; undefined while none has to wait. */
+  #queuedMessages: (Message | undefined)[] | undefined = []
   #closed = false
 
   constructor(socket: StandardWebSocket) {
@@ -85,6 +85,12 @@ class WebSocketClientTransport implements Transport {
     }
   }
 
+  start(): void {
+    const queued = this.#queuedMessages ?? []
+    this.#queuedMessages = undefined
+    for (const message of queued) this.#receive(message)
+  }
+
   /** @param message undefined when the connection has closed. */
   #receive(message: Message | undefined): void {
     if (this.#closed) return
@@ -95,8 +101,7 @@ class WebSocketClientTransport implements Transport {
   }
 
   async #decompress(message: Message): Promise<void> {
-    const behind: (Message | undefined)[] = []
-    this.#queuedMessages = behind
+    this.#queuedMessages = []
     const format = new DecompressionStream('deflate')
     const parts = new Blob([message]).stream().pipeThrough(format).getReader()
     let part = await readPart(parts)
@@ -106,8 +111,7 @@ class WebSocketClientTransport implements Transport {
       part = await readPart(parts)
     }
     if (part instanceof RingsetError && !this.#closed) this.owner.failed(part)
-    this.#queuedMessages = undefined
-    for (const later of behind) this.#receive(later)
+    this.start()
   }
 
   get writable(): boolean {
