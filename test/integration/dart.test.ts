@@ -78,8 +78,8 @@ it('the package and the programs of its README are formatted, and have no findin
   expect(output).toContain('No issues found')
 })
 
-it('passes its tests of the store', async () => {
-  expect(await dart(['test/store_test.dart'])).toMatch(/^(ok .*\n){10}$/)
+it('passes its tests that need no cluster', async () => {
+  expect(await dart(['test/store_test.dart'])).toMatch(/^(ok .*\n){11}$/)
 })
 
 it('passes its tests against a cluster', async () => {

@@ -226,4 +226,22 @@ void main() => runTests({
     same([client.outbox.value.length, (await store.read('outbox/')).length], [0, 0]);
     await client.close();
   },
+  'a sign-in is retried after the time that a proxy asks for': (_) async {
+    final proxy = await HttpServer.bind(InternetAddress.loopbackIPv4, 0);
+    final refusals = [(503, 0), (429, 1), (429, 30)];
+    proxy.listen((request) {
+      final (status, seconds) = refusals.removeAt(0);
+      request.response
+        ..statusCode = status
+        ..headers.set('retry-after', seconds)
+        ..close().ignore();
+    });
+    final server = Server('http://127.0.0.1:${proxy.port}');
+    final client = await RingsetClient.open(server: server, store: MemoryStore());
+    final clock = Stopwatch()..start();
+    final error = await fails(client.signIn(user: 'ann'), ErrorCode.rateLimited);
+    same([error.retryAfter?.inSeconds, clock.elapsedMilliseconds >= 1000], [30, true]);
+    await client.close();
+    await proxy.close();
+  },
 });

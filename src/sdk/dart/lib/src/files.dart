@@ -55,7 +55,7 @@ final class Files {
     final cancellation = _cancellationOf(cancel);
     final about = {'session': _session, 'name': name, 'type': type, 'sizeBytes': sizeBytes};
     // Each attempt has its own id, so that no request can replace the content of another one.
-    final id = await _calls.retried(time: _retryTime, () async {
+    final id = await _calls.transport.retried(time: _retryTime, () async {
       final id = await _calls.entry('POST', 'files', (json) => json['id'] as String, about);
       try {
         await _calls.authorized(
@@ -80,10 +80,11 @@ final class Files {
 
   /// An address for the file or thumbnail with this [id], which needs no token. It is valid for
   /// some minutes. Throws FILE_NOT_FOUND.
-  Future<Uri> address(String id) async {
-    final url = await _calls.entry('GET', _pathOf(id), (json) => json['url'] as String);
-    return Uri.parse(url.startsWith('/') ? '${_calls.server.entry}$url' : url);
-  }
+  Future<Uri> address(String id) async => _calls.entry('GET', _pathOf(id), (json) {
+    final url = json['url'] as String;
+    final uri = Uri.parse(url.startsWith('/') ? '${_calls.server.entry}$url' : url);
+    return isHttp(uri) ? uri : throw FormatException('it has no HTTP address', url);
+  });
 
   /// Writes the file or thumbnail with this [id] to [target], which appears only when it is
   /// complete. Never use the name of an attachment as a path: its sender has chosen it. Throws
@@ -99,7 +100,7 @@ final class Files {
       '${target.path}.${randomName()}.part',
     ).create().catchError(_diskFailed);
     try {
-      await _calls.retried(time: _retryTime, () async {
+      await _calls.transport.retried(time: _retryTime, () async {
         final uri = await address(id);
         final output = await partial.open(mode: FileMode.write);
         var written = Future<void>.value();

@@ -153,7 +153,7 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
     });
     if (!isSignedIn) _stop(ClientState.signedOut);
     if (signIn == null) return true;
-    return calls
+    return calls.transport
         .retried(() => calls.account.logOut(signIn))
         .then((_) => true, onError: (Object _) => false);
   }
@@ -198,7 +198,7 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
       timeout: timeout - clock.elapsed + const Duration(seconds: 5),
     );
     try {
-      return await calls.retried(attempt, isIdempotent: key != null, time: timeout);
+      return await calls.transport.retried(attempt, isIdempotent: key != null, time: timeout);
     } on JsonUnsupportedObjectError catch (error) {
       throw invalidArgument('the data is not JSON: ${error.unsupportedObject}');
     }

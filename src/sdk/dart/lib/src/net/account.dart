@@ -85,8 +85,11 @@ final class Account {
   /// Ends a sign-in at the server.
   Future<void> logOut(SignIn signIn) => _post('logout', {'renewal': signIn.renewal});
 
-  Future<Object?> _post(String path, Json body) =>
-      _transport.json('POST', entryUri(path), body: body, timeout: const Duration(seconds: 25));
+  /// Only limits are retried: a user who signs in must learn at once that the device is offline.
+  Future<Object?> _post(String path, Json body) => _transport.retried(
+    () => _transport.json('POST', entryUri(path), body: body, timeout: const Duration(seconds: 25)),
+    only: isLimit,
+  );
 
   Future<(String, SignIn)> _exchange(String path, Json body) async =>
       readAnswer(await _post(path, body), (json) {

@@ -3,9 +3,6 @@ import '../generated/types.dart';
 import 'account.dart';
 import 'transport.dart';
 
-/// A call of the application is retried for this time.
-const _retryTime = Duration(seconds: 8);
-
 /// The requests of the signed-in user.
 final class Calls {
   /// Sends with the tokens of the account.
@@ -56,40 +53,17 @@ final class Calls {
   /// A method of the server API, with retries under one key.
   Future<T> api<T>(String name, Json request, T Function(Json) read, {required bool hasEffects}) {
     final key = hasEffects ? randomName() : null;
-    return retried(() => attempt(name, request, read, key: key));
+    return transport.retried(() => attempt(name, request, read, key: key));
   }
 
   /// An idempotent request to the entry point, with retries.
   Future<T> entry<T>(String method, String path, T Function(Json) read, [Json? body]) {
     final uri = account.entryUri(path);
-    return retried(() async {
+    return transport.retried(() async {
       final answer = await authorized(
         (headers) => transport.json(method, uri, body: body, headers: headers),
       );
       return readAnswer(answer, read);
     });
-  }
-
-  /// Retries after temporary errors. Unless the call [isIdempotent], only while it has certainly
-  /// had no effect.
-  Future<T> retried<T>(
-    Future<T> Function() attempt, {
-    bool isIdempotent = true,
-    Duration time = _retryTime,
-  }) async {
-    final clock = Stopwatch()..start();
-    var mayBeDone = false;
-    for (var failures = 1; ; failures++) {
-      try {
-        return await attempt();
-      } on RingsetException catch (error) {
-        mayBeDone |= error.mayBeDone;
-        final pause = backoff(failures, error);
-        if (!error.mayRetry || (mayBeDone && !isIdempotent) || clock.elapsed + pause > time) {
-          throw mayBeDone ? possiblyDone(error) : error;
-        }
-        await transport.closing.pause(pause);
-      }
-    }
   }
 }

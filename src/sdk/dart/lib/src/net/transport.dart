@@ -30,12 +30,15 @@ final class Server {
 
   static String _withoutSlash(String url) {
     final uri = Uri.tryParse(url);
-    if (uri == null || uri.host.isEmpty || !(uri.isScheme('http') || uri.isScheme('https'))) {
+    if (uri == null || !isHttp(uri)) {
       throw invalidArgument('the address of a server begins with https:// or http://, not: $url');
     }
     return url.replaceFirst(RegExp(r'/+$'), '');
   }
 }
+
+/// Whether a request can be sent to this address.
+bool isHttp(Uri uri) => uri.host.isNotEmpty && (uri.isScheme('http') || uri.isScheme('https'));
 
 /// Ends the requests and the pauses that have got it.
 final class Cancellation {
@@ -89,9 +92,19 @@ Duration backoff(int failures, RingsetException error) {
   final limitMs = min(100 << min(failures, 10), 15000);
   final time = Duration(milliseconds: limitMs ~/ 2 + _random.nextInt(limitMs ~/ 2));
   // The server names a second by default, which would delay the recovery from a short fault.
-  final isLimit = error.code == ErrorCode.rateLimited || error.code == ErrorCode.overloaded;
-  return time + ((isLimit ? error.retryAfter : null) ?? Duration.zero);
+  final asked = (isLimit(error) ? error.retryAfter : null) ?? Duration.zero;
+  return time + (asked < _askedPauseMax ? asked : _askedPauseMax);
 }
+
+/// One wrong answer must not keep a device offline.
+const _askedPauseMax = Duration(minutes: 1);
+
+/// Whether a server or its proxy has refused a request because of its load.
+bool isLimit(RingsetException error) =>
+    error.code == ErrorCode.rateLimited || error.code == ErrorCode.overloaded;
+
+/// A call of the application is retried for this time.
+const _retryTime = Duration(seconds: 8);
 
 /// The limit of an answer of JSON, after its decompression.
 const _answerBytesMax = 64 << 20;
@@ -99,7 +112,7 @@ const _answerBytesMax = 64 << 20;
 /// The error of a request that the client has ended.
 const cancelled = RingsetException(ErrorCode.cancelled, 'the call was cancelled', mayBeDone: true);
 
-/// One attempt of an HTTP request. Each failure is a [RingsetException].
+/// Sends HTTP requests. Each failure is a [RingsetException].
 final class Transport {
   /// Uses the client, and closes it at the end.
   Transport(this._http);
@@ -153,7 +166,8 @@ final class Transport {
     } on RingsetException {
       rethrow;
     } on Exception catch (error) {
-      if (error is! IOException && error is! FormatException) rethrow;
+      // A reset right after the TCP handshake is a bare OSError.
+      if (error is! IOException && error is! OSError && error is! FormatException) rethrow;
       throw RingsetException(
         ErrorCode.unreachable,
         'no valid answer from ${uri.origin}: $error',
@@ -165,6 +179,31 @@ final class Transport {
       attempt.end();
       for (final remove in removers) {
         remove();
+      }
+    }
+  }
+
+  /// Retries after temporary errors. Unless the call [isIdempotent], only while it has certainly
+  /// had no effect. [only] selects among these errors.
+  Future<T> retried<T>(
+    Future<T> Function() attempt, {
+    bool isIdempotent = true,
+    Duration time = _retryTime,
+    bool Function(RingsetException)? only,
+  }) async {
+    final clock = Stopwatch()..start();
+    var mayBeDone = false;
+    for (var failures = 1; ; failures++) {
+      try {
+        return await attempt();
+      } on RingsetException catch (error) {
+        mayBeDone |= error.mayBeDone;
+        final pause = backoff(failures, error);
+        final mayRetry = error.mayRetry && (only?.call(error) ?? true);
+        if (!mayRetry || (mayBeDone && !isIdempotent) || clock.elapsed + pause > time) {
+          throw mayBeDone ? possiblyDone(error) : error;
+        }
+        await closing.pause(pause);
       }
     }
   }
@@ -266,17 +305,26 @@ Future<Object?> _decode(Stream<List<int>> content) {
 Future<RingsetException> _refusal(HttpClientResponse response, Stream<List<int>> content) async {
   final status = response.statusCode;
   final answer = await _decode(content).onError<FormatException>((_, _) => null);
+  final seconds = int.tryParse(response.headers['retry-after']?.first ?? '');
+  Duration? wait(num? milliseconds) => milliseconds == null
+      ? null
+      : Duration(milliseconds: milliseconds.clamp(0, Duration.millisecondsPerDay).ceil());
+  final retryAfter = wait(seconds == null ? null : seconds * 1000.0);
   if (answer is! Json || answer['code'] is! String) {
-    final isFinal = status == 413;
     return RingsetException(
-      isFinal ? ErrorCode.requestTooLarge : ErrorCode.unreachable,
+      switch (status) {
+        413 => ErrorCode.requestTooLarge,
+        429 => ErrorCode.rateLimited,
+        503 => ErrorCode.overloaded,
+        _ => ErrorCode.unreachable,
+      },
       'the answer has the status $status, and is not from ringset',
-      mayRetry: !isFinal,
+      mayRetry: status != 413,
       mayBeDone: status >= 500,
+      retryAfter: retryAfter,
     );
   }
   T? field<T>(String name) => answer[name] is T ? answer[name] as T : null;
-  final retryAfterMs = field<num>('retryAfterMs');
   return RingsetException(
     ErrorCode(field<String>('code')!),
     field<String>('detail') ?? field<String>('message') ?? '',
@@ -285,7 +333,7 @@ Future<RingsetException> _refusal(HttpClientResponse response, Stream<List<int>>
     ticket: field('ticket'),
     mayRetry: field<bool>('retry') ?? (status == 429 || status >= 502),
     mayBeDone: answer.containsKey('outcome') ? answer['outcome'] == 'unknown' : status >= 500,
-    retryAfter: retryAfterMs == null ? null : Duration(milliseconds: retryAfterMs.ceil()),
+    retryAfter: wait(field('retryAfterMs')) ?? retryAfter,
   );
 }
 
