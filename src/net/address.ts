@@ -29,6 +29,16 @@ export function parseDialed(text: string): DialedAddress {
   return { address, nodeId: text.slice(0, Math.max(0, at)) }
 }
 
+/** Whether `parseDialed` accepts the text. */
+export function isDialable(text: string): boolean {
+  try {
+    parseDialed(text)
+    return true
+  } catch {
+    return false
+  }
+}
+
 /**
  * Parses `host:port` or `[v6]:port`, optionally with the prefix `tcp://`. Throws CONFIG_INVALID for
  * anything else.

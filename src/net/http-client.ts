@@ -251,12 +251,6 @@ export class PublicHttpClient extends HttpClient {
   }
 }
 
-/** @param header of `Retry-After`: seconds, or a date. */
-export function retryAfterMsOf(header: string | null | undefined): number {
-  if (!header) return 0
-  return (/^\d+$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - Date.now()) || 0
-}
-
 const forbidden = (text = 'the address is not public') =>
   new RingsetError('ADDRESS_FORBIDDEN', text)
 

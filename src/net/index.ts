@@ -1,6 +1,13 @@
 /** The interface of addresses, certificates, transports, and outgoing HTTP requests. */
 
-export { type HostPort, listenFailure, listenOn, parseAddress, parseDialed } from './address.ts'
+export {
+  type HostPort,
+  isDialable,
+  listenFailure,
+  listenOn,
+  parseAddress,
+  parseDialed
+} from './address.ts'
 export { textOfBody } from './body-text.ts'
 export { Certificate, type CertificateFiles } from './certificate.ts'
 export type { DialFailure } from './dial-failure.ts'
@@ -9,14 +16,14 @@ export {
   type HttpAnswer,
   HttpClient,
   outboundFetch,
-  PublicHttpClient,
-  retryAfterMsOf
+  PublicHttpClient
 } from './http-client.ts'
 export { HttpConnections, openTunnel, proxyFor, TunnelAgent } from './http-proxy.ts'
 export { type TurnEnd, WriteTurn } from './packet-stream.ts'
 export { Periodic } from './periodic.ts'
 export { PieceBudget, pieceLimits } from './piece-budget.ts'
 export { type Current, constant, Reloaded } from './reloaded.ts'
+export { retryAfterMsOf } from './retry-after.ts'
 export { S3Client, type S3Failure, type S3Request } from './s3-client.ts'
 export { AcceptedConnections } from './tls/accepted-connections.ts'
 export {

@@ -1,4 +1,5 @@
 import { counted, getOrInsert, RingsetError } from '@ringset/core/base'
+import { signalWithTimeout } from '@ringset/core/base/wait.ts'
 import { placementText, type RoutingTable, slotTotal } from '@ringset/core/protocol/table'
 import { type Adoption, formerTable, watchAdoptions } from '@ringset/operations/operators'
 import type { ClusterControl } from '@ringset/server/services/control'
@@ -56,8 +57,7 @@ async function watch(
   { json, seconds }: TableOptions
 ): Promise<void> {
   const signals = new StopSignals()
-  const timeout = seconds === undefined ? [] : [AbortSignal.timeout(seconds * 1_000)]
-  const end = AbortSignal.any([signals.stop, ...timeout])
+  const end = signalWithTimeout(signals.stop, seconds && seconds * 1_000)
   if (!json) note(`watching the tables after epoch ${first.epoch}`)
   let table = first
   /** Epoch → its first adoption. */

@@ -1,5 +1,7 @@
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { waitUntil, within } from './wait.ts'
+import { signalWithTimeout, waitUntil, within } from './wait.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
@@ -24,4 +26,13 @@ it('within leaves no timer, and gives undefined for slow work', async () => {
   const slow = within(10, new Promise(() => {}))
   await vi.runAllTimersAsync()
   expect(await slow).toBeUndefined()
+})
+
+it('the timeout of a combined signal survives garbage collections', async () => {
+  vi.useRealTimers()
+  setFlagsFromString('--expose-gc')
+  const signal = signalWithTimeout(new AbortController().signal, 100)
+  await new Promise(setImmediate)
+  runInNewContext('gc')()
+  await expect.poll(() => signal.aborted).toBe(true)
 })

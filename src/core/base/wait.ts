@@ -23,6 +23,15 @@ export function pause(delayMs: number, signal?: AbortSignal): Promise<void> {
   })
 }
 
+/** A signal that aborts with `signal` or after `timeoutMs`. Each of them may be undefined. */
+export function signalWithTimeout(signal?: AbortSignal, timeoutMs?: number): AbortSignal {
+  const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs)
+  // `AbortSignal.any` holds its sources weakly. Without a listener, the garbage collector of
+  // Node 20 removes the timeout, which then never fires.
+  timeout?.addEventListener('abort', () => {})
+  return AbortSignal.any([signal, timeout].filter(source => source !== undefined))
+}
+
 /** The result of `work`, or undefined if that takes longer. The work itself continues. */
 export async function within<T>(timeoutMs: number, work: Promise<T> | T): Promise<T | undefined> {
   const done = new AbortController()

@@ -67,7 +67,7 @@ export {
   missedRange,
   nextEra
 } from '../protocol/eras.ts'
-export { fileLimits } from '../protocol/files.ts'
+export { fileLimits, isFileId } from '../protocol/files.ts'
 export {
   type GroupChoice,
   type GroupSettings,
@@ -166,7 +166,15 @@ export type { Alert, AuditEntry } from '../protocol/records/operator-records.ts'
 export type { OpenGroup, OwnProfile, Profile, ProfileChange } from '../protocol/records/profile.ts'
 export { checkRoom, checkRoomMessage } from '../protocol/room.ts'
 export { compare, parsePlace, placeText } from '../protocol/search/position.ts'
-export { groupSession, isGroup, p2pSession, parseSession, peerOf } from '../protocol/session.ts'
+export {
+  groupSession,
+  isGroup,
+  isUid,
+  p2pSession,
+  parseSession,
+  peerOf,
+  readSession
+} from '../protocol/session.ts'
 export { isInShare, shareAfter, wholeShare } from '../protocol/share.ts'
 export { type ApiKey, isScope } from '../protocol/table/api-keys.ts'
 export type { TableView } from '../protocol/table/table-view.ts'

@@ -44,7 +44,7 @@ export interface ClientTransports {
    * them are cheap.
    */
   readonly turn: WriteTurn
-  /** Rejects with UNREACHABLE, or CONFIG_INVALID for a bad address. */
+  /** Rejects with UNREACHABLE, RATE_LIMITED, or CONFIG_INVALID for a bad address. */
   open(address: string): Promise<Transport>
 }
 

@@ -2,6 +2,7 @@
 
 export { ClientConnection, type ClientTransports } from '../clients/client-connection.ts'
 export { WriteTurn } from '../packet-stream.ts'
+export { isBusyStatus, retryAfterMsOf } from '../retry-after.ts'
 export type { ApiResponse } from '../rpc/api-calls.ts'
 export type { InputOf, OutputOf, Plain } from '../rpc/plain.ts'
 export {

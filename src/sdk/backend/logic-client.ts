@@ -672,5 +672,7 @@ function orderByKeys<T>(
   keyOf: (item: T) => string
 ): T[] {
   const byKey = new Map(found.map(item => [keyOf(item), item]))
+  if (!keys.every(key => byKey.has(key)))
+    throw new RingsetError('BAD_PACKET', 'the answer is incomplete')
   return keys.map(key => byKey.get(key)!)
 }

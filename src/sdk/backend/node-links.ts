@@ -4,7 +4,7 @@ import { type EndpointId, hardLimits, routerEndpoint, type WorkMeter } from '@ri
 import * as rules from '@ringset/core/protocol/arguments.ts'
 import { createTableKeeper, SharedTables, type TableView } from '@ringset/core/protocol/table'
 import { RouteClient, type RouteEnv } from '@ringset/core/roles/route'
-import { parseDialed } from '@ringset/net'
+import { isDialable, parseDialed } from '@ringset/net'
 import { type HopTrace, PeerNetwork, type TableArrival } from '@ringset/net/peers'
 import { notSent } from '../client/client-ended.ts'
 import { Emitter } from '../client/emitter.ts'
@@ -237,7 +237,7 @@ export class NodeLinks implements BackendLink {
     const present = new Set<EndpointId>()
     for (const set of view.table?.sets ?? []) {
       for (const { replicaId, address, nodeId } of set.routers) {
-        if (address === '') continue
+        if (!isDialable(address)) continue
         const endpoint = routerEndpoint(set.id, replicaId)
         present.add(endpoint)
         this.#network.learn(endpoint, address, nodeId)

@@ -334,7 +334,12 @@ export type Fetch = (url: string, init?: RequestInit) => Promise<Response>
 export type HttpSender = (
   url: string,
   authorization: string
-) => Promise<{ readonly status: number; readonly text: string }>
+) => Promise<{
+  readonly status: number
+  readonly text: string
+  /** The header `Retry-After`. */
+  readonly retryAfter?: string | null
+}>
 
 /** Options of a request to the entry point. `timeoutMs`: of each attempt, default 10 s. */
 export interface RequestOptions extends CallOptions {

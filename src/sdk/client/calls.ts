@@ -62,6 +62,11 @@ export class Calls {
     this.#calls.set(request.sequence, { request, deadlineAtMs, retryAtMs, wasSent, onDone })
   }
 
+  /** Ignores a packet whose kind is not that of the answer. */
+  answered({ kind, sequence, payload }: Packet): void {
+    if (kind === `${this.#calls.get(sequence)?.request.kind}_OK`) this.done(sequence, payload)
+  }
+
   /** An answer, or the error that ends the call. Unknown sequences have no effect. */
   done(sequence: number, result: unknown): void {
     const call = this.#calls.get(sequence)

@@ -342,9 +342,8 @@ export class ClientCore {
         this.#onReconnectRequest(received.payload)
         break
       default:
-        if (received.bootId === this.#bootId) {
-          this.#calls.done(received.sequence, received.payload)
-        } else this.#env.onNotice?.(received)
+        if (received.bootId === this.#bootId) this.#calls.answered(received)
+        else this.#env.onNotice?.(received)
     }
   }
 

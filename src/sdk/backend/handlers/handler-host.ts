@@ -14,6 +14,7 @@ import {
 } from '@ringset/core/protocol'
 import * as rules from '@ringset/core/protocol/arguments.ts'
 import type { RouteEnv } from '@ringset/core/roles/route'
+import { isDialable } from '@ringset/net'
 import type { PeerNetwork } from '@ringset/net/peers'
 import { handlerName } from '../../client/connection/handler-requests.ts'
 import { freshId48 } from '../fresh-ids.ts'
@@ -163,7 +164,7 @@ export class HandlerHost {
     for (const set of env.table().table?.sets ?? []) {
       if (this.#sets?.includes(set.id) === false) continue
       for (const { id, address, nodeId, state } of set.transfers) {
-        if (address === '') continue
+        if (!isDialable(address)) continue
         const endpoint = transferEndpoint(id)
         network.learn(endpoint, address, nodeId)
         const gateway = this.#gateways.get(endpoint) ?? {

@@ -1,7 +1,10 @@
-import { type ErrorCode, errorCodes, parseJson, RingsetError } from '@ringset/core/portable'
+import { pause, signalWithTimeout } from '@ringset/core/base/wait.ts'
+import { type ErrorCode, errorCodes, isUid, parseJson, RingsetError } from '@ringset/core/portable'
+import { isBusyStatus, retryAfterMsOf } from '@ringset/net/portable'
 import pRetry, { AbortError } from 'p-retry'
 import type { Fetch, HttpMethod, HttpSender, RequestOptions } from '../api.ts'
 import { aborted } from '../client-ended.ts'
+import { busyDelayMs } from './busy-server.ts'
 
 /** The answer of the entry point to a sign-in. */
 export interface SignedIn {
@@ -28,6 +31,7 @@ interface Proof {
 }
 
 type Gateways = Pick<SignedIn, 'gateways' | 'fallbacks' | 'relays' | 'isDrained'>
+type Fields = Readonly<Record<string, unknown>>
 
 const signInTimeoutMs = 5_000
 /** A password can wait in two queues of the entry point. */
@@ -41,6 +45,13 @@ const proxyCodes: Partial<Record<number, ErrorCode>> = {
   429: 'RATE_LIMITED',
   431: 'REQUEST_TOO_LARGE'
 }
+/** After these errors, a request has had no effect or is idempotent. */
+const busyCodes: readonly ErrorCode[] = [
+  'RATE_LIMITED',
+  'OVERLOADED',
+  'TOO_MANY_CONNECTIONS',
+  'NO_ENTRY_POINT'
+]
 
 /** The HTTP calls of an entry point. `GET /v1/openapi.json` describes them. */
 export class EntryApi {
@@ -87,12 +98,12 @@ export class EntryApi {
   gateways(token: string): Promise<Gateways> {
     const query = { schemes: this.#schemes, room: this.#room() }
     const options = { query, timeoutMs: signInTimeoutMs }
-    return this.#call<Gateways>('GET', 'gateways', options, token, ({ isDrained }) => isDrained)
+    return this.#call<Gateways>('GET', 'gateways', options, token, isGateways)
   }
 
   /** Rejects with NO_ENTRY_POINT if there is no answer. */
   async ping(): Promise<void> {
-    await this.call('GET', 'sign-in', { timeoutMs: pingTimeoutMs }).catch(error => {
+    await this.#call('GET', 'sign-in', { timeoutMs: pingTimeoutMs }, undefined).catch(error => {
       if (error.code === 'NO_ENTRY_POINT') throw error
     })
   }
@@ -102,21 +113,37 @@ export class EntryApi {
     return this.#urls[this.#position]!
   }
 
-  /** Tries each entry point once. See `EntryClient.request`. */
-  call<T>(method: HttpMethod, path: string, options: RequestOptions, token?: string): Promise<T> {
-    return this.#call(method, path, options, token)
+  /** Tries each entry point, and again with backoff while they are busy. See `EntryClient`. */
+  async call<T>(
+    method: HttpMethod,
+    path: string,
+    options: RequestOptions,
+    token?: string
+  ): Promise<T> {
+    for (let retries = 0; ; retries++) {
+      try {
+        return await this.#call(method, path, options, token)
+      } catch (error) {
+        const { code, facts } = error as RingsetError
+        // The body of an own sender may be readable only once.
+        if (!busyCodes.includes(code) || !isBusyStatus(facts.status) || options.send) throw error
+        const delayMs = busyDelayMs(retries, Number(facts.retryAfterMs))
+        if (delayMs === undefined) throw error
+        await pause(delayMs, options.signal)
+      }
+    }
   }
 
   /**
    * Sends a request to the entry points.
-   * @param isDrained whether an answer asks to use another entry point from now on.
+   * @param isValid checks the shape of an answer with `Gateways`, which the client keeps.
    */
   async #call<T>(
     method: HttpMethod,
     path: string,
     options: RequestOptions,
     token: string | undefined,
-    isDrained?: (answer: T) => boolean | undefined
+    isValid?: (answer: Fields) => boolean
   ): Promise<T> {
     const { idempotent = method !== 'POST' && method !== 'PATCH' } = options
     const isOfEntry = ({ code, facts }: RingsetError): boolean =>
@@ -130,7 +157,8 @@ export class EntryApi {
       }
       try {
         const answer = (await send(method, url, options, token, this.#fetch)) as T
-        if (isDrained?.(answer)) leave()
+        if (isValid?.((answer ?? {}) as Fields) === false) throw refusal(url, 200, undefined, 0)
+        if (isValid && (answer as Gateways).isDrained) leave()
         return answer
       } catch (thrown) {
         const error = thrown as RingsetError
@@ -150,8 +178,21 @@ export class EntryApi {
   #post(path: string, fields: object, timeoutMs = signInTimeoutMs): Promise<SignedIn> {
     const body = { ...fields, schemes: this.#schemes, room: this.#room() }
     const options = { body, idempotent: true, timeoutMs }
-    return this.#call<SignedIn>('POST', path, options, undefined, ({ isDrained }) => isDrained)
+    return this.#call<SignedIn>('POST', path, options, undefined, isSignedIn)
   }
+}
+
+const isText = (value: unknown): value is string =>
+  typeof value === 'string' && value.isWellFormed()
+
+function isGateways({ gateways, fallbacks, relays = [] }: Fields): boolean {
+  return [gateways, fallbacks, relays].every(list => Array.isArray(list) && list.every(isText))
+}
+
+function isSignedIn(answer: Fields): boolean {
+  const { uid, token, renewal, expiresInMs } = answer
+  const hasSecrets = isText(token) && isText(renewal) && typeof expiresInMs === 'number'
+  return isText(uid) && isUid(uid) && hasSecrets && isGateways(answer)
 }
 
 async function send(
@@ -165,13 +206,14 @@ async function send(
   const authorization = token === undefined ? '' : `Bearer ${token}`
   const sent =
     options.send?.(url, authorization) ?? fetchText(method, url, options, authorization, request)
-  const { status, text } = await sent.catch(cause => {
+  const { status, text, retryAfter } = await sent.catch(cause => {
     throw signal?.aborted ? aborted(signal) : noAnswer(url, cause)
   })
   // Undefined for the error page of a proxy.
   const answer = parseJson(text)
-  if (status === 204 || (status < 300 && answer !== undefined)) return answer
-  throw refusal(url, status, answer)
+  if (status === 204 || (status < 300 && typeof answer === 'object' && answer !== null))
+    return answer
+  throw refusal(url, status, answer, retryAfterMsOf(retryAfter))
 }
 
 async function fetchText(
@@ -182,7 +224,6 @@ async function fetchText(
   request: Fetch
 ): ReturnType<HttpSender> {
   const isJson = body !== undefined && !(body instanceof Blob)
-  const timeout = AbortSignal.timeout(timeoutMs)
   const response = await request(url, {
     method,
     keepalive,
@@ -191,9 +232,10 @@ async function fetchText(
       ...(isJson && { 'content-type': 'application/json' })
     },
     body: isJson ? JSON.stringify(body) : ((body as Blob | undefined) ?? null),
-    signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout])
+    signal: signal ? signalWithTimeout(signal, timeoutMs) : AbortSignal.timeout(timeoutMs)
   })
-  return { status: response.status, text: await response.text() }
+  const retryAfter = response.headers.get('retry-after')
+  return { status: response.status, text: await response.text(), retryAfter }
 }
 
 function noAnswer(url: string, cause: unknown): RingsetError {
@@ -222,12 +264,12 @@ function reasonOf(error: unknown): string {
   return cause?.message || cause?.code || `${error}`
 }
 
-function refusal(url: string, status: number, answer: unknown): RingsetError {
-  const { code, message, retryAfterMs, ticket, reason } = (answer ?? {}) as Record<string, unknown>
+function refusal(url: string, status: number, answer: unknown, headerMs: number): RingsetError {
+  const { code, message, retryAfterMs, ticket, reason } = (answer ?? {}) as Fields
   const facts = {
     url,
     status,
-    retryAfterMs: Number(retryAfterMs ?? 0),
+    retryAfterMs: typeof retryAfterMs === 'number' ? retryAfterMs : headerMs,
     ...(typeof ticket === 'string' && { ticket }),
     ...(typeof reason === 'string' && { reason })
   }
@@ -235,7 +277,7 @@ function refusal(url: string, status: number, answer: unknown): RingsetError {
     return new RingsetError('NO_ENTRY_POINT', `there is no entry point at ${url}`, facts)
   }
   if (typeof code === 'string' && Object.hasOwn(errorCodes, code)) {
-    return new RingsetError(code as ErrorCode, String(message ?? ''), facts)
+    return new RingsetError(code as ErrorCode, typeof message === 'string' ? message : '', facts)
   }
   const proxyCode = proxyCodes[status] ?? 'NO_ENTRY_POINT'
   const hint = status === 407 ? ': it needs another user name or password' : ''

@@ -3,6 +3,7 @@ import { ClientConnection, type ClientTransports } from '@ringset/net/portable'
 import { asRingsetError } from '../client-ended.ts'
 import type { ClientLink, DialEvents, Route } from '../core-env.ts'
 import { StallWatch } from './stall-watch.ts'
+import { hasValidSessions } from './valid-sessions.ts'
 
 /** The recommended "Connection Attempt Delay" of RFC 8305, section 5. */
 const staggerMs = 250
@@ -52,6 +53,8 @@ export function connectFirst(
       })
     },
     onPacket: received => {
+      // As with a packet that cannot be decoded, the connection continues.
+      if (!hasValidSessions(received.payload)) return
       watch?.received(received)
       events.onPacket(received)
     },

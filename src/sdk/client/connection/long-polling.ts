@@ -4,6 +4,7 @@ import {
   encodePollingRequest,
   exchangeFields,
   firstBytes,
+  isBusyStatus,
   offsetBytes,
   pollingContentType,
   pollingDataBytes,
@@ -13,11 +14,13 @@ import {
   pollingParameter,
   pollingStatuses,
   readOffset,
+  retryAfterMsOf,
   secretBytes,
   type Transport,
   type TransportOwner,
   type WriteTurn
 } from '@ringset/net/portable'
+import { busyDelayMs, refusedDial } from './busy-server.ts'
 
 export interface PollingRequest {
   readonly method: 'GET' | 'POST'
@@ -31,6 +34,8 @@ export interface PollingRequest {
 export interface PollingResponse {
   readonly status: number
   readonly contentType: string | undefined
+  /** The header `Retry-After`. */
+  readonly retryAfter?: string | undefined
   readonly body: Uint8Array
 }
 
@@ -77,13 +82,14 @@ export function sendByFetch(headers: Readonly<Record<string, string>> = {}): Pol
     const response = await fetch(url, init as RequestInit)
     const contentType = response.headers.get('content-type') ?? undefined
     const body = new Uint8Array(await response.arrayBuffer())
-    return { status: response.status, contentType, body }
+    const retryAfter = response.headers.get('retry-after') ?? undefined
+    return { status: response.status, contentType, retryAfter, body }
   }
 }
 
 /**
  * Connects by HTTP long polling to the gateway with this `ws://` or `wss://` address. Rejects with
- * UNREACHABLE.
+ * UNREACHABLE or RATE_LIMITED.
  * @param turn of the owner of the transport.
  */
 export async function openPolling(
@@ -94,13 +100,12 @@ export async function openPolling(
   const url = address.replace(/^ws/, 'http')
   const head = { operation: pollingOperations.open, secret: new Uint8Array(secretBytes), offset: 0 }
   const signal = AbortSignal.timeout(openTimeoutMs)
-  const fail = (reason: unknown, cause?: unknown): never => {
-    throw new RingsetError('UNREACHABLE', `cannot connect to ${url}: ${reason}`, { address }, cause)
-  }
   const request = { ...byPost(encodePollingRequest(head)), signal }
-  const response = await http.send(url, request).catch(cause => fail(cause, cause))
+  const response = await http.send(url, request).catch(cause => {
+    throw new RingsetError('UNREACHABLE', `cannot connect to ${url}: ${cause}`, { address }, cause)
+  })
   if (!isSuccess(response) || response.body.length < secretBytes) {
-    fail(`the response with status ${response.status} does not open a connection`)
+    throw refusedDial(url, response.status, response.retryAfter)
   }
   return new PollingClientTransport(http, turn, url, response.body)
 }
@@ -306,6 +311,7 @@ class PollingClientTransport implements Transport {
   async #call(prepare: () => Attempt, waits: boolean): Promise<Uint8Array | undefined> {
     let failures = 0
     let misdirected = 0
+    let refusals = 0
     while (this.#state !== 'closed') {
       const startMs = performance.now()
       const { request, read } = prepare()
@@ -322,6 +328,8 @@ class PollingClientTransport implements Transport {
       if (status === pollingStatuses.unknown) {
         if (misdirected + 1 === misdirectedMax) return undefined
         delayMs = withJitter(backoffMs(misdirected++, ...misdirectedDelaysMs), Math.random())
+      } else if (isBusyStatus(status) && !wasCut) {
+        delayMs = busyDelayMs(refusals++, retryAfterMsOf(response?.retryAfter))
       } else if (request.method === 'GET' && !wasCut && this.#isRefusalOfGet(status)) {
         this.#get = 'refused'
         delayMs = 0

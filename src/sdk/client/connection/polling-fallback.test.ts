@@ -1,3 +1,6 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { Prng, RingsetError } from '@ringset/core/base'
 import { type Packet, packet } from '@ringset/core/protocol'
 import type { Transport } from '@ringset/net'
@@ -90,6 +93,38 @@ describe('a client', () => {
     proxy.upgrades = upgrades
     expect((await dial()).link?.isPolling).toBe(true)
   })
+
+  it.for([429, 503])('keeps polling by GET after the status %i', async status => {
+    const { send } = nodePolling()
+    const methods: string[] = []
+    const refusal = { status, contentType: 'text/html', body: Buffer.from('<h1>nginx</h1>') }
+    const limited: Send = async (url, request) =>
+      methods.push(request.method) === 2 ? refusal : await send(url, request)
+    const { dial } = await start({}, limited, 'always')
+    expect((await dial()).packets).toHaveLength(1)
+    expect(methods.slice(1)).not.toContain('POST')
+  })
+
+  it.for([
+    ['never', 429, 'RATE_LIMITED'],
+    ['always', 429, 'RATE_LIMITED'],
+    ['fallback', 503, 'UNREACHABLE']
+  ] as const)(
+    'with polling "%s" reports Retry-After of a refusal with %i',
+    async ([mode, status, code]) => {
+      const proxy = createServer((_, response) =>
+        response.writeHead(status, { 'retry-after': '7' }).end()
+      )
+      await once(proxy.listen(0, '127.0.0.1'), 'listening')
+      onTestFinished(() => void proxy.close())
+      const address = `ws://127.0.0.1:${(proxy.address() as AddressInfo).port}`
+      const { dial } = new PollingFallback(webSockets(), nodePolling(), mode)
+      const error = await new Promise(done =>
+        dial([address], { onOpen: done, onPacket: done, onClose: done })
+      )
+      expect(error).toMatchObject({ code, facts: { retryAfterMs: 7_000 } })
+    }
+  )
 
   it('polls after two WebSockets that carried nothing', async () => {
     const { proxy, dial } = await start({})

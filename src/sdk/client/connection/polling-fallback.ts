@@ -247,7 +247,10 @@ function errorOfBoth(ofSockets?: RingsetError, ofPolling?: RingsetError): Ringse
     return ofSockets ?? ofPolling ?? new RingsetError('UNREACHABLE')
   }
   const text = `${ofSockets.message}; by long polling: ${ofPolling.message}`
-  return new RingsetError(ofSockets.code, text, ofSockets.facts, ofSockets.cause)
+  // Browsers hide the status of a refused upgrade.
+  const asksToWait = ofPolling.code === 'RATE_LIMITED' || Number(ofPolling.facts.retryAfterMs) > 0
+  const { code, facts, cause } = asksToWait ? ofPolling : ofSockets
+  return new RingsetError(code, text, facts, cause)
 }
 
 /** Whether the gateway tells with this packet why the connection is going to end. */

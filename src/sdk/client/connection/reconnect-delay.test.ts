@@ -45,3 +45,8 @@ it.each([
     expect(Math.max(...delays)).toBeGreaterThan(0.9 * spreadMs)
   }
 )
+
+it('one refusal cannot keep a client offline for more than two minutes', () => {
+  const refusal = new RingsetError('RATE_LIMITED', '', { retryAfterMs: 2 ** 40 })
+  expect(new ReconnectDelay(new Prng(1)).nextMs(refusal).idle).toBeLessThanOrEqual(120_000)
+})

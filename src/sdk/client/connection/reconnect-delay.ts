@@ -83,7 +83,7 @@ export class ReconnectDelay {
   /** The delay before the next attempt, for each need. @param error of the last one. */
   nextMs({ code, facts }: RingsetError): Record<Need, number> {
     const maxMs = overloadCodes.has(code) ? overloadedMaxMs : this.#maxMs
-    const leastMs = Number(facts.retryAfterMs ?? 0)
+    const leastMs = Math.min(Number(facts.retryAfterMs ?? 0), overloadedMaxMs)
     const jitter = this.#random.float()
     const delayMs = (crowdMs: number): number => {
       // After a stable connection the first delay is short but random: many clients reconnect at

@@ -52,11 +52,13 @@ export function openWebSocket(create: CreateWebSocket, address: string): Promise
   })
 }
 
+/** React Native cannot. There, a compressed message is refused as an invalid frame. */
+const canDecompress = () => 'DecompressionStream' in globalThis && 'stream' in Blob.prototype
+
 /** Asks the gateway to compress large messages, and to tell a page why it is refused. */
 function withOptions(address: string): string {
   const url = new URL(address)
-  if ('DecompressionStream' in globalThis && 'stream' in Blob.prototype)
-    url.searchParams.set('compress', 'zlib')
+  if (canDecompress()) url.searchParams.set('compress', 'zlib')
   if ('location' in globalThis) url.searchParams.set('refusal', 'frame')
   return url.href
 }
@@ -96,7 +98,7 @@ class WebSocketClientTransport implements Transport {
     if (this.#closed) return
     if (this.#queuedMessages !== undefined) this.#queuedMessages.push(message)
     else if (message === undefined) this.destroy()
-    else if (message[0] === zlibStart) void this.#decompress(message)
+    else if (message[0] === zlibStart && canDecompress()) void this.#decompress(message)
     else this.owner.received(platformBytes.view(message))
   }
 

@@ -162,3 +162,14 @@ it('a time leads to its first message, also after imported events and across a b
   }
   expect(await msgidAt(read, 10_000)).toBe(eraMessages + 41)
 })
+
+it('a server that repeats one page causes no endless loop', async () => {
+  const messages = [{ msgid: 1, type: 0 } as Message]
+  let reads = 0
+  const read: ReadPage = async () => {
+    expect(++reads).toBeLessThan(20)
+    return { session: 'group/team', first: 1, latest: 5, messages, stale: false }
+  }
+  expect((await pageBefore(read, 6, 5, () => true)).messages).toEqual(messages)
+  expect((await pageFrom(read, 1, 5, () => false)).messages).toEqual(messages)
+})

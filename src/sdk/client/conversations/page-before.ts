@@ -125,7 +125,7 @@ export async function pageFrom(
   limit: number,
   counts: Counts
 ): Promise<Range> {
-  let page = await read(from, limit)
+  let page = await readForward(read, from, limit)
   const range = emptyRange(page)
   let missing = limit
   let skipped = 0
@@ -138,7 +138,7 @@ export async function pageFrom(
     }
     const last = range.messages.at(-1)?.msgid ?? range.latest
     if (missing === 0 || skipped === skippedBefore || last >= range.latest) return range
-    page = await read(last + 1, Math.min(missing + skipped, maxReadMessages))
+    page = await readForward(read, last + 1, Math.min(missing + skipped, maxReadMessages))
     range.stale ||= page.stale
     range.latest = Math.max(range.latest, readableUpTo(page, page.latest))
   }
@@ -156,7 +156,7 @@ export async function msgidAt(read: ReadPage, atMs: number): Promise<number> {
   let low = Math.max(first, 1)
   for (let high = latest + 1; low < high; ) {
     const middle = low + Math.floor((high - low) / 2)
-    const { messages } = await read(middle, probeMessages)
+    const { messages } = await readForward(read, middle, probeMessages)
     const contents = messages.filter(isContent)
     const older = (contents.length > 0 ? contents : messages).findLast(
       message => message.atMs < atMs
@@ -165,6 +165,12 @@ export async function msgidAt(read: ReadPage, atMs: number): Promise<number> {
     else low = older.msgid + 1
   }
   return low
+}
+
+/** Drops the messages before `from`: a server that repeats a page would cause an endless loop. */
+async function readForward(read: ReadPage, from: number, limit: number): Promise<HistoryPage> {
+  const page = await read(from, limit)
+  return { ...page, messages: page.messages.filter(({ msgid }) => msgid >= from) }
 }
 
 function emptyRange(page: HistoryPage) {
@@ -199,7 +205,7 @@ async function readRange(
   let latest = to
   let breakAfter: Message | undefined
   for (let next = from, reads = 1; next <= to; reads++) {
-    const page = await read(next, to - next + 1)
+    const page = await readForward(read, next, to - next + 1)
     stale ||= page.stale
     latest = page.latest
     messages.push(...page.messages.filter(({ msgid }) => msgid <= to))

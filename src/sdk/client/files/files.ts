@@ -1,16 +1,18 @@
-import { pause } from '@ringset/core/base/wait.ts'
+import { pause, signalWithTimeout } from '@ringset/core/base/wait.ts'
 import {
   type Attachment,
   attachment,
   fileId,
   fileIdsOf,
   fileLimits,
+  isFileId,
   mediaDetails,
   pictureSize,
   platformBytes,
   RingsetError
 } from '@ringset/core/portable'
 import * as rules from '@ringset/core/protocol/arguments.ts'
+import { retryAfterMsOf } from '@ringset/net/portable'
 import pRetry, { AbortError } from 'p-retry'
 import type { BasicClient, Fetch, HttpSender } from '../api.ts'
 import { callOptions, sessionOf } from '../client-arguments.ts'
@@ -34,6 +36,7 @@ const addressFields = fields({ ...callFields, download: optional(rules.flag, fal
 
 /** Pauses before the retries of an upload or a download. */
 const retryDelaysMs = [500, 2_000, 8_000]
+const askedDelayMaxMs = 60_000
 const temporary = [
   'NO_ENTRY_POINT',
   'TIMEOUT',
@@ -101,7 +104,7 @@ export class Files {
     const given = uploadFields(options, 'upload.options')
     const name = shortened(given.name ?? ((data as { name?: string }).name || 'file'))
     const type = given.type ?? (data.type || anyType)
-    const signal = signalOf(given)
+    const signal = signalWithTimeout(given.signal, given.timeoutMs)
     const report = (sentBytes: number): void => given.onProgress?.({ sentBytes, totalBytes: size })
     const id = await this.#inTurn(signal, () =>
       this.#store({ session, name, type, data }, signal, report)
@@ -151,6 +154,7 @@ export class Files {
         ...call,
         query: { session, download, name }
       })
+      if (typeof answer?.url !== 'string') throw malformedAnswer()
       const url = answer.url.startsWith('/') ? this.#client.entry + answer.url : answer.url
       const { expiresInMs } = answer
       known = { url, expiresAtMs: nowMs + expiresInMs, reuseUntilMs: nowMs + expiresInMs / 2 }
@@ -173,10 +177,10 @@ export class Files {
     options: CallOptions = {}
   ): Promise<Response> {
     const checked = callOptions(options, 'download.options')
-    return await repeated(signalOf(checked), async () => {
+    return await repeated(signalWithTimeout(checked.signal, checked.timeoutMs), async () => {
       const { url } = await this.address(place, file, checked)
       try {
-        return await fetchFile(url, checked.signal, this.#client.fetch)
+        return await fetchFile(url, checked, this.#client.fetch)
       } catch (error) {
         // The next address may name another entry point.
         if (isTemporary(error as RingsetError)) this.#forget(url)
@@ -222,7 +226,8 @@ export class Files {
       let id: string | undefined
       try {
         const body = { ...about, sizeBytes: data.size }
-        id = (await this.#client.request<FileRef>('POST', 'files', { body, signal })).id
+        id = (await this.#client.request<FileRef>('POST', 'files', { body, signal }))?.id
+        if (!isFileId(id)) throw malformedAnswer()
         const send: HttpSender = (url, authorization) => {
           const headers = { authorization, 'content-type': anyType }
           return putBlob({ url, headers, data, signal, onProgress: report }, this.#client.fetch)
@@ -231,7 +236,7 @@ export class Files {
         await this.#client.request('PUT', `files/${id}`, { query, send, signal, idempotent: false })
         return id
       } catch (error) {
-        if (id !== undefined) this.#abandon(part.session, id)
+        if (isFileId(id)) this.#abandon(part.session, id)
         if (signal.reason?.name === 'TimeoutError') throw new RingsetError('TIMEOUT')
         throw error
       }
@@ -248,29 +253,37 @@ export class Files {
   }
 }
 
-function signalOf({ signal, timeoutMs }: CallOptions): AbortSignal {
-  const timeouts = timeoutMs === undefined ? [] : [AbortSignal.timeout(timeoutMs)]
-  return AbortSignal.any([...timeouts, ...(signal ? [signal] : [])])
-}
+const malformedAnswer = () => new RingsetError('NO_ENTRY_POINT', 'the answer is malformed')
 
 async function fetchFile(
   url: string,
-  signal: AbortSignal | null = null,
+  { signal, timeoutMs }: CallOptions,
   request: Fetch = fetch
 ): Promise<Response> {
-  const response = await request(url, { signal }).catch(cause => {
-    throw new RingsetError(signal?.aborted ? 'CANCELLED' : 'UNREACHABLE', undefined, {}, cause)
-  })
+  // The timeout must not end the body, which the caller may read for long.
+  const late = new AbortController()
+  const timer = timeoutMs === undefined ? undefined : setTimeout(() => late.abort(), timeoutMs)
+  const either = signal ? AbortSignal.any([signal, late.signal]) : late.signal
+  const response = await request(url, { signal: either })
+    .catch(cause => {
+      const code = late.signal.aborted ? 'TIMEOUT' : 'UNREACHABLE'
+      throw new RingsetError(signal?.aborted ? 'CANCELLED' : code, undefined, {}, cause)
+    })
+    .finally(() => clearTimeout(timer))
   if (response.ok) return response
-  await response.body?.cancel()
+  await response.body?.cancel().catch(() => {})
   const { status } = response
+  const retryAfterMs = Math.max(
+    retryAfterMsOf(response.headers.get('retry-after')),
+    retryDelaysMs[0]!
+  )
   if (status === 429) {
-    const retryAfterMs = 1_000 * (Number(response.headers.get('retry-after')) || 1)
-    // The wait may last a minute, so the caller decides.
-    throw new AbortError(new RingsetError('RATE_LIMITED', 'too many downloads', { retryAfterMs }))
+    const error = new RingsetError('RATE_LIMITED', 'too many downloads', { retryAfterMs })
+    // The wait may last a minute. The caller then decides.
+    throw retryAfterMs > retryDelaysMs.at(-1)! ? new AbortError(error) : error
   }
   if (status === 404) throw new RingsetError('FILE_NOT_FOUND', undefined, { status })
-  const retry = temporaryStatuses.includes(status) && { retryAfterMs: retryDelaysMs[0]! }
+  const retry = temporaryStatuses.includes(status) && { retryAfterMs }
   throw new RingsetError('FILE_STORE_FAILED', undefined, { status, ...retry })
 }
 
@@ -286,7 +299,7 @@ function repeated<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T>
     shouldRetry: async ({ error, retriesConsumed }) => {
       const failure = error as RingsetError
       if (signal.aborted || !isTemporary(failure)) return false
-      const askedMs = Number(failure.facts?.retryAfterMs ?? 0)
+      const askedMs = Math.min(Number(failure.facts?.retryAfterMs ?? 0), askedDelayMaxMs)
       await pause(Math.max(retryDelaysMs[retriesConsumed]!, askedMs), signal)
       return true
     }

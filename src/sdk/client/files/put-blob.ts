@@ -1,4 +1,4 @@
-import type { Fetch } from '../api.ts'
+import type { Fetch, HttpSender } from '../api.ts'
 
 /** One HTTP request with a file as its body. */
 export interface BlobRequest {
@@ -9,10 +9,7 @@ export interface BlobRequest {
   onProgress(sentBytes: number): void
 }
 
-export interface TextAnswer {
-  readonly status: number
-  readonly text: string
-}
+type TextAnswer = Awaited<ReturnType<HttpSender>>
 
 /** The part of `XMLHttpRequest` that is used. Node does not have its type. */
 interface BrowserRequest {
@@ -22,6 +19,7 @@ interface BrowserRequest {
   onloadend: () => void
   open(method: string, url: string): void
   setRequestHeader(name: string, value: string): void
+  getResponseHeader(name: string): string | null
   send(body: Blob): void
   abort(): void
 }
@@ -45,8 +43,9 @@ function putInBrowser(http: BrowserRequest, request: BlobRequest): Promise<TextA
     http.upload.onprogress = ({ loaded }) => onProgress(loaded)
     http.onloadend = () => {
       signal.removeEventListener('abort', abort)
+      const retryAfter = http.getResponseHeader('retry-after')
       if (http.status === 0) reject(new Error('the connection has failed'))
-      else resolve({ status: http.status, text: http.responseText })
+      else resolve({ status: http.status, text: http.responseText, retryAfter })
     }
     signal.addEventListener('abort', abort)
     http.send(data)
@@ -73,5 +72,6 @@ async function putStream(request: BlobRequest, send: Fetch): Promise<TextAnswer>
     window: null,
     duplex: 'half'
   } as RequestInit)
-  return { status: response.status, text: await response.text() }
+  const retryAfter = response.headers.get('retry-after')
+  return { status: response.status, text: await response.text(), retryAfter }
 }

@@ -41,6 +41,6 @@ async function read(response: IncomingMessage): Promise<PollingResponse> {
     sizeBytes += chunk.length
     if (sizeBytes > 2 * pollingDataBytes) throw new RangeError('the response is too large')
   }
-  const contentType = response.headers['content-type']
-  return { status: response.statusCode!, contentType, body: Buffer.concat(chunks) }
+  const { 'content-type': contentType, 'retry-after': retryAfter } = response.headers
+  return { status: response.statusCode!, contentType, retryAfter, body: Buffer.concat(chunks) }
 }

@@ -2,6 +2,7 @@ import { RingsetError } from '@ringset/core/base'
 import { turnEnd, WriteTurn } from '@ringset/net'
 import { type ClientTransports, contextTrusting } from '@ringset/net/clients'
 import { WebSocket } from 'ws'
+import { refusedDial } from '../connection/busy-server.ts'
 import { type CreateWebSocket, openWebSocket } from '../connection/web-sockets.ts'
 import { Outbound } from './outbound.ts'
 
@@ -27,13 +28,18 @@ export function webSockets(
         perMessageDeflate: false,
         origin: originFor(new URL(url))
       }
-      return new WebSocket(url, options).on('error', error => {
+      const socket = new WebSocket(url, options)
+      socket.on('unexpected-response', (_, { statusCode, headers }) => {
+        cause = refusedDial(address, statusCode!, headers['retry-after'])
+        socket.terminate()
+      })
+      return socket.on('error', error => {
         cause ??= error
       })
     }
     return await openWebSocket(create, address).catch((error: RingsetError) => {
       tunnel?.destroy()
-      if (cause === undefined) throw error
+      if (cause === undefined || cause instanceof RingsetError) throw cause ?? error
       throw new RingsetError(error.code, `${error.message}: ${cause.message}`, error.facts, cause)
     })
   }

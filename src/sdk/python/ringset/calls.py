@@ -183,6 +183,8 @@ class Calls:
         found: dict[str, T] = {}
         for answer in await asyncio.gather(*calls):
             found |= read(answer)
+        if keys.keys() - found.keys():
+            raise RingsetError("BAD_PACKET", "the answer is incomplete")
         return {name: found[name] for name in keys}
 
     def _deadline(self) -> float:

@@ -183,7 +183,8 @@ class Routing:
             for name, index in link.endpoints.items():
                 if index == frame.sender and name.startswith("router/"):
                     set_id, _, replica_id = name.removeprefix("router/").rpartition("/")
-                    self.on_hint(Hint(set_id, int(replica_id), frame.term))
+                    if replica_id.isdecimal():
+                        self.on_hint(Hint(set_id, int(replica_id), frame.term))
             request.woken.set()
         elif frame.kind == Kind.ERROR:
             refusal = packets.read_error(Reader(frame.payload))

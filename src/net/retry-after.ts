@@ -1,0 +1,10 @@
+/** Whether an HTTP status says that a server or its proxy is over a limit, or has no capacity. */
+export function isBusyStatus(status: unknown): boolean {
+  return status === 429 || status === 503
+}
+
+/** @param header of `Retry-After`: seconds, or a date. */
+export function retryAfterMsOf(header: string | null | undefined): number {
+  if (!header) return 0
+  return (/^\d+$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - Date.now()) || 0
+}

@@ -1,0 +1,16 @@
+import { readSession } from '@ringset/core/portable'
+
+/**
+ * Whether all session ids in the payload of a received packet are well-formed. The decoder checks
+ * only their length, and the client parses them later, where no caller could catch an error.
+ */
+export function hasValidSessions(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return true
+  if (Array.isArray(value)) return value.every(hasValidSessions)
+  const fields = value as Record<string, unknown>
+  if (typeof fields.session === 'string' && readSession(fields.session) === undefined) return false
+  // Messages are most of the data, and have no session id.
+  for (const name in fields)
+    if (name !== 'messages' && !hasValidSessions(fields[name])) return false
+  return true
+}
