@@ -38,16 +38,6 @@ import type { Mutator } from './mutator.ts'
 const allKinds = Object.keys(packetSamples) as KindName[]
 const userKinds = [...requestsWith('users'), 'SEND', 'PING', 'PUSH_ACK'] as KindName[]
 
-/** The encoding of a mutated value, or of the original if the encoder refuses the mutation. */
-function encoded<T>(mutator: Mutator, value: T, encode: (value: T) => Buffer): Buffer {
-  const mutated = mutator.value(value, true)
-  try {
-    return encode(mutated)
-  } catch {
-    return encode(value)
-  }
-}
-
 /** The samples are those of the user `ann`. */
 function asUser(value: unknown, uid: string): unknown {
   if (typeof value === 'string') return value.replace(/\bann\b/, uid)
@@ -59,7 +49,7 @@ function asUser(value: unknown, uid: string): unknown {
 function frame({ mutator, uid }: Scene, kind: KindName, fields = {}, at = {}): Buffer {
   const payload = { ...(asUser(packetSamples[kind], uid) as object), ...fields }
   const ids = { bootId: 5, sequence: 1 + mutator.below(1_000) }
-  const valid = encoded(mutator, payload, it => frameOf(packet(kind, it as never, ids), at))
+  const valid = mutator.encoded(payload, it => frameOf(packet(kind, it as never, ids), at))
   const body = mutator.bytes(valid.subarray(4))
   const length = Buffer.alloc(4)
   length.writeUInt32BE(body.length)
@@ -216,7 +206,7 @@ function mqttPackets({ mutator, uid }: Scene, isSignedIn: boolean): Buffer[] {
     properties: { sessionExpiryInterval: 60, receiveMaximum: 5, maximumPacketSize: 9_999 }
   }
   return [connect, ...mutator.some(8, index => next(index + 1))].map(sent =>
-    encoded(mutator, sent, it => generate(it, { protocolVersion: version }))
+    mutator.encoded(sent, it => generate(it, { protocolVersion: version }))
   )
 }
 

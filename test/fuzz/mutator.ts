@@ -80,6 +80,16 @@ export class Mutator {
     return Object.fromEntries(fields)
   }
 
+  /** The encoding of a mutated value, or of the original if the encoder refuses the mutation. */
+  encoded<T>(value: T, encode: (value: T) => Buffer): Buffer {
+    const mutated = this.value(value, true)
+    try {
+      return encode(mutated)
+    } catch {
+      return encode(value)
+    }
+  }
+
   bytes(given: Buffer | string, weight = 1): Buffer {
     let bytes: Buffer = Buffer.from(given)
     if (!this.mutates(weight)) return bytes

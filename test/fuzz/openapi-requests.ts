@@ -17,6 +17,7 @@ interface Schema {
 interface Described {
   readonly parameters?: readonly { name?: string; in?: string; schema?: Schema }[]
   readonly requestBody?: { content: Record<string, { schema?: Schema }> }
+  readonly responses?: Record<string, { content?: Record<string, { schema?: Schema }> }>
 }
 
 export interface OpenApi {
@@ -32,6 +33,8 @@ export interface Operation {
   target(mutator: Mutator, uid: string): string
   /** A JSON value; undefined if the route has no such body. */
   body(mutator: Mutator, uid: string): unknown
+  /** The same for a successful response. */
+  response(mutator: Mutator, uid: string): unknown
 }
 
 /** Values for fields whose names match. Only `.invalid` hosts, which never resolve. */
@@ -95,6 +98,10 @@ export function operationsOf({ paths, components }: OpenApi): Operation[] {
     },
     body(mutator, uid) {
       const schema = described.requestBody?.content['application/json']?.schema
+      return schema && make(mutator, uid, schema, 'body')
+    },
+    response(mutator, uid) {
+      const schema = described.responses?.[200]?.content?.['application/json']?.schema
       return schema && make(mutator, uid, schema, 'body')
     }
   })

@@ -37,7 +37,7 @@ export class ClientPages {
     this.#url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
   }
 
-  static async start(): Promise<ClientPages> {
+  static async start(...browserArguments: string[]): Promise<ClientPages> {
     const script = await clientScript('esm')
     const server = createServer(({ url }, response) => {
       const isScript = url === '/client.js'
@@ -45,7 +45,7 @@ export class ClientPages {
       response.end(isScript ? script : html)
     })
     await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
-    return new ClientPages(await launchBrowser(), server)
+    return new ClientPages(await launchBrowser(...browserArguments), server)
   }
 
   /** A browser profile without data. */

@@ -72,6 +72,8 @@ class NativeRequest {
   readonly upload = {}
   onloadend = (): void => {}
   readonly #request = { method: '', url: '', headers: new Headers() }
+  readonly #controller = new AbortController()
+  #responseHeaders = new Headers()
 
   open(method: string, url: string): void {
     Object.assign(this.#request, { method, url })
@@ -81,9 +83,22 @@ class NativeRequest {
     this.#request.headers.set(name, value)
   }
 
+  getResponseHeader(name: string): string | null {
+    return this.#responseHeaders.get(name)
+  }
+
+  abort(): void {
+    this.#controller.abort()
+  }
+
   async send(body: Blob): Promise<void> {
-    const { status, text } = await nativeFetch(this.#request.url, { ...this.#request, body })
-    Object.assign(this, { status, responseText: await text() }).onloadend()
+    const request = { ...this.#request, body, signal: this.#controller.signal }
+    const response = await nativeFetch(request.url, request).catch(() => undefined)
+    if (response !== undefined) {
+      this.#responseHeaders = response.headers
+      Object.assign(this, { status: response.status, responseText: await response.text() })
+    }
+    this.onloadend()
   }
 }
 
@@ -103,8 +118,8 @@ let loaded: Promise<{ sdk: Sdk; AbortController: typeof AbortController }> | und
  * Runs the bundle in a context with only the globals of React Native, and `crypto.getRandomValues`
  * of the application. `AbortController` is the library that React Native uses.
  */
-export function loadReactNative() {
-  loaded ??= reactNativeBundle().then(({ code }) => {
+export function loadReactNative(bundle: () => Promise<{ code: string }> = reactNativeBundle) {
+  loaded ??= bundle().then(({ code }) => {
     const timers = { setTimeout, clearTimeout, setInterval, clearInterval, queueMicrotask }
     const network = {
       WebSocket: NativeWebSocket,

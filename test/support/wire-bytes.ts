@@ -21,13 +21,14 @@ export function upgrade(...headers: string[]): string {
 export function webSocketFrame(
   opcode: number,
   payload: Buffer = Buffer.alloc(0),
-  isFinal = true
+  isFinal = true,
+  isMasked = true
 ): Buffer {
   const { length } = payload
   const lengthBytes = length < 126 ? 0 : length < 2 ** 16 ? 2 : 8
-  const head = Buffer.alloc(2 + lengthBytes + 4)
+  const head = Buffer.alloc(2 + lengthBytes + (isMasked ? 4 : 0))
   head[0] = (isFinal ? 0x80 : 0) | opcode
-  head[1] = 0x80 | { 0: length, 2: 126, 8: 127 }[lengthBytes]
+  head[1] = (isMasked ? 0x80 : 0) | { 0: length, 2: 126, 8: 127 }[lengthBytes]
   if (lengthBytes === 2) head.writeUInt16BE(length, 2)
   if (lengthBytes === 8) head.writeBigUInt64BE(BigInt(length), 2)
   return Buffer.concat([head, payload])
