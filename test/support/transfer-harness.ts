@@ -53,13 +53,17 @@ export class TransferHarness {
     this.transfer.start()
   }
 
-  /** A token is a uid, optionally followed by `|` and its expiry time. */
+  /** A token is `UID`, `UID|EXPIRY` or `UID|EXPIRY|ISSUED`. */
   #verify(token: string): TokenClaim | ErrorCode {
-    const [uid = '', expiry = 'Infinity'] = token.split('|')
+    const [uid = '', expiry = 'Infinity', issued = '1'] = token.split('|')
     if (uid === 'bad') return 'BAD_TOKEN'
     return this.env.now >= Number(expiry)
       ? 'TOKEN_EXPIRED'
-      : { uid, issuedAtMs: 1, expiresAtMs: Number(expiry) + this.env.wallMs() - this.env.now }
+      : {
+          uid,
+          issuedAtMs: Number(issued),
+          expiresAtMs: Number(expiry) + this.env.wallMs() - this.env.now
+        }
   }
 
   open(scheme: ClientScheme = 'tcp'): number {

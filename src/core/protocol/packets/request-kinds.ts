@@ -201,12 +201,13 @@ export const requestKinds = {
   ),
   /**
    * `contacts`: those of `uids` who have ever written to the user. `excluded`: those who have
-   * blocked the user, and do not become contacts by a message.
+   * blocked the user, and do not become contacts by a message. `issuedAtMs`: of a connect token.
+   * If that is revoked, the request is refused with TOKEN_REVOKED.
    */
   ...request(
     'CONTACTS',
     84,
-    struct({ uid, uids: watched }),
+    struct({ uid, uids: watched, issuedAtMs: added(optional(uint()), undefined) }),
     struct({
       contacts: watched,
       visible: bool(),

@@ -69,3 +69,12 @@ it('CONTACTS names users who have written to the user, also from another set', (
   const bad = { uid: ann, uids: ['a\nb'] }
   expect(codeOf(world.ask(leader, 'CONTACTS', bad, world.routedBy(ann)))).toBe('BAD_UID')
 })
+
+it('CONTACTS is refused for a revoked token', () => {
+  const world = new RouterWorld(oneSetTable(), ['s1'])
+  world.ask(leader, 'END_SIGN_INS', { uid: 'ann', ids: [7] }, world.routedBy('ann'))
+  const ask = (issuedAtMs: number) =>
+    world.ask(leader, 'CONTACTS', { uid: 'ann', uids: [], issuedAtMs }, world.routedBy('ann'))
+  expect(codeOf(ask(7))).toBe('TOKEN_REVOKED')
+  expect(ask(8).kind).toBe('CONTACTS_OK')
+})

@@ -16,6 +16,7 @@ import { isGroup } from '#protocol/session.ts'
 import { isGuestOrigin } from '#protocol/token-claim.ts'
 import { RouteClient } from '../route/route-client.ts'
 import { announcementOf, loadOf, welcomeOf } from './announcement.ts'
+import { AccessChecks } from './connections/access-checks.ts'
 import { Connection } from './connections/connection.ts'
 import { ConnectionTable } from './connections/connection-table.ts'
 import { CutOff } from './connections/cut-off.ts'
@@ -88,6 +89,7 @@ export class Transfer implements TransferRole {
   readonly #gateways: GatewayList
   readonly #requests: ClientRequests
   readonly #guests: GuestGate
+  readonly #access: AccessChecks
   readonly #rooms: Rooms
   readonly #fanOut: FanOut
   readonly #rounds: PageRounds
@@ -150,7 +152,8 @@ export class Transfer implements TransferRole {
     this.handlers = new HandlerRequests(env, links, options)
     const ports = { links, caller: this.#caller, requests: this.#requests, options }
     this.#guests = new GuestGate({ ...ports, serve: (...request) => this.#serve(...request) })
-    const { pushes, repeats } = this.#requests
+    const { pushes, repeats, watches } = this.#requests
+    this.#access = new AccessChecks(env, { ...ports, watches, close: this.#end.bind(this) })
     this.#rounds = new PageRounds({
       pushes,
       fanOut,
@@ -179,12 +182,11 @@ export class Transfer implements TransferRole {
         !this.#announcer.heard && this.#cutOff.missesOnly(other, this.#instance.silentMs)
     })
     this.#cutOff = new CutOff(env, this.departure, { setId, nodeId, renewMs: times.renewMs })
-    const maintenance = { tick: () => this.#maintain() }
     this.#ticks = new TickList([
       ...this.#requests.ticking(),
       this.#rooms,
       this.handlers,
-      maintenance
+      { tick: () => this.#maintain() }
     ])
   }
 
@@ -318,9 +320,13 @@ export class Transfer implements TransferRole {
   }
 
   #renewToken(connection: Connection, request: Packet<'TOKEN'>): void {
-    const refusal = this.#tokens.renew(connection, request)
-    if (refusal === undefined) this.#watchToken(connection)
-    else this.#requests.refuse(connection, request, refusal, 1_000)
+    const claim = this.#tokens.renew(connection, request)
+    if (typeof claim === 'string') {
+      this.#requests.refuse(connection, request, claim, 1_000)
+      return
+    }
+    this.#access.tokenRenewed(connection, claim.issuedAtMs)
+    this.#watchAccess(connection)
   }
 
   onClientClosed(connId: number): void {
@@ -344,6 +350,7 @@ export class Transfer implements TransferRole {
     }
     connection.uid = uid
     connection.isGuest = isGuestOrigin(admission.origin)
+    connection.tokenIssuedAtMs = issuedAtMs
     this.#tokens.begin(connection, expiresAtMs)
     connection.slot = view.slotOf(uid)
     connection.route = routeOf(admission, {
@@ -371,7 +378,7 @@ export class Transfer implements TransferRole {
     connection.phase = 'opening'
     // From here on the deadline of REGISTER limits the wait, not the handshake timeout.
     this.#watch(connection, this.#env.nowMs() + connection.idleMs)
-    this.#watchToken(connection)
+    this.#watchAccess(connection)
     const urgency = urgencyOf(admission, connection)
     this.#signIns.add(connection, urgency, onDone => {
       const deadlineMs = urgency === 'impatient' ? undefined : patientRegisterMs
@@ -419,7 +426,8 @@ export class Transfer implements TransferRole {
     const welcome = welcomeOf(this.#options, this.#env, this.#connections.size)
     this.#links.send(connId, packet('CONNECTED', { ...welcome, position, isRolledBack }))
     this.#tellGateways(connection)
-    this.#watchToken(connection)
+    this.#access.confirm(connection, connection.tokenIssuedAtMs)
+    this.#watchAccess(connection)
   }
 
   #tellGateways(connection: Connection): void {
@@ -548,8 +556,9 @@ export class Transfer implements TransferRole {
     this.#wheel.schedule(connection, atMs)
   }
 
-  #watchToken(connection: Connection): void {
-    const dueMs = this.#env.nowMs() + this.#tokens.check(connection)
+  #watchAccess(connection: Connection): void {
+    const tokenAtMs = this.#env.nowMs() + this.#tokens.check(connection)
+    const dueMs = Math.min(tokenAtMs, connection.accessCheckAtMs)
     if (dueMs < connection.wakeAtMs) this.#wheel.schedule(connection, dueMs)
   }
 
@@ -575,10 +584,11 @@ export class Transfer implements TransferRole {
       this.#end(connection, 'IDLE_TIMEOUT')
       return
     }
+    this.#access.check(connection)
     const repeatAtMs = this.#requests.repeats.check(connection)
     const leaveAtMs = connection.leaveByMs || Number.POSITIVE_INFINITY
     const nextMs = Math.min(Math.max(idleAtMs, now + 1_000), repeatAtMs, leaveAtMs, now + tokenMs)
-    this.#wheel.schedule(connection, nextMs)
+    this.#wheel.schedule(connection, Math.min(nextMs, connection.accessCheckAtMs))
   }
 
   /** Closes the connection from this side. */

@@ -23,6 +23,8 @@ export interface Watch {
   readonly contacts: Watched[]
   /** The other subscribed users. Their presence is not sent. */
   readonly others: Set<string>
+  /** The connection gets an empty list, because its permissions could not be checked. */
+  isHidden?: boolean
   end(): void
 }
 
@@ -92,6 +94,11 @@ export class Connection implements WheelEntry {
   tokenNoticeMs = 0
   /** When the last new token arrived. */
   tokenAtMs = Number.NEGATIVE_INFINITY
+  /** Identifies the sign-in of the newest token. */
+  tokenIssuedAtMs = 0
+  /** See `AccessChecks`. `due`: the token is new. `checking`: the last check has no answer yet. */
+  access: 'confirmed' | 'due' | 'checking' = 'confirmed'
+  accessCheckAtMs = Number.POSITIVE_INFINITY
   /** Pages to push at the end of the turn. */
   turnPages: Page[] | undefined
   /** One entry for each session. They are few. */

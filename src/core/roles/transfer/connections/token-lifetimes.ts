@@ -2,7 +2,7 @@ import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { ClientLinks } from '#protocol/client-links.ts'
 import { answer, type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
-import type { VerifyToken } from '../transfer-options.ts'
+import type { TokenClaim, VerifyToken } from '../transfer-options.ts'
 import type { Connection } from './connection.ts'
 
 /**
@@ -54,7 +54,7 @@ export class TokenLifetimes {
   }
 
   /** Accepts a new token for an open connection. Returns the reason if it is refused. */
-  renew(connection: Connection, request: Packet<'TOKEN'>): ErrorCode | undefined {
+  renew(connection: Connection, request: Packet<'TOKEN'>): TokenClaim | ErrorCode {
     const nowMs = this.#env.nowMs()
     if (nowMs - connection.tokenAtMs < renewalIntervalMs) return 'RATE_LIMITED'
     connection.tokenAtMs = nowMs
@@ -65,6 +65,6 @@ export class TokenLifetimes {
     if (verdict.expiresAtMs <= connection.tokenExpiresAtMs) return 'TOKEN_EXPIRED'
     this.begin(connection, verdict.expiresAtMs)
     this.#links.send(connection.connId, answer(request, 'TOKEN_OK', {}))
-    return undefined
+    return verdict
   }
 }

@@ -102,6 +102,13 @@ export class Watches {
     if (user.online === true) this.#outdated.add(watch)
   }
 
+  /** Shows all contacts of the connection as offline, or ends that. */
+  setHidden({ watch }: Connection, isHidden: boolean): void {
+    if (watch === undefined || (watch.isHidden ?? false) === isHidden) return
+    watch.isHidden = isHidden
+    this.#outdated.add(watch)
+  }
+
   /** A content message shows that its sender has written to the user. */
   received(connection: Connection, page: Page): void {
     if (connection.watch === undefined && !this.#subscribing.has(connection)) return
@@ -223,7 +230,7 @@ export class Watches {
         const isOnline = online.has(user.uid)
         if (user.online === isOnline) continue
         user.online = isOnline
-        for (const watch of user.watches) this.#outdated.add(watch)
+        for (const watch of user.watches) if (!watch.isHidden) this.#outdated.add(watch)
       }
       this.#sendLists()
     })
@@ -233,7 +240,8 @@ export class Watches {
   #sendLists(): void {
     for (const watch of this.#outdated) {
       if (watch.contacts.some(({ online }) => online === undefined)) continue
-      const online = watch.contacts.filter(user => user.online).map(({ uid }) => uid)
+      const shown = watch.isHidden ? [] : watch.contacts
+      const online = shown.filter(user => user.online).map(({ uid }) => uid)
       const sent = this.#links.send(watch.connection.connId, packet('PRESENCE', { online }))
       if (sent) this.#outdated.delete(watch)
     }

@@ -1,12 +1,7 @@
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
 import type { ClientLinks } from '#protocol/client-links.ts'
-import {
-  mayWatch,
-  presenceQuestion,
-  scopeQuestion,
-  withinScope
-} from '#protocol/guests/guest-rules.ts'
+import { scopeQuestion, withinScope } from '#protocol/guests/guest-rules.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import { prices } from '#protocol/work/work.ts'
 import type { Connection } from '../connections/connection.ts'
@@ -25,8 +20,6 @@ interface GuestGatePorts {
 
 interface Held {
   readonly request: Packet
-  /** For a heartbeat: the users whose presence the connection got when it arrived. */
-  readonly watched: readonly string[]
   /** The scope of the guest; undefined until the set has answered. */
   scope: LogicResult<'GUEST_SCOPE'> | undefined
 }
@@ -59,13 +52,11 @@ export class GuestGate {
       requests.refuse(connection, request, 'OVERLOADED', 100)
       return true
     }
-    const { uid, watch } = connection
-    const isHeartbeat = request.kind === 'PING'
-    const watched = isHeartbeat && watch ? watch.contacts.map(user => user.uid) : []
-    const held: Held = { request, watched, scope: undefined }
+    const { uid } = connection
+    const held: Held = { request, scope: undefined }
     queue.push(held)
     this.#held.set(connection, queue)
-    const question = isHeartbeat ? presenceQuestion(uid, watched) : scopeQuestion(uid, request)
+    const question = scopeQuestion(uid, request)
     caller.request('GUEST_SCOPE', question, options.times.requestDeadlineMs, (scope, workBytes) => {
       links.charge(uid, Math.max(workBytes, prices.request))
       held.scope = scope
@@ -75,7 +66,7 @@ export class GuestGate {
     return true
   }
 
-  #decide(connection: Connection, { request, watched, scope }: Held): void {
+  #decide(connection: Connection, { request, scope }: Held): void {
     const { requests, serve } = this.#ports
     if (connection.phase !== 'open') return
     if (scope instanceof RingsetError) {
@@ -87,9 +78,6 @@ export class GuestGate {
     const { uid } = connection
     const { payload } = scope!
     connection.isGuest &&= payload.isGuest
-    for (const other of watched) {
-      if (!mayWatch(payload, uid, other)) requests.watches.drop(connection, other)
-    }
     const allowed = withinScope(uid, request, payload)
     if (typeof allowed === 'string') requests.refuse(connection, request, allowed, 0)
     else serve(connection, allowed)

@@ -23,8 +23,12 @@ export class Contacts {
     this.#routes = routes
   }
 
-  of({ uid, uids }: PayloadOf<'CONTACTS'>): PayloadOf<'CONTACTS_OK'> {
+  of({ uid, uids, issuedAtMs }: PayloadOf<'CONTACTS'>): PayloadOf<'CONTACTS_OK'> | 'TOKEN_REVOKED' {
     const { env, machine, rows } = this.#parts
+    const slot = env.table().slotOf(uid)
+    if (issuedAtMs !== undefined && machine.access.isRevoked(rows, slot, uid, issuedAtMs)) {
+      return 'TOKEN_REVOKED'
+    }
     const others = [...new Set(uids)].filter(other => !isSeparated(this.#parts, uid, other))
     const excluded = others.filter(other =>
       isBlocked(this.#parts, uid, p2pSession(uid, other), other)
@@ -33,7 +37,7 @@ export class Contacts {
       other =>
         !excluded.includes(other) && (this.#isColleague(other, uid) || this.#hasWritten(other, uid))
     )
-    const visibility = machine.access.visibility(rows, env.table().slotOf(uid), uid)
+    const visibility = machine.access.visibility(rows, slot, uid)
     return { contacts, ...visibility, ...(excluded.length > 0 && { excluded }) }
   }
 

@@ -514,7 +514,7 @@ export class Reads {
         this.#replies.ok(from, request, 'LATEST_OK', this.#latest(request.payload.sessions))
         return
       case 'CONTACTS':
-        this.#replies.ok(from, request, 'CONTACTS_OK', this.#contacts.of(request.payload))
+        this.#answer(from, request, this.#contacts.of(request.payload))
         return
       case 'ONLINE':
         this.#replies.ok(from, request, 'ONLINE_OK', this.#contacts.online(request.payload))

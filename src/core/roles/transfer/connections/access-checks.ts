@@ -1,0 +1,113 @@
+/*
+ * A request is authorised when it is served, but a connection also receives data without asking:
+ * presence, room messages and pushes. The set announces only some ends of a permission, and an
+ * announcement can be lost. So the gateway asks the set again, on a timer of the connection that no
+ * packet of the client can postpone.
+ */
+
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import type { ClientLinks } from '#protocol/client-links.ts'
+import { mayWatch, presenceQuestion } from '#protocol/guests/guest-rules.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import { prices } from '#protocol/work/work.ts'
+import type { Watches } from '../delivery/watches.ts'
+import type { LogicCaller } from '../requests/logic-caller.ts'
+import type { Connection } from './connection.ts'
+
+/** No packet announces that a guest has lost a common group, so guests are checked often. */
+const guestIntervalMs = 10_000
+/** For other users, a check only finds a lost EVICT or UNWATCH, or a changed setting. */
+const userIntervalMs = 300_000
+/** A check that has not succeeded after this time is retried, and presence is hidden meanwhile. */
+const retryMs = 10_000
+/** Further checks fail, so that they cannot fill the retry queue while the set is down. */
+const pendingMax = 1_000
+
+interface AccessCheckPorts {
+  readonly links: ClientLinks
+  readonly caller: LogicCaller
+  readonly watches: Watches
+  close(connection: Connection, code: ErrorCode): void
+}
+
+/** Checks the connections of guests, and those with a subscription or an unconfirmed token. */
+export class AccessChecks {
+  readonly #env: RoleEnv
+  readonly #ports: AccessCheckPorts
+  #pending = 0
+
+  constructor(env: RoleEnv, ports: AccessCheckPorts) {
+    this.#env = env
+    this.#ports = ports
+  }
+
+  /** The set has accepted the connection with a token that was issued at this time. */
+  confirm(connection: Connection, issuedAtMs: number): void {
+    if (issuedAtMs !== connection.tokenIssuedAtMs) return
+    connection.access = 'confirmed'
+    const intervalMs = connection.isGuest ? guestIntervalMs : userIntervalMs
+    connection.accessCheckAtMs = this.#env.nowMs() + intervalMs
+  }
+
+  /** Only the set knows whether the token of another sign-in is revoked. */
+  tokenRenewed(connection: Connection, issuedAtMs: number): void {
+    if (issuedAtMs === connection.tokenIssuedAtMs) return
+    connection.tokenIssuedAtMs = issuedAtMs
+    if (connection.access !== 'confirmed') return
+    connection.access = 'due'
+    connection.accessCheckAtMs = this.#env.nowMs()
+  }
+
+  /** Starts a check if one is due, and advances `accessCheckAtMs`. */
+  check(connection: Connection): void {
+    const nowMs = this.#env.nowMs()
+    if (nowMs < connection.accessCheckAtMs) return
+    const { access, isGuest, watch, rooms, tokenIssuedAtMs } = connection
+    // An empty subscription counts too, or a client could unsubscribe just before each check.
+    if (access === 'confirmed' && !isGuest && !watch && !rooms) {
+      this.confirm(connection, tokenIssuedAtMs)
+      return
+    }
+    if (access === 'checking') this.#ports.watches.setHidden(connection, true)
+    connection.access = 'checking'
+    connection.accessCheckAtMs = nowMs + retryMs
+    if (this.#pending < pendingMax) this.#start(connection)
+  }
+
+  #start(connection: Connection): void {
+    const { watches } = this.#ports
+    const { uid, watch, tokenIssuedAtMs: issuedAtMs } = connection
+    const uids = watch?.contacts.map(user => user.uid) ?? []
+    const finish = (permitted: readonly string[]): void => {
+      for (const other of uids) if (!permitted.includes(other)) watches.drop(connection, other)
+      watches.setHidden(connection, false)
+      this.confirm(connection, issuedAtMs)
+    }
+    this.#ask(connection, 'CONTACTS', { uid, uids, issuedAtMs }, ({ contacts }) => {
+      if (!connection.isGuest || contacts.length === 0) return finish(contacts)
+      this.#ask(connection, 'GUEST_SCOPE', presenceQuestion(uid, contacts), scope =>
+        finish(contacts.filter(other => mayWatch(scope, uid, other)))
+      )
+    })
+  }
+
+  #ask<K extends 'CONTACTS' | 'GUEST_SCOPE'>(
+    connection: Connection,
+    kind: K,
+    question: PayloadOf<K>,
+    onAnswer: (answer: PayloadOf<`${K}_OK`>) => void
+  ): void {
+    const { caller, links, close } = this.#ports
+    this.#pending++
+    // Both questions of a check end before its retry begins.
+    caller.request(kind, question, retryMs / 2, (result, workBytes) => {
+      this.#pending--
+      links.charge(connection.uid, Math.max(workBytes, prices.request))
+      if (connection.phase !== 'open') return
+      if (!(result instanceof RingsetError)) onAnswer(result.payload as PayloadOf<`${K}_OK`>)
+      else if (['BANNED', 'TOKEN_REVOKED'].includes(result.code)) close(connection, result.code)
+    })
+  }
+}
