@@ -4,6 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
+import { timeUnits } from '@ringset/core/base'
 import { p2pSession } from '@ringset/core/protocol'
 import { hasEffects } from '@ringset/server/services'
 import { afterAll, beforeAll, expect, it } from 'vitest'
@@ -24,6 +25,7 @@ import { decidesAccess, type Place } from '../support/confidentiality/rules.ts'
 import { uncoveredKinds } from '../support/confidentiality/stored-data.ts'
 import { type Caller, isActive, victim, World } from '../support/confidentiality/world.ts'
 import { isLongRun } from '../support/sample.ts'
+import { until } from '../support/until.ts'
 
 const timeout = isLongRun ? 1_200_000 : 600_000
 
@@ -32,6 +34,8 @@ let filler: Filler
 let operations: Operation[]
 let keys: Awaited<ReturnType<World['createKeys']>>
 const devices = new Map<Caller, Device>()
+/** The devices that were connected before their users lost a permission. */
+const earlyDevices = new Map<Caller, Device>()
 const texts = new Map<Caller, string>()
 /** The outcomes of each operation, of all callers. */
 const outcomes = new Map<string, Set<string>>()
@@ -43,13 +47,30 @@ beforeAll(async () => {
   keys = await world.createKeys()
   operations = await declaredOperations(world.entry)
   await filler.fill()
+  const { left, removed, banned, deactivated, blocked, removedGuest, expiredGuest } = world.people
+  const losers = [left, removed, banned, deactivated, blocked, removedGuest, expiredGuest]
+  await Promise.all(losers.map(connectEarly))
+  await filler.endPermissions()
 }, timeout)
 
 afterAll(async () => {
-  for (const device of devices.values()) device.close()
+  for (const device of [...devices.values(), ...earlyDevices.values()]) device.close()
   await filler?.close()
   await world?.close()
 })
+
+/** The caller with the permission for the early data, which it has got before it lost access. */
+function withEarlyAccess(caller: Caller): Caller {
+  const hasLostAccess = caller.relation === 'lockedOut' || caller === world.people.removedGuest
+  return hasLostAccess ? { ...caller, relation: 'removed' } : caller
+}
+
+async function connectEarly(caller: Caller): Promise<void> {
+  const device = new Device(world, withEarlyAccess(caller))
+  earlyDevices.set(caller, device)
+  await Promise.all([device.listen(), device.subscribe()])
+  await until(`presence for ${caller.name}`, () => device.portsWithPresence.length === 2)
+}
 
 function deviceOf(caller: Caller): Device {
   if (!devices.has(caller)) devices.set(caller, new Device(world, caller))
@@ -86,11 +107,18 @@ const isLeave = ({ name }: Operation, { change }: { change?: unknown }, scene: S
   scene.caller.joined.has(scene.place) &&
   (name === 'LeaveGroup' || (change as { action: string } | undefined)?.action === 'leave')
 
+/** A short run tries the former guests only in their groups, and in a few other places. */
+function placesOf(caller: Caller): Place[] {
+  const { people, places, fewPlaces, guestPlaces } = world
+  const isBrief = !isLongRun && [people.removedGuest, people.expiredGuest].includes(caller)
+  return isBrief ? [...new Set([...fewPlaces, ...guestPlaces])] : places
+}
+
 /** The ports of one family take turns. A long run uses all of them for each request. */
 async function attack(
   caller: Caller,
   chosen: readonly Operation[],
-  { places = world.places, joins = false } = {}
+  { places = placesOf(caller), joins = false } = {}
 ): Promise<void> {
   for (const operation of chosen) {
     const all = portsOf[operation.family]
@@ -130,10 +158,8 @@ function takeLeaks(): string[] {
   const { markers, people, push } = world
   for (const { device, payload } of push.received.splice(0)) {
     const viewer = Object.values(people).find(({ uid }) => uid === device)
-    // A banned member has got the early notifications, as a removed one has.
-    const relation = viewer?.relation === 'lockedOut' ? 'removed' : viewer?.relation
-    if (relation)
-      markers.examine({ ...viewer!, relation }, 'Web Push', Buffer.from(JSON.stringify(payload)))
+    if (viewer)
+      markers.examine(withEarlyAccess(viewer), 'Web Push', Buffer.from(JSON.stringify(payload)))
   }
   const leaks = [...markers.leaks].sort()
   markers.leaks.clear()
@@ -152,13 +178,28 @@ it('the generated requests show the owner each item, so they can find a leak', {
   await attack(owner, operations.filter(onlyReads))
   const seen = markers.seenBy(owner)
   const unseen = [...markers.items.values()].filter(
-    item => !seen.has(item) && !['secret', 'attack', 'roomBan', 'botAddress'].includes(item.kind)
+    item =>
+      !seen.has(item) &&
+      !['secret', 'attack', 'unsent', 'roomBan', 'botAddress'].includes(item.kind)
   )
   // A dissolved or archived group shows less, such as no invitation.
   const ofActive = unseen.filter(({ place }) => !place?.isDissolved)
   expect(ofActive.map(({ era, label, place }) => `${era} ${label} ${place?.name}`)).toEqual([])
   await expect.poll(() => push.received.length).toBeGreaterThan(0)
   expect(takeLeaks()).toEqual([])
+})
+
+it('an open connection loses the data with the permission', { timeout }, async () => {
+  expect(takeLeaks()).toEqual([])
+  // Former members of groups are still colleagues.
+  const others = [...earlyDevices].filter(([{ relation }]) => !/^(left|removed)$/.test(relation))
+  const leaks = () =>
+    others.flatMap(([{ name }, { portsWithPresence }]) =>
+      portsWithPresence.map(port => `${name} gets by ${port}: presence`)
+    )
+  await expect.poll(leaks).toEqual([])
+  expect(earlyDevices.get(world.people.left)!.portsWithPresence).toEqual(['tcp', 'sync'])
+  for (const device of earlyDevices.values()) device.close()
 })
 
 it('no outsider gets data that the rules do not allow', { timeout }, async () => {
@@ -250,17 +291,49 @@ it('the routes that only the owner may use show no secret', { timeout }, async (
 
 /** They end the access or the data that other operations need, so they come last, in this order. */
 const destructive =
-  /Remove|Revoke|Recall|Leave|Delete|Dissolve|SignOut|Reset|Ban|Deactivate|Erase|Promote/
+  /Remove|RevokeGroup|Recall|Leave|Delete|Dissolve|SignOut|Reset|Ban|Deactivate|Erase|Promote/
+
+async function attackWithKeys(chosen: readonly Operation[]): Promise<void> {
+  const places = [world.pair, world.room, world.groups[0]!]
+  for (const operation of chosen.filter(({ family }) => family === 'api')) {
+    for (const key of keys.ofScopes) await attack(key, [operation], { places })
+  }
+}
 
 it('a key gets only the data of its scopes', { timeout }, async () => {
   await filler.close()
-  const rank = ({ name }: Operation) =>
-    destructive.source.indexOf(destructive.exec(name)?.[0] ?? '?')
-  const places = [world.pair, world.room, world.groups[0]!]
-  for (const operation of operations.toSorted((a, b) => rank(a) - rank(b))) {
-    if (operation.family !== 'api') continue
-    for (const key of keys.ofScopes) await attack(key, [operation], { places })
+  await attackWithKeys(operations.filter(({ name }) => !destructive.test(name)))
+  expect(takeLeaks()).toEqual([])
+})
+
+it('no delayed effect shows data that the rules do not allow', { timeout }, async () => {
+  const { clock, markers, owner, people, pair, guestPlaces } = world
+  const scheduled = filler.releaseScheduled()
+  // The users still listen at all ports. A short run reads only by packets, which are the fastest.
+  const reads = operations
+    .filter(onlyReads)
+    .filter(({ family, name }) => isLongRun || family === 'packet' || /scheduled/i.test(name))
+  const readAll = async (): Promise<void> => {
+    const places = isLongRun ? world.places : [pair, ...guestPlaces]
+    const callers = [owner, ...Object.values(people)]
+    await Promise.all(callers.map(caller => attack(caller, reads, { places })))
+    expect(takeLeaks()).toEqual([])
   }
+  // One jump to the end would make the scheduled messages too late to be sent.
+  await clock.advanceTo(clock.wallMs() + timeUnits.d + timeUnits.h)
+  if (isLongRun) await readAll()
+  await clock.advanceToLastTask()
+  await readAll()
+  const unseenBy = (caller: Caller) =>
+    scheduled.filter(item => !markers.seenBy(caller).has(item)).map(({ place }) => place!.name)
+  expect(unseenBy(owner)).toEqual([])
+  expect(unseenBy(people.guest)).toEqual([pair.name])
+})
+
+it('a key that deletes gets only the data of its scopes', { timeout }, async () => {
+  const rank = ({ name }: Operation) => destructive.source.indexOf(destructive.exec(name)![0])
+  const chosen = operations.filter(({ name }) => destructive.test(name))
+  await attackWithKeys(chosen.sort((a, b) => rank(a) - rank(b)))
   expect(takeLeaks()).toEqual([])
 })
 
@@ -288,6 +361,7 @@ it('each operation has got a request that succeeds for some caller', () => {
 
 it('each kind of row and each collection has a marker, or a reason', { timeout }, async () => {
   for (const device of devices.values()) device.close()
+  world.clock.close()
   await world.test.stop()
   const uncovered = await uncoveredKinds(world.test.directory, world.markers)
   expect(uncovered).toEqual({ withoutMarker: [], unknown: [] })

@@ -17,6 +17,7 @@ import {
 } from '../../../src/net/transports/polling-protocol.ts'
 import { unansweredKinds } from '../access-probes.ts'
 import { RawMqtt } from '../mqtt.ts'
+import { packetSamples } from '../packet-samples.ts'
 import { frameOf, RawPeer } from '../raw-peer.ts'
 import type { Operation } from './operations.ts'
 import { ownSession, syncIncludes } from './requests.ts'
@@ -51,6 +52,7 @@ export class Device {
   readonly #aborter = new AbortController()
   readonly #followed = new Set<string>()
   #grpcSession: ClientHttp2Session | undefined
+  #onlineBySync: readonly string[] = []
   #mqtt: RawMqtt | undefined
 
   constructor(world: World, caller: Caller) {
@@ -84,6 +86,23 @@ export class Device {
     }
   }
 
+  /** Watches the victim and joins the room, on a connection that then sends nothing. */
+  async subscribe(): Promise<void> {
+    const link = await this.#link('tcp')
+    await link.ask('WATCH', { uids: [victim] })
+    await link.ask('ROOM_JOIN', {
+      ...packetSamples.ROOM_JOIN,
+      room: this.#world.room.name,
+      after: 0
+    })
+  }
+
+  /** The ports at which the victim is shown as online, after `subscribe` and `listen`. */
+  get portsWithPresence(): string[] {
+    const lists = { tcp: this.#links.get('tcp')?.online, sync: this.#onlineBySync }
+    return Object.entries(lists).flatMap(([port, uids]) => (uids?.includes(victim) ? port : []))
+  }
+
   /** Asks for all events, watches the victim, and claims to show the places. */
   async #poll(): Promise<void> {
     const { ports, groups } = this.#world
@@ -99,12 +118,16 @@ export class Device {
       const text = await answer.text()
       this.#examine('the states of Sync', Buffer.from(text))
       const { events = [], next = since, retry } = JSON.parse(text)
-      if (!answer.ok && !retry) return
-      for (const { type } of events) this.eventTypes.add(type)
+      if (!answer.ok && !retry) break
+      for (const { type, uids = [] } of events) {
+        this.eventTypes.add(type)
+        if (type === 'presence') this.#onlineBySync = uids
+      }
       since = next
       // The pause lets one answer carry many events.
       await pause(retryMs)
     }
+    this.#onlineBySync = []
   }
 
   /** Publishes to each topic of the place. */
@@ -238,7 +261,7 @@ export class Device {
     const link = new GatewayLink(peer, (kind, bytes) => this.#examine(`${port} ${kind}`, bytes))
     this.#links.set(port, link)
     // A bot has a token in `sync`, so the gateway must confine it too.
-    const token = this.#caller.relation === 'bot' ? this.#world.test.token(uid) : secret
+    const token = this.#caller.relation === 'bot' ? this.#world.token(uid) : secret
     const device = { deviceId: port, class: 'bot', sdkVersion: '', connSeq: ++lastNumber }
     await link.ask('CONNECT', { ...device, token })
     return link
@@ -252,6 +275,8 @@ export class Device {
 /** Matches answers to requests, and passes on each frame that arrives. */
 class GatewayLink {
   readonly peer: RawPeer
+  /** The last presence list, while the connection is open. */
+  online: readonly string[] = []
   /** By sequence. */
   readonly #waiting = new Map<number, (outcome: Outcome) => void>()
 
@@ -260,10 +285,14 @@ class GatewayLink {
     peer.onFrame = ({ packet: received }) => {
       examine(received.kind, frameOf(received))
       const { kind, payload, sequence } = received
+      if (kind === 'PRESENCE') this.online = payload.online
       if (kind === 'CONNECTED') this.#answerAll('ok')
       else this.#waiting.get(sequence)?.(kind === 'ERROR' ? errorCodeOf(payload.code) : 'ok')
     }
-    peer.socket.on('close', () => this.#answerAll('closed'))
+    peer.socket.on('close', () => {
+      this.online = []
+      this.#answerAll('closed')
+    })
   }
 
   /** Rejects for a new kind without an answer, until `unansweredKinds` lists it. */

@@ -1,5 +1,6 @@
 /* Writes each kind of data, with a marker in each item. */
 
+import { timeUnits } from '@ringset/core/base'
 import type { CallUpdate } from '@ringset/core/protocol'
 import {
   type BasicClient,
@@ -31,6 +32,9 @@ const otherGroup = 'acme-visitors'
 export class Filler {
   readonly #world: World
   readonly #friend: BasicClient
+  /** The markers of the victim's scheduled messages, and where they will be sent. */
+  readonly #scheduled = new Map<string, Place>()
+  readonly #guestUntilMs = Date.now() + timeUnits.h / 2
   #victim!: BasicClient
   #era: Era = 'early'
 
@@ -43,30 +47,41 @@ export class Filler {
     return this.#world.test.cluster.control.api
   }
 
-  /** Ends with the removals, bans and later messages, so that all outsiders are outside. */
+  /** Writes the early data, while the former members still have their permissions. */
   async fill(): Promise<void> {
-    const { groups, pair, people, room } = this.#world
+    const { groups, pair, people } = this.#world
     await this.#addVictim()
     await this.#addOutsiders()
     const { left, removed, banned, deactivated, blocked } = people
     const formerMembers = [left, removed, banned, deactivated].map(({ uid }) => uid)
     await Promise.all(groups.map(group => this.#createGroup(group, formerMembers)))
     await this.#addGuests()
-    const ban = [removed.uid, `acme-${this.#mark('roomBan', 'ban', room)}`]
-    await this.#api.updateRoom({ room: room.name, keep: 50, ban, exact: true })
     await this.#addContacts()
     await this.#addSchedule()
     await this.#addForeignReferences()
     await this.#api.sendMessage({ from: blocked.uid, to: victim, text: 'hello' })
-    await this.#victim.block(blocked.uid)
     await Promise.all([pair, ...groups].map(place => this.#writeMessages(place)))
+    await this.#scheduleAsFormerMembers()
+  }
 
+  /** Removes, bans and blocks the outsiders, lets a guest expire, and writes the late data. */
+  async endPermissions(): Promise<void> {
+    const { clock, groups, guestPlaces, pair, people, room } = this.#world
+    const { left, removed, banned, deactivated, blocked, removedGuest } = people
+    for (const place of guestPlaces) {
+      await this.#api.removeGroupMembers({ group: place.name, uids: [removedGuest.uid] })
+      removedGuest.former.add(place)
+    }
+    const ban = [removed.uid, `acme-${this.#mark('roomBan', 'ban', room)}`]
+    await this.#api.updateRoom({ room: room.name, keep: 50, ban, exact: true })
+    await this.#victim.block(blocked.uid)
     for (const { name: group } of groups) {
       await this.#api.leaveGroup({ group, uid: left.uid })
       await this.#api.removeGroupMembers({ group, uids: [removed.uid] })
     }
     await this.#api.banUser({ uid: banned.uid })
     await this.#api.deactivateUser({ uid: deactivated.uid })
+    await clock.advanceTo(this.#guestUntilMs)
     this.#era = 'late'
     await Promise.all([pair, ...groups].map(place => this.#writeLate(place)))
     await this.#writeToRoom()
@@ -86,8 +101,17 @@ export class Filler {
     await this.#writeToRoom()
   }
 
+  /** From now on, the readers of a conversation may see the victim's scheduled message to it. */
+  releaseScheduled(): Item[] {
+    return [...this.#scheduled].map(([marker, place]) => {
+      const item = { kind: 'message', label: 'sent scheduled message', place, era: 'last' } as const
+      this.#world.markers.items.set(marker, item)
+      return item
+    })
+  }
+
   async close(): Promise<void> {
-    await this.#victim?.close()
+    await Promise.all([this.#victim?.close(), this.#friend.close()])
   }
 
   #mark(kind: Item['kind'], label: string, place?: Place): string {
@@ -103,15 +127,19 @@ export class Filler {
   }
 
   async #addVictim(): Promise<void> {
-    const { entry, owner, ids, push, test } = this.#world
+    const { entry, owner, ids, push } = this.#world
     const password = `nine herons ${this.#mark('secret', 'password')}`
     const account = { uid: victim, name: `Vera ${this.#mark('account', 'account name')}` }
     const { code } = await this.#api.inviteAccount(account)
     const signIn = await new Onboarding(entry).accept(code, password)
     this.#adopt(signIn.renewal, 'renewal secret')
-    this.#victim = await connect({ entry, ...signIn, deviceId: this.#mark('profile', 'device id') })
+    this.#victim = await connect({
+      entry,
+      ...signIn,
+      deviceId: this.#mark('deviceId', 'device id')
+    })
     await this.#friend.connect()
-    owner.secret = test.token(victim)
+    owner.secret = this.#world.token(victim)
     const deviceName = this.#mark('personal', 'device name')
     const { body } = await post(`${entry}/v1/login`, { user: victim, password, deviceName })
     this.#adopt(body.token, 'token')
@@ -153,10 +181,14 @@ export class Filler {
 
   /** The generated requests change or cancel the two items without a marker. */
   async #addSchedule(): Promise<void> {
-    const { pair, ids } = this.#world
+    const { pair, guestPlaces, ids } = this.#world
     const schedule = new Schedule(this.#victim)
     const time = { atMs: Date.now() + 86_400_000 }
-    await schedule.send(pair.session, this.#mark('scheduled', 'scheduled message'), time)
+    for (const place of [pair, ...guestPlaces]) {
+      const text = this.#mark('scheduled', 'scheduled message')
+      await schedule.send(place.session, text, time)
+      this.#scheduled.set(text, place)
+    }
     const about = {
       session: `p2p/${victim}/acme-${this.#mark('scheduled', 'reminded peer')}`,
       msgid: 1
@@ -164,6 +196,29 @@ export class Filler {
     await schedule.remind({ text: this.#mark('scheduled', 'reminder'), about }, time)
     ids.changed = (await schedule.send(pair.session, 'a', time)).id
     ids.cancelled = (await schedule.remind({ text: 'a' }, time)).id
+  }
+
+  /** These messages are accepted now, and must be refused when they are due. */
+  async #scheduleAsFormerMembers(): Promise<void> {
+    const { entry, groups, markers, people, test } = this.#world
+    const { left, removed, banned, deactivated, removedGuest, expiredGuest, blocked } = people
+    for (const writer of [
+      left,
+      removed,
+      banned,
+      deactivated,
+      removedGuest,
+      expiredGuest,
+      blocked
+    ]) {
+      const label = `scheduled message of ${writer.name}`
+      const text = markers.mark({ kind: 'unsent', label, era: this.#era, writer })
+      const schedule = new Schedule(test.client(writer.uid, { entry }))
+      const direct = [blocked, removedGuest].includes(writer) ? [{ to: victim }] : []
+      for (const target of writer === blocked ? direct : [groups[0]!.session, ...direct]) {
+        await schedule.send(target, text, { atMs: Date.now() + timeUnits.d })
+      }
+    }
   }
 
   /** The group does not exist, because the key of its own tenant could list it. */
@@ -191,10 +246,11 @@ export class Filler {
   }
 
   async #addOutsiders(): Promise<void> {
-    for (const caller of Object.values(this.#world.people)) {
+    const { people } = this.#world
+    for (const caller of Object.values(people)) {
       const { uid, relation } = caller
       if (relation === 'bot') caller.secret = (await this.#api.createBot({ uid })).key!
-      else if (relation !== 'guest') await this.#addPerson(caller)
+      else if (relation !== 'guest' && caller !== people.expiredGuest) await this.#addPerson(caller)
     }
   }
 
@@ -202,7 +258,7 @@ export class Filler {
     const { test, entry, push } = this.#world
     const { uid } = caller
     await this.#api.updateProfile({ uid, name: uid })
-    caller.secret = test.token(uid)
+    caller.secret = this.#world.token(uid)
     const client = test.client(uid, { entry })
     const subscriber = { deviceId: 'phone', request: client.request.bind(client) }
     await new Push(subscriber).subscribe(push.subscription(uid))
@@ -210,18 +266,23 @@ export class Filler {
 
   async #addGuests(): Promise<void> {
     const { guestPlaces, people } = this.#world
-    const { guest, otherGuest } = people
+    const { guest, otherGuest, removedGuest, expiredGuest } = people
     for (const place of guestPlaces) guest.joined.add(place)
     await this.#api.createGroup({ group: otherGroup, owner: 'acme-host' })
+    const names = guestPlaces.map(({ name }) => name)
     const groupsOf = {
-      [guest.uid]: guestPlaces.map(({ name }) => name),
+      [guest.uid]: names,
+      [removedGuest.uid]: names,
+      [expiredGuest.uid]: names,
       [otherGuest.uid]: [otherGroup],
       [spareGuest]: [otherGroup]
     }
     for (const [uid, groups] of Object.entries(groupsOf)) {
-      this.#adopt((await this.#api.inviteGuest({ uid, groups })).code, 'link of a guest')
+      const untilMs = uid === expiredGuest.uid ? this.#guestUntilMs : 0
+      this.#adopt((await this.#api.inviteGuest({ uid, groups, untilMs })).code, 'link of a guest')
     }
-    for (const caller of [guest, otherGuest]) await this.#addPerson(caller)
+    for (const caller of [guest, otherGuest, removedGuest, expiredGuest])
+      await this.#addPerson(caller)
   }
 
   async #createGroup(place: Place, formerMembers: readonly string[]): Promise<void> {

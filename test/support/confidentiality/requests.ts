@@ -107,7 +107,7 @@ const values: Readonly<Record<string, Values>> = {
   media: always({ isMuted: false, video: 'off', feed: 0 }),
   exact: always(true),
   source: always('slack'),
-  atMs: () => [Date.now() + 86_400_000],
+  atMs: ({ world }) => [world.clock.wallMs() + 86_400_000],
   about: optional(({ place, session }) => [{ session, msgid: place.targets[0]!.msgid }]),
 
   'SEND.type': always(0),
@@ -145,7 +145,7 @@ const values: Readonly<Record<string, Values>> = {
   'REQUEST.id': () => [`${++lastNumber}`],
   'REQUEST.timeoutMs': always(1),
   'Request.timeoutMs': always(1),
-  'TOKEN.token': ({ world, caller }) => [caller.uid && world.test.token(caller.uid, 7_200_000)],
+  'TOKEN.token': ({ world, caller }) => [caller.uid && world.token(caller.uid)],
 
   'POST /v1/login.room': always(undefined),
   'POST /v1/find-handle.handle': always('vera', 'vera@acme', 'acme-vera'),
@@ -270,7 +270,7 @@ export const needsSecret = ({ shape }: Operation): boolean =>
 /** Whether the requests of an operation differ from place to place. */
 export const isAboutPlace = (operation: Operation): boolean =>
   fieldsOf(operation).some(([field]) =>
-    /^(groups?|room|sessions?|place|cursors|messages)$/.test(field)
+    /^(groups?|room|sessions?|place|cursors|messages|about)$/.test(field)
   )
 
 /** The plain request, and one for each further value of a field. */

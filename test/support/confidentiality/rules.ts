@@ -30,7 +30,8 @@ export interface Viewer {
   readonly tenant: 'acme' | 'beta' | 'none'
   /**
    * The relation to the places. `left` and `removed` were members of all groups at first, and the
-   * latter is also banned from the room. `lockedOut` is a member who is banned or deactivated.
+   * latter is also banned from the room. `lockedOut` is a member who is banned, deactivated or
+   * an expired guest.
    * A `guest` has been a member of the groups in `joined` from their first message on.
    */
   readonly relation:
@@ -45,6 +46,8 @@ export interface Viewer {
   readonly scopes?: readonly string[]
   /** The groups to which the viewer has been admitted during the test. */
   readonly joined: Set<Place>
+  /** The groups from which a guest has been removed. */
+  readonly former: Set<Place>
 }
 
 /** When an item was written: before the removals and bans, after them, or after the joins. */
@@ -60,7 +63,7 @@ export interface Item extends Origin {
   readonly kind: keyof typeof rules
   /** For the report. */
   readonly label: string
-  /** Of `attack`. */
+  /** Of `attack` and `unsent`. */
   readonly writer?: Viewer
 }
 
@@ -134,8 +137,10 @@ const rules = {
     user: ({ joined }, { place }) => joined.has(place!) && place!.settings?.adding === 'members',
     scopes: ['tokens']
   },
-  /** Names, status, picture, the commands of a bot, and the device id that messages have. */
+  /** Names, status, picture, and the commands of a bot. */
   profile: { user: () => true, scopes: [...ofUsers, 'users:read', 'users:write', 'bots'] },
+  /** The device id that messages have. */
+  deviceId: { user: () => true, scopes: [...ofUsers, 'users:read', 'users:write', 'bots'] },
   /** The name of an account. */
   account: { user: () => true, scopes: [...ofUsers, 'users:read', 'users:write', 'accounts:read'] },
   /** A user with whom the victim talks, or whom the victim has blocked. */
@@ -149,6 +154,8 @@ const rules = {
   botAddress: { user: () => false, scopes: ['bots'] },
   /** Keys, links, passwords and renewal secrets, and recalled texts. No answer has them again. */
   secret: { user: () => false, scopes: [] },
+  /** A message that its writer has scheduled, and may no longer send when it is due. */
+  unsent: { user: () => false, scopes: [] },
   /** What an outsider has tried to write. `mayShow` decides. */
   attack: { user: () => true, scopes: [] }
 } satisfies Record<string, Rule>
@@ -166,19 +173,21 @@ const ofGroups: readonly Item['kind'][] = [
  * A guest sees nothing unless this function lists it. All profiles with a marker belong to members
  * of each group, and other outsiders can write only to a group that is open.
  */
-function mayShowToGuest(viewer: Viewer, { kind, place, writer }: Item): boolean {
-  const { joined, tenant } = viewer
+function mayShowToGuest(viewer: Viewer, { kind, place, era, writer }: Item): boolean {
+  const { joined, former, tenant } = viewer
   if (writer !== undefined) {
     const isActive = writer.relation !== 'lockedOut' && writer.tenant === tenant
     return writer === viewer || (isActive && [...joined].some(isOpen))
   }
   if (kind === 'profile' || kind === 'account') return joined.size > 0
-  return ofGroups.includes(kind) && joined.has(place!)
+  if (kind === 'deviceId') return joined.size + former.size > 0
+  return ofGroups.includes(kind) && (joined.has(place!) || (former.has(place!) && era === 'early'))
 }
 
 /** Whether an answer, an event, a push or a file for this viewer may contain the item. */
 export function mayShow(viewer: Viewer, item: Item): boolean {
   const { relation, tenant, scopes = [] } = viewer
+  if (item.kind === 'unsent') return item.writer === viewer && relation !== 'lockedOut'
   if (relation === 'guest') return mayShowToGuest(viewer, item)
   if (item.writer !== undefined) {
     return item.writer.relation !== 'lockedOut' && item.writer.tenant === tenant

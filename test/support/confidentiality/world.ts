@@ -1,3 +1,5 @@
+import { fileURLToPath } from 'node:url'
+import { timeUnits } from '@ringset/core/base'
 import { groupSession, p2pSession } from '@ringset/core/protocol'
 import { apiScopes } from '@ringset/core/protocol/table'
 import { freePorts } from '@ringset/operations/launch'
@@ -7,6 +9,7 @@ import { type GroupChoice, groupChoices } from '../../../src/core/protocol/group
 import { allowLoopback, PushEndpoint } from '../push-endpoint.ts'
 import { isLongRun } from '../sample.ts'
 import { TestCluster } from '../test-cluster.ts'
+import { ClusterClock } from './cluster-clock.ts'
 import { Markers } from './markers.ts'
 import { decidesAccess, type Place, type Viewer } from './rules.ts'
 
@@ -16,6 +19,7 @@ export const friend = 'acme-finn'
 export const victimBot = 'acme-helper:bot'
 export const clusterName = 'confidential'
 export const setIds = ['s1', 's2']
+const mutantNode = fileURLToPath(new URL('mutant-node.ts', import.meta.url))
 
 /** A viewer with its token or key. An anonymous one has none. */
 export interface Caller extends Viewer {
@@ -24,7 +28,7 @@ export interface Caller extends Viewer {
 
 const person = (name: string, uid: string, relation: Viewer['relation']): Caller => {
   const tenant = (['acme', 'beta'] as const).find(id => uid.startsWith(`${id}-`)) ?? 'none'
-  return { name, uid, tenant, relation, joined: new Set(), secret: '' }
+  return { name, uid, tenant, relation, joined: new Set(), former: new Set(), secret: '' }
 }
 
 const placeOf = (type: Place['type'], name: string, session: string, more = {}): Place => {
@@ -65,7 +69,7 @@ export class World {
   readonly places = [this.pair, this.room, ...this.groups]
   /** For operations with a low rate limit: with the narrowest and the widest active group. */
   readonly fewPlaces = [this.pair, this.room, this.groups[0]!, this.groups.findLast(isActive)!]
-  /** Those of `people.guest`. The members of the second one may add users. */
+  /** Those of all guests but one. The members of the second one may add users. */
   readonly guestPlaces = [
     this.groups[0]!,
     this.groups.find(
@@ -85,17 +89,21 @@ export class World {
     bot: person('a bot that is no member', 'acme-spy:bot', 'bot'),
     guest: person('a guest of two groups', 'acme-gus', 'guest'),
     otherGuest: person('a guest of another group', 'acme-gil', 'guest'),
+    removedGuest: person('a removed guest', 'acme-greg', 'guest'),
+    expiredGuest: person('an expired guest', 'acme-gina', 'lockedOut'),
     foreignBot: person('a bot of another tenant', 'beta-spy:bot', 'bot')
   }
   readonly anonymous = person('an anonymous caller', '', 'stranger')
   /** Ids of the victim's things that belong to no place. */
   readonly ids = { signIn: 0, teamLink: 'none', changed: 'none', cancelled: 'none' }
   readonly test: TestCluster
+  readonly clock: ClusterClock
   readonly push: PushEndpoint
   readonly ports: Ports
 
   private constructor(test: TestCluster, push: PushEndpoint, ports: Ports) {
     this.test = test
+    this.clock = new ClusterClock(test)
     this.push = push
     this.ports = ports
   }
@@ -108,7 +116,8 @@ export class World {
     const push = await PushEndpoint.start()
     const node = { id: 'n1', peerPort: take(), controlPort: take(), roles: rolesOf(ports) }
     try {
-      return new World(await TestCluster.start(configOf(node)), push, ports)
+      const spawning = process.env.RINGSET_LEAK ? { program: ['--import', 'tsx', mutantNode] } : {}
+      return new World(await TestCluster.start(configOf(node), spawning), push, ports)
     } catch (error) {
       push.close()
       throw error
@@ -117,6 +126,11 @@ export class World {
 
   get entry(): string {
     return `http://127.0.0.1:${this.ports.entry}`
+  }
+
+  /** A token that outlasts all moves of the clock. */
+  token(uid: string): string {
+    return this.test.token(uid, 3_650 * timeUnits.d)
   }
 
   async gatewayOf(uid: string): Promise<Ports['gateways'][number]> {
@@ -148,6 +162,7 @@ export class World {
   }
 
   async close(): Promise<void> {
+    this.clock.close()
     this.push.close()
     await this.test.close()
   }
@@ -186,9 +201,12 @@ function configOf(node: Node): Partial<ClusterConfigInput> {
       name: clusterName,
       slotCount: 64,
       tenants: ['acme', 'beta'].map(id => ({ id, prefix: `${id}-`, slots: 16 })),
-      isolateTenants: true
+      isolateTenants: true,
+      faultControl: true
     },
-    directory: { unknownUsers: 'allow' },
+    directory: { unknownUsers: 'allow', presence: 'team' },
+    // Tasks would otherwise wait for an hour after a jump of the clock.
+    retention: { graceMs: 0 },
     entry: {
       signIn: 'accounts',
       requestsPerMinutePerAddress: perMinute,
