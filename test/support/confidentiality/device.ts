@@ -324,7 +324,8 @@ async function pollingSocket(port: number): Promise<Socket> {
       method: 'POST',
       headers: { 'content-type': pollingContentType },
       body: encodePollingRequest({ operation, secret, offset }, data),
-      signal: aborter.signal
+      // `fetch` leaves a listener on its signal, so each request gets a signal of its own.
+      signal: AbortSignal.any([aborter.signal])
     })
     if (!answer.ok) throw new Error(`status ${answer.status}`)
     return Buffer.from(await answer.arrayBuffer())
