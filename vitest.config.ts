@@ -58,10 +58,7 @@ const slowIntegration = [
 ].map(name => `test/integration/${name}.test.ts`)
 
 /** `npm test` and `npm run test:unit` set RINGSET_QUICK, which leaves these files out. */
-const slowFiles = [
-  '**/*.slow.test.ts',
-  'src/net/clients/{client-backlogs,client-listener,polling-server}.test.ts'
-]
+const slowFiles = ['**/*.slow.test.ts']
 const exclude = [...defaultExclude, ...(process.env.RINGSET_QUICK ? slowFiles : [])]
 
 /**
