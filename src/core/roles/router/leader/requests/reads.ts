@@ -93,6 +93,8 @@ interface DueRead extends PendingRead {
  * next reads.
  */
 const sliceMs = 2
+/** A read gets this much even at the end of a slice, so that a short one needs no second turn. */
+const turnMinMs = 0.5
 
 /**
  * Linearizable reads. The reads of one turn share one ReadIndex round, and are answered from the
@@ -272,7 +274,7 @@ export class Reads {
       const read = this.#due.take()
       if (read === undefined) break
       work.begin(read.workBytes)
-      const isOver = nowMs >= read.lateMs || this.#serve(read, untilMs)
+      const isOver = nowMs >= read.lateMs || this.#serve(read, Math.max(untilMs, nowMs + turnMinMs))
       read.workBytes = work.end()
       if (isOver) {
         this.#pending--
