@@ -1,13 +1,14 @@
+import { once } from 'node:events'
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { TLSSocket } from 'node:tls'
+import { connect, type TLSSocket } from 'node:tls'
 import { noMetrics, silentLog } from '@ringset/core/base'
 import { certificateFiles, testAuthorities } from '@ringset/test/support/certificates.ts'
 import { startListener } from '@ringset/test/support/client-listener-harness.ts'
 import { publicPem } from '@ringset/test/support/deployment.ts'
 import { RawPeer } from '@ringset/test/support/raw-peer.ts'
-import { afterEach, beforeEach, expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { Certificate, type CertificateFiles } from './certificate.ts'
 import { ClientConnection } from './clients/client-connection.ts'
 import { gatewaySockets } from './clients/gateway-sockets.ts'
@@ -98,4 +99,14 @@ it('is not replaced by an expired one', async () => {
   certificate.reload()
   expect(certificate.value.untilMs).toBeGreaterThan(Date.now())
   expect(errors).toEqual([expect.stringContaining('has expired')])
+})
+
+it('does not let a client choose an expensive key exchange', async () => {
+  const { listener, ports } = await startListener()
+  onTestFinished(() => listener.stop())
+  const options = { host: '127.0.0.1', port: ports.tls, rejectUnauthorized: false }
+  const socket = connect({ ...options, ecdhCurve: 'P-521:P-384:P-256' })
+  await once(socket, 'secureConnect')
+  expect(socket.getEphemeralKeyInfo()).toMatchObject({ size: 256 })
+  socket.destroy()
 })

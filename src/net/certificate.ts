@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
 import { type Log, type Metrics, noMetrics, RingsetError } from '@ringset/core/base'
+import { keyExchangeGroups } from './key-exchange.ts'
 import { Reloaded } from './reloaded.ts'
 
 /** Paths of PEM files. */
@@ -54,7 +55,12 @@ export class Certificate extends Reloaded<Loaded> {
 
 function load([cert = '', key = '']: readonly string[], files: CertificateFiles): Loaded {
   try {
-    const context = createSecureContext({ cert, key, minVersion: 'TLSv1.3' })
+    const context = createSecureContext({
+      cert,
+      key,
+      minVersion: 'TLSv1.3',
+      ecdhCurve: keyExchangeGroups
+    })
     return { context, untilMs: Date.parse(new X509Certificate(cert).validTo) }
   } catch (cause) {
     const text = `${files.certificate} and ${files.key} are not a certificate and its key: ${(cause as Error).message}`

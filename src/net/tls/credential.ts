@@ -1,6 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { createSecureContext, type SecureContext } from 'node:tls'
 import { RingsetError } from '@ringset/core/base'
+import { keyExchangeGroups } from '../key-exchange.ts'
 
 /**
  * What the holder of a certificate may do. `backend`: send requests to routers. `admin`: also use
@@ -100,7 +101,13 @@ function parse(text: string): Credential {
   const issuer = issuerOf(certificate, authorities)
   if (issuer === undefined) throw new Error('it lacks the certificate of its authority')
   const ca = authorities.map(String)
-  const settings = { cert: String(certificate), key, ca, minVersion: 'TLSv1.3' } as const
+  const settings = {
+    cert: String(certificate),
+    key,
+    ca,
+    ecdhCurve: keyExchangeGroups,
+    minVersion: 'TLSv1.3'
+  } as const
   const expiresAtMs = Math.min(Date.parse(certificate.validTo), Date.parse(issuer.validTo))
   const context = createSecureContext(settings)
   return { ...identity, certificate, issuer, authorities, expiresAtMs, settings, context }

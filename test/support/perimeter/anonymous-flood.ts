@@ -73,6 +73,7 @@ export async function publicRequests(client: PublicClient, program: string) {
 
 /** A client of the public address, from its own address on loopback. */
 export class PublicClient {
+  isClosed = false
   readonly #port: number
   readonly #address: string
   readonly #sockets = new Set<TLSSocket>()
@@ -137,6 +138,7 @@ export class PublicClient {
   }
 
   close(): void {
+    this.isClosed = true
     for (const one of [...this.#sessions, ...this.#sockets]) one.destroy()
   }
 }
@@ -154,8 +156,12 @@ export const misuses: Record<
 > = {
   repeated: (client, request) => closed(client.start(request).resume()),
   async cancelled(client, request, n) {
+    // It stays near the rate limit: a request that waits in nginx is cancelled before it costs
+    // much.
+    await pause((n * 397) % 1_800)
+    if (client.isClosed) return
     const stream = client.start(request).resume()
-    await Promise.race([closed(stream), pause(n % 1_000)])
+    await Promise.race([closed(stream), pause(n % 3)])
     stream.close(8)
   },
   // nginx passes this method on. The node refuses it and closes the connection.
@@ -199,18 +205,14 @@ export function openings(mqttPort: number | undefined): Record<string, Attempt> 
 
 /** Repeats an attempt, many at a time, until `stop`. */
 export function startFlood(client: PublicClient, attempt: Attempt, concurrency: number) {
-  let isRunning = true
+  let started = 0
   const flood = {
-    started: 0,
     /** The connections that a gateway has accepted. */
     accepted: 0,
-    stop() {
-      isRunning = false
-      client.close()
-    }
+    stop: () => client.close()
   }
   const repeat = async (): Promise<void> => {
-    while (isRunning) if ((await attempt(client, flood.started++)) === true) flood.accepted++
+    while (!client.isClosed) if ((await attempt(client, started++)) === true) flood.accepted++
   }
   for (let i = 0; i < concurrency; i++) void repeat()
   return flood

@@ -258,7 +258,7 @@ http {
       # A retry needs the body, which stays in memory.
       proxy_request_buffering on;
       client_max_body_size 32k;
-      client_body_buffer_size 32k;
+      client_body_buffer_size 64k;
       limit_conn ringset_buffered {{ div (add 4 $connections) 5 }};
       recursive_error_pages on;
       error_page 502 504 = @ringset_any_server;
