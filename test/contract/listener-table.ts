@@ -13,6 +13,7 @@ import { openMonitorPort } from '../../src/server/node/monitor/monitor-port.ts'
 import { startApiServer } from '../../src/server/services/api/api.ts'
 import { Dispatcher } from '../../src/server/services/api/dispatcher.ts'
 import { forEachCall } from '../../src/server/services/control/control-source.ts'
+import { Budgets } from '../../src/server/services/foundation/budgets/budgets.ts'
 import { certificateFiles } from '../support/certificates.ts'
 import { startListener } from '../support/client-listener-harness.ts'
 import { sightWith } from '../support/control-messages.ts'
@@ -307,6 +308,7 @@ function apiPort(protocol: 'http' | 'grpc' | 'grpc with TLS'): Listener {
         metrics: noMetrics,
         asBackend: () => undefined,
         devices: { close: () => {} },
+        budgets: new Budgets({ readBytesPerSecondPerUser: 0, sendBytesPerSecondPerUser: 0 }, clock),
         dialOuts: { close: () => {} },
         table: () => ({ table })
       }
