@@ -1,3 +1,4 @@
+import type { ClientHttp2Stream } from 'node:http2'
 import { resolve } from 'node:path'
 import { freePorts } from '@ringset/operations/launch'
 import { dataFolder } from '@ringset/server/config'
@@ -9,6 +10,7 @@ import {
   misuses,
   openings,
   PublicClient,
+  pollingRequest,
   publicRequests,
   startFlood
 } from '../support/perimeter/anonymous-flood.ts'
@@ -125,6 +127,28 @@ describe.for(deployments)('the proxy of %s', deployment => {
 
   it('limits the connections that one address opens', async () => {
     for (const [way, open] of Object.entries(ways)) await withstand(`connections by ${way}`, open)
+  })
+
+  it('neither holds nor logs the requests that it refuses', async () => {
+    const client = Object.assign(newClient(), { windowBytes: 0 })
+    const huge = { 'content-length': 9_999_999 }
+    const logged = nginx.log.length
+    /** The statuses of the responses that have ended, although the client accepts no body. */
+    const ended = new Set<unknown>()
+    const watch = (stream: ClientHttp2Stream) =>
+      stream.on('response', head => stream.resume().on('end', () => ended.add(head[':status'])))
+    watch(client.start({ method: 'GET', path: '/gateway/unknown' }))
+    for (const path of ['/api/v1/sync', '/v1/login', '/gateway/unknown']) {
+      watch(client.open({ method: 'POST', path }, huge)).write('{')
+    }
+    const exceedRate = async () => {
+      const other = Object.assign(new PublicClient(https, client.address), { windowBytes: 0 })
+      onTestFinished(() => other.close())
+      for (let n = 0; n < 100; n++) watch(other.start(pollingRequest(0)))
+      return [404, 413, 429].filter(status => !ended.has(status))
+    }
+    await expect.poll(exceedRate, { interval: 100 }).toEqual([])
+    expect(nginx.log.slice(logged)).not.toMatch(/too large|limiting|delaying/)
   })
 
   it.for(Object.keys(misuses))('withstands requests that are %s', async misuse => {

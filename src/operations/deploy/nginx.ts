@@ -19,6 +19,15 @@ const connectionsPerAddressMax = 65_535
 /** The share of the requests of an address whose bodies nginx may hold in memory. */
 const bufferedShare = 1 / 5
 
+/**
+ * With several machines, nginx must soon give up on one that has failed, and must keep no idle
+ * connection to it. With one, a short timeout would only turn a busy moment into errors.
+ */
+const upstreamTimeouts = {
+  withFailover: { connectSeconds: 2, keepaliveSeconds: 1 },
+  alone: { connectSeconds: 10, keepaliveSeconds: 20 }
+} as const
+
 /** A proxy asks this many nodes of its machine for the drained zones. */
 const monitorsMax = 2
 
@@ -137,6 +146,7 @@ function nginxFile(
   const acme = { ...common, thumbprint, origin: url.origin, listen: listenLines(80) }
   return render('nginx.conf', {
     ...common,
+    ...upstreamTimeouts[entries.length > 1 ? 'withFailover' : 'alone'],
     ...nginxLimits(limits, cluster.proxies),
     servers: (thumbprint ? render('nginx-acme.conf', acme) : '') + nginxStore(nodes, options, site),
     downloads: options.seaweedfs ? render('store/nginx-location.conf', { bucket }) : '',

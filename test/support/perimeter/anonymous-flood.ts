@@ -74,18 +74,20 @@ export async function publicRequests(client: PublicClient, program: string) {
 /** A client of the public address, from its own address on loopback. */
 export class PublicClient {
   isClosed = false
+  /** The flow control window of each stream. With 0, the client accepts no body. */
+  windowBytes = 65_535
   readonly #port: number
-  readonly #address: string
+  readonly address: string
   readonly #sockets = new Set<TLSSocket>()
   readonly #sessions: ClientHttp2Session[] = []
 
   constructor(port: number, address: string) {
     this.#port = port
-    this.#address = address
+    this.address = address
   }
 
   connect(options: ConnectionOptions = {}): TLSSocket {
-    const ends = { host: '127.0.0.1', port: this.#port, localAddress: this.#address }
+    const ends = { host: '127.0.0.1', port: this.#port, localAddress: this.address }
     const socket = connect({ ...ends, secureContext, rejectUnauthorized: false, ...options })
     this.#sockets.add(socket)
     return socket.on('error', () => {}).on('close', () => this.#sockets.delete(socket))
@@ -96,7 +98,8 @@ export class PublicClient {
     const last = this.#sessions.at(-1)
     if (last === undefined || last.closed || last.destroyed) {
       const createConnection = () => this.connect({ ALPNProtocols: ['h2'] })
-      const options = { createConnection, maxSessionMemory: 1_000 }
+      const settings = { initialWindowSize: this.windowBytes }
+      const options = { createConnection, settings, maxSessionMemory: 1_000 }
       this.#sessions.push(connectHttp2('https://chat.example.com', options).on('error', () => {}))
     }
     const headers = {

@@ -39,6 +39,8 @@ const publicUrl = 'https://chat.example.com'
 
 /** The real nginx with a generated configuration for one machine, moved to loopback. */
 export class DeployedNginx extends TcpServer {
+  /** What nginx has logged. */
+  log = ''
   #pid = 0
 
   constructor(options: DeployedNginxOptions) {
@@ -104,7 +106,10 @@ export class DeployedNginx extends TcpServer {
 
   protected spawn(): ChildProcess {
     const words = ['-g', 'daemon off;', '-e', 'stderr', '-c', join(this.directory, 'nginx.conf')]
-    const child = spawn(programPath('nginx'), words, { stdio: 'ignore' })
+    const child = spawn(programPath('nginx'), words, { stdio: ['ignore', 'ignore', 'pipe'] })
+    child.stderr.on('data', text => {
+      this.log += text
+    })
     this.#pid = child.pid!
     return child
   }

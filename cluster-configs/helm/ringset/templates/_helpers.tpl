@@ -163,6 +163,7 @@ volumeMounts:
 {{/* As the file of `ringset deploy init`. nginx resolves the Service of each pod at its start. */}}
 {{- define "ringset.nginx" -}}
 {{- $connections := min 65535 (dig "limits" "connectionsPerAddress" 10000 .Values.config) }}
+{{- $hasFailover := gt (int .Values.replicas) 1 }}
 {{- $rate := dig "limits" "requestsPerSecondPerAddress" 300 .Values.config | int | toString }}
 {{- /* Behind an ingress controller, all users have the address of its pod. */}}
 {{- $exempt := "" }}
@@ -184,7 +185,7 @@ http {
   map $http_upgrade $ringset_connection { default upgrade; "" ""; }
   upstream entry {
     keepalive 256;
-    keepalive_timeout 1s;
+    keepalive_timeout {{ ternary 1 20 $hasFailover }}s;
     {{- range until (int .Values.replicas) }}
     server {{ $.Release.Name }}-{{ . }}:7080; # node {{ $.Release.Name }}-{{ . }}
     server {{ $.Release.Name }}-{{ . }}:7080 backup max_fails=0; # node {{ $.Release.Name }}-{{ . }}
@@ -193,14 +194,14 @@ http {
   upstream sync {
     hash $http_authorization consistent;
     keepalive 256;
-    keepalive_timeout 1s;
+    keepalive_timeout {{ ternary 1 20 $hasFailover }}s;
     {{- range until (int .Values.replicas) }}
     server {{ $.Release.Name }}-{{ . }}:7090 max_fails=0; # node {{ $.Release.Name }}-{{ . }}
     {{- end }}
   }
   upstream api {
     keepalive 256;
-    keepalive_timeout 1s;
+    keepalive_timeout {{ ternary 1 20 $hasFailover }}s;
     {{- range until (int .Values.replicas) }}
     server {{ $.Release.Name }}-{{ . }}:7090; # node {{ $.Release.Name }}-{{ . }}
     server {{ $.Release.Name }}-{{ . }}:7090 backup max_fails=0; # node {{ $.Release.Name }}-{{ . }}
@@ -228,7 +229,7 @@ http {
     proxy_ssl_verify on;
     proxy_ssl_trusted_certificate ca.pem;
     proxy_ssl_name node.ringset.internal;
-    proxy_connect_timeout 2s;
+    proxy_connect_timeout {{ ternary 2 10 $hasFailover }}s;
     proxy_http_version 1.1;
     proxy_set_header Host $http_host;
     proxy_set_header X-Forwarded-For $remote_addr;
@@ -239,7 +240,7 @@ http {
     }
     location /v1/files/ {
       proxy_pass https://entry;
-      client_max_body_size 0;
+      send_timeout 60s;
       client_body_timeout 60s;
       client_body_buffer_size 512k;
       proxy_read_timeout 120s;
@@ -258,11 +259,15 @@ http {
       # A retry needs the body, which stays in memory.
       proxy_request_buffering on;
       client_max_body_size 32k;
+      # nginx would log each larger body as an error, before any limit applies.
+      error_log stderr crit;
       client_body_buffer_size 64k;
       limit_conn ringset_buffered {{ div (add 4 $connections) 5 }};
       recursive_error_pages on;
       error_page 502 504 = @ringset_any_server;
-      error_page 429 503 = @ringset_unavailable;
+      error_page 503 = @ringset_unavailable;
+      error_page 400 413 /ringset-refused;
+      error_page 429 = @ringset_limited;
     }
     # Only this upstream has the servers of drained zones, as its last resort.
     location @ringset_any_server {
