@@ -41,6 +41,7 @@ interface Calls {
   readonly by: 'key' | 'users'
   readonly callers: number
   readonly method: string
+  /** `%N` in a text becomes a new number in each call. */
   readonly request: object
 }
 
@@ -85,7 +86,9 @@ const attacks: Record<string, Calls | Flood[]> = {
   '100 devices: short messages': byDevices(32, (uid, n) => {
     const message = { clientMsgId: n, session: p2pSession(uid, 'evil-reader'), type: 0 }
     return frameOf(packet('SEND', { ...message, body: Buffer.from('a') }, ids(n)))
-  })
+  }),
+  // The erasures continue for long, so this attack is the last.
+  'key: erasures': byKey(16, 'erase-user', { uid: 'evil-gone-%N', exact: true })
 }
 
 /**
@@ -95,6 +98,8 @@ function startCalls({ ports, key, tokens }: Access, { by, callers, method, reque
   const agent = new Agent({ keepAlive: true })
   const body = Buffer.from(JSON.stringify(request))
   const statuses: Record<string, number> = {}
+  const isNumbered = body.includes('%N')
+  let calls = 0
   let isRunning = true
   const call = (secret: string): void => {
     const headers = { authorization: `Bearer ${secret}` }
@@ -105,7 +110,7 @@ function startCalls({ ports, key, tokens }: Access, { by, callers, method, reque
       response.on('error', () => {}).resume()
     })
     sent.on('error', () => {}).on('close', () => isRunning && call(secret))
-    sent.end(body)
+    sent.end(isNumbered ? `${body}`.replace('%N', `${++calls}`) : body)
   }
   for (let n = 0; n < callers; n++) call(by === 'key' ? key : tokens[uids[n]!]!)
   return () => {
@@ -139,7 +144,7 @@ async function prepare({ test, ports }: OneNode): Promise<Access> {
     await logic.group(group).create({ members: uids })
     await pMap(Array(count).keys(), () => logic.append({ uid, group, body }), { concurrency: 100 })
   }
-  const scopes = Object.keys(apiScopes).filter(scope => scope.startsWith('messages'))
+  const scopes = Object.keys(apiScopes).filter(scope => /^(messages|users)/.test(scope))
   const facts = { name: 'evil', tenant: 'evil', expiresAtMs: 0, callsPerSecond: 0, scopes }
   const { secret: key } = await new KeyOperator(test.cluster.control).create(facts)
   return { ports, key, tokens: Object.fromEntries(uids.map(uid => [uid, test.token(uid)])) }

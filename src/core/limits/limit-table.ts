@@ -101,8 +101,10 @@ export const limitTable = {
     'the conversations that a user begins',
     'limits.newConversationsPerHour'
   ),
-  // This is a quota, which `TenantQuota` applies. It has a line so that its refusals are reported.
-  tenantStorage: perHour('the stored data of a tenant', 'retention.quotas'),
+  tenantStorage: perHour(
+    'the writes of a tenant that has reached its storage quota',
+    'retention.quotas'
+  ),
   uploads: perSecond('the uploads of a user that are in progress', 1_000),
   contentParsing: perSecond('the time for parsing the files and pages of a user', 10_000),
   groupSearches: perMinute('the searches of a user for groups'),

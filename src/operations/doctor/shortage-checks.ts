@@ -42,6 +42,15 @@ export function limitChecks({ nodes }: Pick<ClusterSample, 'nodes'>): Finding[] 
       const actions = `${counted(refused, 'refusal')} and ${counted(delayed, 'delay')}`
       const whom =
         callers.length > 0 ? `, mostly of ${callers.map(one => visibleJson(one)).join(', ')}` : ''
+      if (limit === 'tenantStorage') {
+        const names = callers.map(one => visibleJson(one)).join(', ')
+        const text = `node ${id}: the storage quota of tenant ${names} has caused ${counted(refused, 'refusal')} recently`
+        return warn(
+          'rate-limits',
+          text,
+          `raise \`${setting}\`, or delete data with \`retention.tenants\``
+        )
+      }
       const source = setting === '' ? 'it has no setting' : `its setting is \`${setting}\``
       const text = `node ${id}: the limit \`${limit}\` on ${counts} has caused ${actions} recently${whom}; ${source}`
       if (refused === 0) return ok('rate-limits', text)

@@ -215,7 +215,12 @@ function configOf(node: Node): Partial<ClusterConfigInput> {
       failuresPerMinutePerUser: perMinute
     },
     api: { callsPerSecond: 1_000_000 },
-    limits: { sendBytesPerSecondPerUser: 0, readBytesPerSecondPerUser: 0, newGroupsPerHour: 0 },
+    limits: {
+      sendBytesPerSecondPerUser: 0,
+      readBytesPerSecondPerUser: 0,
+      workBytesPerSecondPerTenant: 0,
+      newGroupsPerHour: 0
+    },
     push: { delayMs: 0, pauseMs: 0 },
     events: { keepMs: 3_600_000 }
   }

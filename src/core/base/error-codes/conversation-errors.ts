@@ -70,7 +70,7 @@ export const conversationErrors = {
   STORAGE_QUOTA_EXCEEDED: refusal(
     445,
     'The stored messages or other data of the user, or of the tenant, have reached their quota.',
-    'Recall large messages or delete other data, or wait until old ones expire.'
+    'Recall large messages or delete other data, or wait until old ones expire. If the user is below the quota, the tenant is full: ask the operator to raise `retention.quotas`.'
   ),
   CONVERSATION_EMPTY: refusal(446, 'The conversation has no messages.', 'Send a message first.'),
   TOO_MANY_TIMERS: refusal(

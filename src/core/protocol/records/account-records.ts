@@ -119,6 +119,7 @@ export const accountRecords = {
   /** One record for each user. */
   account: collection({
     name: 'account',
+    atQuota: 'rationed',
     schema: account,
     access: { read: exporters, fields: ['name', 'role', 'provider', 'createdAtMs', 'factors'] },
     erasure: 'owner',

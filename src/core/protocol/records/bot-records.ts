@@ -81,7 +81,13 @@ export const webhooksPerGroup = 20
 /** The collections of bots, incoming webhooks and streamed messages. */
 export const botRecords = {
   /** The owner and the key are the uid of the bot. */
-  bot: collection({ name: 'local-bot', schema: bot, erasure: 'owner', export: 'secret' }),
+  bot: collection({
+    name: 'local-bot',
+    atQuota: 'rationed',
+    schema: bot,
+    erasure: 'owner',
+    export: 'secret'
+  }),
   commands: collection({
     name: 'bot-commands',
     schema: z.array(botCommand).readonly(),

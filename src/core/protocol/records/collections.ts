@@ -1,7 +1,13 @@
 import { accountRecords } from './account-records.ts'
 import { botRecords } from './bot-records.ts'
 import { callRecords } from './call-records.ts'
-import { type Declaration, encodeValue, noQuota, recordFields } from './declaration.ts'
+import {
+  type AtQuota,
+  type Declaration,
+  encodeValue,
+  noQuota,
+  recordFields
+} from './declaration.ts'
 import { mqttRecords, pushRecords } from './device-records.ts'
 import { directoryRecords } from './directory-records.ts'
 import { fileRecords } from './file-records.ts'
@@ -37,8 +43,8 @@ const byName = new Map(collections.map(collection => [collection.name, collectio
 const collectionOf = (key: string): Declaration<unknown> | undefined =>
   byName.get(/^[su]\/([^/]+)\//.exec(key)?.[1] ?? '')
 
-/** See `Declaration.isContent`. */
-export const isContentKey = (key: string): boolean => collectionOf(key)?.isContent === true
+/** See `Declaration.atQuota`. */
+export const atQuotaOf = (key: string): AtQuota | undefined => collectionOf(key)?.atQuota
 
 /** The most records that an owner may have in the collection of this key; 0 for any number. */
 export const quotaOf = (key: string): number => collectionOf(key)?.quota ?? noQuota

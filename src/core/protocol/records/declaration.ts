@@ -21,6 +21,12 @@ export interface CollectionFormat<T> {
 /** The records of the exported user in one collection, ascending by key. */
 export type ExportedRecords<T> = readonly { readonly key: string; readonly value: T }[]
 
+/**
+ * What happens to a write of a tenant that is at its storage quota. Content is `refused`. What its
+ * administration needs, such as a new profile or a change of roles, is `rationed` to a low rate.
+ */
+export type AtQuota = 'refused' | 'rationed'
+
 /** All rules of a collection: see docs/internals/records.md. */
 export interface Declaration<T> extends CollectionFormat<T> {
   /**
@@ -36,10 +42,10 @@ export interface Declaration<T> extends CollectionFormat<T> {
    */
   readonly quota?: number
   /**
-   * New records are refused while the owner's tenant is at its storage quota. Never set it for
-   * records that a sign-in, a revocation or a deletion needs.
+   * What happens to a new record while the owner's tenant is at its storage quota. Omit it for
+   * records that each sign-in, a revocation or a deletion needs.
    */
-  readonly isContent?: boolean
+  readonly atQuota?: AtQuota
   /** Who may use it besides the nodes, by the role in the certificate. By default, no one. */
   readonly access?: {
     readonly read: readonly string[]

@@ -43,6 +43,7 @@ const access = { read: exporters, write: ['admin'] }
 /** A picture in Base64, divided into texts with the keys 0, 1, 2 … */
 const picture = collection({
   name: 'profile-picture',
+  atQuota: 'rationed',
   schema: z.string(),
   access,
   erasure: 'owner',
@@ -54,6 +55,7 @@ export const directoryRecords = {
   /** One record for each user. Routers check that it exists. */
   profile: collection({
     name: 'profile',
+    atQuota: 'rationed',
     schema: profileSchema,
     access,
     erasure: 'owner',

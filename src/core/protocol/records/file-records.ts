@@ -72,7 +72,7 @@ export const fileRecords = {
     name: 'own-file',
     // Each file counts for the quota of bytes.
     quota: noQuota,
-    isContent: true,
+    atQuota: 'refused',
     schema: ownFile,
     erasure: 'owner',
     export: 'derived'

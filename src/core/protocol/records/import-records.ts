@@ -20,6 +20,7 @@ export type ImportedConversation = z.infer<typeof importedConversation>
 export const importRecords = {
   /** The uid for an id of the source. It outlives an erasure, which an import must not undo. */
   user: collection({
+    atQuota: 'rationed',
     ...kept,
     name: 'import-user',
     schema: z.object({ uid: z.string(), isComplete: z.boolean() })

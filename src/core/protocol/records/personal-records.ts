@@ -24,7 +24,7 @@ export const personalRecords = {
   saved: collection({
     name: 'saved-message',
     quota: savedMessagesMax,
-    isContent: true,
+    atQuota: 'refused',
     schema: savedMessage,
     access: { read: exporters },
     erasure: 'owner',

@@ -67,6 +67,7 @@ export function joinParts(type: number, parts: readonly string[]): Encoded {
 const part = collection({
   name: 'scheduled-part',
   quota: scheduleLimits.parts,
+  atQuota: 'refused',
   schema: z.string(),
   access: { read: exporters },
   erasure: 'owner',
@@ -79,7 +80,7 @@ export const scheduleRecords = {
   item: collection({
     name: 'scheduled',
     quota: scheduleLimits.items,
-    isContent: true,
+    atQuota: 'refused',
     schema: item,
     hasTasks: true,
     access: { read: exporters },

@@ -28,6 +28,7 @@ export const teamRecords = {
   /** By id. It expires with the link. */
   link: collection({
     name: 'local-team-link',
+    atQuota: 'rationed',
     schema: teamLink,
     erasure: 'kept',
     export: 'secret'

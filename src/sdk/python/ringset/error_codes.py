@@ -91,7 +91,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "ADD_REFUSED": (339, False, False, "The privacy settings of a user do not allow the caller to add that user to groups.", "Retry the change without that user, and send the user an invitation."),
     "TOO_MANY_NEW_CONVERSATIONS": (340, False, False, "The user has begun too many conversations in the last hour.", "Try again later. Operators set `limits.newConversationsPerHour`; back ends have no limit."),
     "TOO_MANY_NEW_GROUPS": (341, False, False, "The user has created too many groups in the last hour.", "Try again later. Operators set `limits.newGroupsPerHour`; back ends have no limit."),
-    "STORAGE_QUOTA_EXCEEDED": (445, False, False, "The stored messages or other data of the user, or of the tenant, have reached their quota.", "Recall large messages or delete other data, or wait until old ones expire."),
+    "STORAGE_QUOTA_EXCEEDED": (445, False, False, "The stored messages or other data of the user, or of the tenant, have reached their quota.", "Recall large messages or delete other data, or wait until old ones expire. If the user is below the quota, the tenant is full: ask the operator to raise `retention.quotas`."),
     "CONVERSATION_EMPTY": (446, False, False, "The conversation has no messages.", "Send a message first."),
     "TOO_MANY_TIMERS": (620, False, False, "Messages of the conversation wait for 64 different timers.", "Wait until earlier messages have disappeared. The timer can always be turned off."),
     "ARCHIVE_UNAVAILABLE": (447, False, False, "These messages are in the archive, which does not answer.", "Try again later. Newer messages can still be read."),

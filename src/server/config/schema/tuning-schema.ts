@@ -63,7 +63,7 @@ export const limits = z.strictObject({
     isSettable: true
   }),
   workBytesPerSecondPerTenant: bytes({
-    range: { initial: mib, min: 0, max: 1024 * mib },
+    range: { initial: 4 * mib, min: 0, max: 1024 * mib },
     about:
       'Rate limit: work per second that each process guarantees to the users and API keys of one tenant together, and to each key without a tenant. They can use more as long as that does not delay other callers. 0 turns the limit off.',
     tradeOff:

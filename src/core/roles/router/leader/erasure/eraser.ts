@@ -1,4 +1,5 @@
 import { restMs } from '#base/collections/tick-list.ts'
+import { noTenant } from '#limits/tenant-work.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { p2pSession, parseSession, peerOf } from '#protocol/session.ts'
 import { isProduction } from '#protocol/table/lineage.ts'
@@ -41,6 +42,10 @@ const allRunsMax = 256
 const retryMs = 200
 const slotsPerTick = 64
 const checkedSessions = 500
+/** The work that a tenant pays for one step, which may scan the rooms of many slots. */
+const stepWorkBytes = 64 * 1024
+/** Its erasures may use this share of a tenant's rate of work. */
+const tenantShare = 0.5
 
 /**
  * Carries out the erasures of the users of this set (ADR 112). Each step is retried until it
@@ -57,6 +62,8 @@ export class Eraser {
   readonly #urgent = new Set<number>()
   /** Slot → the ownership epoch in which it was found without any erasure. */
   readonly #quietEpochs = new Map<number, number>()
+  /** Tenant → the earliest time for the next step of one of its erasures. */
+  readonly #nextStepsMs = new Map<string, number>()
   /** A text that changes when a slot arrives, so that the slots are examined again. */
   #ownershipKey = ''
 
@@ -162,6 +169,8 @@ export class Eraser {
       this.examine(slot)
       return
     }
+    run.dueAtMs = env.nowMs()
+    if (!this.#tryChargeTenant(uid)) return
     run.dueAtMs = Number.POSITIVE_INFINITY
     run.step(outcome => {
       if (this.#runs.get(uid) !== run) return
@@ -172,6 +181,22 @@ export class Eraser {
         env.flushIn(0)
       }
     })
+  }
+
+  /**
+   * Charges a step to the user's tenant, or returns false if the step must wait. The steps run
+   * after their call has ended, so its limits do not slow them. They do not wait in the tenant's
+   * queue, because an erasure must finish however busy its tenant is.
+   */
+  #tryChargeTenant(uid: string): boolean {
+    const { env } = this.#parts
+    const tenant = env.tenantWork?.tenantOf(uid) ?? noTenant
+    if (tenant === noTenant) return true
+    if (env.nowMs() < (this.#nextStepsMs.get(tenant) ?? 0)) return false
+    env.tenantWork!.charge(tenant, stepWorkBytes)
+    const rate = tenantShare * env.tenantWork!.rate
+    if (rate > 0) this.#nextStepsMs.set(tenant, env.nowMs() + (1_000 * stepWorkBytes) / rate)
+    return true
   }
 
   *#erase(user: UserRef, { beginsAtMs, position: first }: Erasure): Steps {

@@ -46,7 +46,9 @@ export class ChangeBudget {
     if (freeActions.has(change.action) || !this.#limits.retention.quotas?.length) return undefined
     if (this.#isRetry(uid, session, id)) return undefined
     const { slot } = sessionRowOf(this.#parts, session)
-    const isExceeded = this.#tenantQuota.isExceeded(slot, workOfValue(change, 0))
+    // Moderation must go on, and the deactivation of an owner gives the group to another member.
+    const atQuota = ['role', 'mute', 'update'].includes(change.action) ? 'rationed' : 'refused'
+    const isExceeded = this.#tenantQuota.isExceeded(slot, workOfValue(change, 0), atQuota)
     return isExceeded ? 'STORAGE_QUOTA_EXCEEDED' : undefined
   }
 

@@ -9,7 +9,7 @@ import {
   recordLimits,
   type StoredRecord
 } from '#protocol/packets/record-kinds.ts'
-import { isContentKey, quotaOf } from '#protocol/records/collections.ts'
+import { atQuotaOf, quotaOf } from '#protocol/records/collections.ts'
 import { keyIn } from '#protocol/records/declaration.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
 import { scheduleRecords } from '#protocol/records/schedule-records.ts'
@@ -119,13 +119,7 @@ export class RecordRequests {
       (adds ? admission.room() : undefined)
     if (refusal !== undefined) return refusal
     const write = { slot, slotEpoch, ...payload }
-    const addsContent = changes.some(
-      ({ key, content }) =>
-        content && isContentKey(key) && !parts.machine.records.get(parts.rows, write, key)
-    )
-    if (addsContent && this.#tenantQuota.isExceeded(slot, workOfValue(changes, 0))) {
-      return 'STORAGE_QUOTA_EXCEEDED'
-    }
+    if (this.#exceedsTenantQuota(write)) return 'STORAGE_QUOTA_EXCEEDED'
     const quotas = changes.map(({ key, content }) => (content ? quotaOf(key) : 0))
     const isCounted =
       quotas.some(Boolean) && hasLevel(parts.env.table().table, featureLevels.recordQuotas)
@@ -139,6 +133,23 @@ export class RecordRequests {
       answer => replies.ok(from, request, 'RECORDS_WRITE_OK', answer)
     )
     return undefined
+  }
+
+  /** Only new records are limited, so a retry passes. A new file counts with its declared size. */
+  #exceedsTenantQuota(write: Write['payload'] & { readonly slot: number }): boolean {
+    const { parts, limits } = this.#ports
+    if (!limits.retention.quotas?.length) return false
+    const stored = (key: string) => parts.machine.records.get(parts.rows, write, key)
+    const added = write.changes.filter(
+      ({ key, content }) => content && atQuotaOf(key) && !stored(key)
+    )
+    if (added.length === 0) return false
+    const usageKey = keyIn(fileRecords.usage)
+    const usage = write.changes.find(({ key }) => key === usageKey)?.content
+    const fileBytes = usage ? Number(usage.value) - Number(stored(usageKey)?.value ?? 0) : 0
+    const sizeBytes = workOfValue(write.changes) + Math.max(fileBytes, 0)
+    const isRefused = added.some(({ key }) => atQuotaOf(key) === 'refused')
+    return this.#tenantQuota.isExceeded(write.slot, sizeBytes, isRefused ? 'refused' : 'rationed')
   }
 
   /**

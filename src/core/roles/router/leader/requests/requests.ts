@@ -436,7 +436,8 @@ export class Requests {
     if (
       isUser &&
       needsQuota(this.#with.parts, payload, policy) &&
-      (this.#with.storage.isExceeded(uid, 0) || this.#with.tenantQuota.isExceeded(slot, 0))
+      (this.#with.storage.isExceeded(uid, 0) ||
+        this.#with.tenantQuota.isExceeded(slot, 0, 'rationed'))
     ) {
       throw new RingsetError('STORAGE_QUOTA_EXCEEDED')
     }

@@ -4,6 +4,7 @@ import { UserWorld } from '@ringset/test/support/user-world.ts'
 import { expect, it } from 'vitest'
 import { accountRecords } from '#protocol/records/account-records.ts'
 import { keyIn } from '#protocol/records/declaration.ts'
+import { directoryRecords } from '#protocol/records/directory-records.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
 import { groupSession, p2pSession } from '#protocol/session.ts'
 import { compileTable } from '#protocol/table/compile-table.ts'
@@ -53,6 +54,7 @@ it('adds up all sets, and refuses users and back ends, but no retry, recall or o
   expect([settledNote(ann), settledNote(bob), note('other')]).toEqual([full, full, 'OK'])
   expect(world.send(ann, group, 'a')).toBe(full)
   expect(world.changeGroup(ann, group, { action: 'add', uids: ['acme-x'] })).toBe(full)
+  expect(world.changeGroup(ann, group, { action: 'role', role: 'admin', uids: [bob] })).toBe('OK')
   expect(world.changeGroup(ann, group, { action: 'remove', uids: [bob] })).toBe('OK')
   expect(world.call('APPEND', first).duplicate).toBe(true)
   expect(world.send(ann, first.session, '', 'recall', 1)).toBeTypeOf('number')
@@ -73,22 +75,47 @@ it('counts a message once, also in a copy and after a slot move, until it expire
   expect(usedBytes('s1')).toBeLessThan(500)
 })
 
-it('counts files and records, and then refuses new files, but not sign-ins', () => {
-  const { world, ann, settledNote } = setUp()
+it('refuses a file that does not fit, rations new profiles, and never refuses a sign-in', () => {
+  const { world, ann } = setUp()
   let id = 0
-  const write = (key: string, json: string) => {
-    const content = { value: Buffer.from(json), dueAtMs: 0, isTask: false }
-    const request = { owner: ann, id: ++id, changes: [{ key, version: undefined, content }] }
+  const write = (records: Record<string, string>) => {
+    const changes = Object.entries(records).map(([key, json]) => {
+      return {
+        key,
+        version: undefined,
+        content: { value: Buffer.from(json), dueAtMs: 0, isTask: false }
+      }
+    })
+    const request = { owner: ann, id: ++id, changes }
     return codeOf(
       world.ask(world.leaderOf(ann), 'RECORDS_WRITE', request, world.routedBy(ann), 'control/n1')
     )
   }
-  expect(write(keyIn(fileRecords.usage), '7000')).toBe('OK')
-  expect(settledNote(ann)).toBe('OK')
-  expect(write(`${keyIn(fileRecords.own)}1`, `"${half.slice(2_000)}"`)).toBe('OK')
-  expect(settledNote(ann)).toBe(full)
-  expect(write(`${keyIn(fileRecords.own)}2`, '{}')).toBe(full)
-  expect(write(`${keyIn(accountRecords.signIn)}1`, '{}')).toBe('OK')
+  const upload = (sumBytes: number) =>
+    write({ [keyIn(fileRecords.own) + id]: '{}', [keyIn(fileRecords.usage)]: `${sumBytes}` })
+  expect([upload(20_000), upload(6_000), upload(12_000)]).toEqual([full, 'OK', full])
+  world.pass(1_100)
+  expect(upload(12_000)).toBe(full)
+  const part = `"${half.slice(2_000)}"`
+  const pictures = Array.from({ length: 400 }, () =>
+    write({ [keyIn(directoryRecords.picture) + id]: part })
+  )
+  expect([pictures[200], pictures.at(-1)]).toEqual(['OK', full])
+  expect(write({ [keyIn(accountRecords.signIn) + id]: '{}' })).toBe('OK')
+})
+
+it('counts the ban lists of rooms', () => {
+  const { world, ann, settledNote } = setUp()
+  const room = 'acme-lobby'
+  const uids = Array.from({ length: 200 }, (_, n) => `acme-${n}`.padEnd(60, 'x'))
+  const change = (nonce: number, ban: string[], unban: string[]) => {
+    const request = { room, nonce, ban, unban, keep: undefined, readOnly: undefined }
+    return codeOf(
+      world.ask(world.leaderOf(room), 'ROOM_CHANGE', request, world.routedBy(room), 'client/b')
+    )
+  }
+  expect([change(1, uids, []), settledNote(ann)]).toEqual(['OK', full])
+  expect([change(2, [], uids), settledNote(ann)]).toEqual(['OK', 'OK'])
 })
 
 it('stores no count, which an older node could not read, before its feature level', () => {

@@ -1,7 +1,9 @@
 import { getOrInsert } from '#base/collections/lookup.ts'
 import { RingsetError } from '#base/errors.ts'
+import { Limiter } from '#limits/limiter.ts'
 import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
+import type { AtQuota } from '#protocol/records/declaration.ts'
 import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { Tenant } from '#protocol/table/table.ts'
 import { tenantOfSlot } from '#protocol/table/tenants/placements.ts'
@@ -11,6 +13,8 @@ import type { SharedPorts } from '../shared-ports.ts'
 
 /** While a tenant writes, its usage is added up again after this time. */
 const refreshMs = 1_000
+/** What a tenant may still write for its administration, in each set, when it is at its quota. */
+const rationBytesPerHour = 1024 * 1024
 
 /** What this leader knows about the usage of one tenant. */
 interface Estimate {
@@ -30,10 +34,12 @@ export class TenantQuota {
   readonly #ports: SharedPorts
   /** By the prefix of the tenant. */
   readonly #estimates = new Map<string, Estimate>()
+  readonly #rations: Limiter
   #isStarting = false
 
   constructor(ports: SharedPorts) {
     this.#ports = ports
+    this.#rations = new Limiter('tenantStorage', ports.parts.env, rationBytesPerHour)
   }
 
   onLeadership(): void {
@@ -57,8 +63,8 @@ export class TenantQuota {
     return refreshMs
   }
 
-  /** Whether the tenant of a slot has reached its quota. Otherwise counts a write of this size. */
-  isExceeded(slot: number, bodyBytes: number): boolean {
+  /** Whether the quota of a slot's tenant refuses a write of this size. Otherwise counts it. */
+  isExceeded(slot: number, bodyBytes: number, atQuota: AtQuota = 'refused'): boolean {
     const { quotas } = this.#ports.limits.retention
     if (quotas === undefined || quotas.length === 0) return false
     const { env, machine, rows } = this.#ports.parts
@@ -68,10 +74,15 @@ export class TenantQuota {
     const estimate = this.#estimateOf(tenant)
     let usedBytes = estimate.ownBytes
     for (const sizeBytes of estimate.otherBytes.values()) usedBytes += sizeBytes
-    const isExceeded = usedBytes >= quota.storedBytes
-    if (isExceeded) env.metrics.limited('tenantStorage', tenant.id, 'refused')
-    else estimate.ownBytes += bodyBytes + storedOverheadBytes
-    return isExceeded
+    const writtenBytes = bodyBytes + storedOverheadBytes
+    if (usedBytes + writtenBytes <= quota.storedBytes) {
+      estimate.ownBytes += writtenBytes
+      return false
+    }
+    const ration = this.#rations.of(tenant.id)
+    if (atQuota === 'rationed') return ration.tryTake(writtenBytes) > 0
+    ration.report('refused')
+    return true
   }
 
   /** Answers TENANT_STORAGE. Throws FORBIDDEN. */

@@ -9,6 +9,7 @@ import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RoomMessage, RoomSettings } from '#protocol/packets/room-kinds.ts'
 import { checkRoom, checkRoomMessage, leastCostBytes } from '#protocol/room.ts'
 import { checkUid } from '#protocol/session.ts'
+import { workOfValue } from '#protocol/work/work.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { type Published, senderRefusal } from '../../state/rooms/room-commands.ts'
 import type { TenantQuota } from '../retention/tenant-quota.ts'
@@ -174,6 +175,10 @@ export class RoomHome {
   #change(from: EndpointId, request: Packet<'ROOM_CHANGE'>): void {
     const { slot, slotEpoch, payload } = request
     for (const uid of payload.ban) checkUid(uid)
+    const mayGrow = payload.ban.length > 0 || payload.keep || payload.readOnly
+    if (mayGrow && this.#tenantQuota.isExceeded(slot, workOfValue(payload, 0), 'rationed')) {
+      throw new RingsetError('STORAGE_QUOTA_EXCEEDED')
+    }
     const command = { slot, slotEpoch, ...payload }
     const write = (writer: ByteWriter): void => writeCommand(writer, 'roomChange', command)
     this.#ports.proposer.propose<RoomSettings>(from, request, write, settings => {

@@ -176,8 +176,10 @@ export class Rooms {
   configure(rows: RowReader, slot: number, room: string, settings: RoomSettings): RoomSettings {
     const { keep, readOnly, banned } = settings
     const row = this.#settings.ofSlot(rows, slot, room)
+    const beforeBytes = sizeOfSettings(row.settings)
     row.settings = keep > 0 || readOnly || banned.length > 0 ? settings : defaultSettings
     this.#settings.touch(row)
+    this.#tenantBytes.change(rows, slot, sizeOfSettings(row.settings) - beforeBytes)
     this.#trim(rows, slot, room, keep)
     return row.settings
   }
@@ -256,4 +258,9 @@ export class Rooms {
 function hashOf({ room, uid, nonce }: RoomRequest): number {
   const salt = hashValue(extendHash(emptyHash, `${room}\n${uid}`))
   return nonce - (nonce % 2 ** 32) + ((nonce ^ salt) >>> 0)
+}
+
+/** The approximate size of the row with these settings; the default ones have no row. */
+function sizeOfSettings({ id, banned }: RoomSettings): number {
+  return id === 0 ? 0 : banned.reduce((sum, uid) => sum + uid.length, storedOverheadBytes)
 }
