@@ -18,7 +18,7 @@ import type { SessionRoute } from '../session-routes.ts'
 export const messageOverheadBytes = 160
 
 /** Messages that one step of a long page reads. */
-const stepMessages = 128
+const stepMessages = 32
 
 /**
  * A page of messages. `bytes` is its size, or the work on its rows if that is more. `whole` says
