@@ -20,7 +20,6 @@ const plan: RecoveryPlan = {
   set: 's2',
   lost: false,
   awaited: [],
-  readsCopies: true,
   avoided: [],
   survivor,
   others: [silent(1), silent(2)],
@@ -189,10 +188,4 @@ describe('ringset set recover', () => {
     expect(text).toContain('- All data of the set: no reachable replica holds any.')
     expect(text).not.toContain('quarantine')
   })
-})
-
-it('the plan does not promise the copies of other sets during a held upgrade', () => {
-  const text = recoveryLines({ ...plan, readsCopies: false, awaited: ['s3'] }, []).join('\n')
-  expect(text).toContain('may be lost even if another set has a copy')
-  expect(text).not.toContain('Its copies are read too')
 })

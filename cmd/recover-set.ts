@@ -1,5 +1,4 @@
 import { counted, RingsetError } from '@ringset/core/base'
-import { featureLevels } from '@ringset/core/protocol/table'
 import {
   isBeyond,
   type LogEnd,
@@ -83,7 +82,7 @@ export function recoveryLines(plan: RecoveryPlan, nodes: readonly string[]): str
     ...tableLines(['replica', 'node', 'log', ''], rows),
     '',
     `${moves.length} slots move to other sets, which read them from ${placeText(survivor)}: ${targetsText(moves)}`,
-    ...(plan.readsCopies ? awaited : []).map(
+    ...awaited.map(
       id =>
         `Set ${id} has no leader. Its copies are read too: the slots wait unless one of its replicas runs.`
     ),
@@ -136,9 +135,7 @@ function lossTexts(plan: RecoveryPlan): string[] {
     ...(fence ? countedLoss(fence, missingSlots.length > 0) : []),
     undoneRemovals,
     'Scheduled messages of its users are not sent until their authors confirm them.',
-    plan.readsCopies
-      ? `Acknowledged messages that neither replica ${survivor.replica} nor another set has are lost. Their senders do not send them again.`
-      : `Acknowledged messages that replica ${survivor.replica} lacks may be lost even if another set has a copy, because the feature level is below ${featureLevels.fencing}. Their senders do not send them again.`,
+    `Acknowledged messages that neither replica ${survivor.replica} nor another set has are lost. Their senders do not send them again.`,
     'Senders retry unacknowledged messages. These may appear twice.',
     'The message numbers of conversations, and other sequence numbers, have a gap.'
   ]

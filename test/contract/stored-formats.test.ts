@@ -14,7 +14,7 @@ import type { StateMachine } from '@ringset/core/raft'
 import { encodeEra, eraKey, RouterMachine } from '@ringset/core/roles/router/state'
 import { describe, expect, it } from 'vitest'
 import { added, list, struct, uint, variant } from '../../src/core/base/fields.ts'
-import { oldestLevel } from '../../src/core/protocol/table/feature-level.ts'
+import { tableLevels } from '../../src/core/protocol/table/feature-level.ts'
 import {
   type ArbiterCommand,
   commandTypes,
@@ -648,7 +648,7 @@ const ofSecondSet = [...Array(slotCount).keys()]
   .slice(0, 2)
 const inFirstSet = { sets: ['s1'], isExclusive: false }
 const arbiterScript: readonly ArbiterCommand[] = [
-  { type: 'bootstrap', table: encodeTable({ ...table.table!, level: oldestLevel }) },
+  { type: 'bootstrap', table: encodeTable({ ...table.table!, level: tableLevels['1.1.0'] }) },
   { type: 'announce', process: { ...gateway, bootId: 11 } },
   { type: 'announce', process: { ...gateway, bootId: 12 } },
   { type: 'down', endpoint: 'transfer/t1', bootId: 12 },
@@ -666,7 +666,7 @@ const arbiterScript: readonly ArbiterCommand[] = [
   },
   { type: 'order', order: { type: 'ungrey', version: '2.0.0' } },
   { type: 'set', change: { step: 'lose', ...newSet, setId: 's2', routers } },
-  { type: 'level', level: oldestLevel },
+  { type: 'level', level: tableLevels['1.1.0'] },
   {
     type: 'settings',
     revision: { version: 1, values: [{ name: 'a.b', json: '2' }], atMs: 77, comment: 'why' }
@@ -678,7 +678,7 @@ const arbiterScript: readonly ArbiterCommand[] = [
   },
   {
     type: 'recover',
-    table: encodeTable({ ...table.table!, level: oldestLevel }),
+    table: encodeTable({ ...table.table!, level: tableLevels['1.1.0'] }),
     arbiters: [{ replicaId: 4, ...node }]
   },
   {

@@ -23,10 +23,10 @@ const newMachine = () =>
     unregistered: ignore
   })
 
-/** Calls `onUse` for each command with a feature level that is applied, until the disposal. */
-function watchLaterCommands(onUse: (name: string) => void) {
-  const later = Object.entries<Handler>(commands).filter(([, { level }]) => level !== undefined)
-  const restorers = later.map(([name, handler]) => {
+/** Calls `onUse` for each command that is applied, until the disposal. */
+function watchCommands(onUse: (name: string) => void) {
+  const all = Object.entries<Handler>(commands)
+  const restorers = all.map(([name, handler]) => {
     const { execute } = handler
     handler.execute = (...given) => {
       onUse(name)
@@ -35,7 +35,7 @@ function watchLaterCommands(onUse: (name: string) => void) {
     return () => Object.assign(handler, { execute })
   })
   return {
-    names: later.map(([name]) => name),
+    names: all.map(([name]) => name),
     [Symbol.dispose]() {
       for (const restore of restorers) restore()
     }
@@ -48,12 +48,12 @@ export const rowKinds = (): string[] => [...newMachine().catalog.names()]
 /**
  * Replays the logs of a stopped cluster of `releaseConfig`. Rejects if a record does not match its
  * schema.
- * @returns the kinds of rows, the collections and the commands with a level that the logs lack.
+ * @returns the kinds of rows, the collections and the commands that the logs lack.
  */
 export async function replayLogs(directory: string): Promise<string[]> {
-  using later = watchLaterCommands(name => missing.delete(`command ${name}`))
+  using watched = watchCommands(name => missing.delete(`command ${name}`))
   const missing: Set<string> = new Set([
-    ...later.names.map(name => `command ${name}`),
+    ...watched.names.map(name => `command ${name}`),
     ...rowKinds(),
     ...collections.map(({ name }) => `record ${name}`)
   ])

@@ -1,7 +1,7 @@
 import { Prng } from '@ringset/core/base'
 import { sketchError } from '@ringset/core/protocol'
-import { compileTable } from '@ringset/core/protocol/table'
-import { beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { BranchStart } from '../../src/core/roles/router/leader/sync/branch-start.ts'
 import { statisticsMethods } from '../../src/server/services/api/methods/statistics-methods.ts'
 import { FileQuota } from '../../src/server/services/features/files/file-quota.ts'
 import { dateOf } from '../../src/server/services/features/statistics/day-records.ts'
@@ -281,10 +281,13 @@ describe('the statistics', () => {
     return (await world.read(tenant ? { tenant: { id: tenant } } : {})).days.at(-1)
   }
 
-  function worldAtLevel(level: number) {
-    const world = new StatisticsWorld(compileTable({ ...twoSetTable().table!, level }))
+  /** Like a log from before version 2.2.0, its sets have no witnessed branch until `finalize`. */
+  function worldBeforeCounting() {
+    const held = vi.spyOn(BranchStart.prototype, 'tick').mockReturnValue(0)
+    onTestFinished(() => held.mockRestore())
+    const world = new StatisticsWorld(twoSetTable())
     const finalize = (): void => {
-      world.routers.adopt(compileTable({ ...world.routers.view.table!, epoch: 2, level: 7 }))
+      held.mockRestore()
       world.routers.pass(200)
     }
     return { world, finalize }
@@ -311,19 +314,19 @@ describe('the statistics', () => {
     expect(await savedAt(world, 0, 1)).toMatchObject({ dailyActiveUsers: 1 })
   })
 
-  it('begin with the feature level, and existing users are not new', async () => {
-    const { world, finalize } = worldAtLevel(6)
+  it('begin with the first witnessed branch, and existing users are not new', async () => {
+    const { world, finalize } = worldBeforeCounting()
     world.send(ann)
-    expect(await savedAt(world, 0, 1)).toBeUndefined()
+    world.routers.pass(60_000)
     const { rows } = world.routers.leader('s1').disk
-    expect([...rows.keys()].filter(key => /daily-counts|local-day/.test(key))).toEqual([])
+    expect([...rows.keys()].filter(key => key.includes('daily-counts'))).toEqual([])
     finalize()
     for (const uid of [ann, bob]) world.send(uid)
     expect(await savedAt(world, 0, 2)).toMatchObject({ messages: 2, newUsers: 1 })
   })
 
   it('count each file once: from before the upgrade, and through moves and a split', async () => {
-    const { world, finalize } = worldAtLevel(6)
+    const { world, finalize } = worldBeforeCounting()
     const quota = new FileQuota(world.records)
     const upload = (uid: string, sizeBytes: number) =>
       quota.charge(`${sizeBytes}`, { uid, session: 'group/a', sizeBytes }, 0)

@@ -3,7 +3,7 @@
  * command line follow from this file: see "A setting of groups" in docs/internals/extending.md.
  */
 
-import { featureLevels, oldestLevel } from './table/feature-level.ts'
+import { oldestLevel } from './table/feature-level.ts'
 
 export interface GroupSettings {
   /** At most 128 bytes. Empty by default: show the name then. */
@@ -63,15 +63,15 @@ export const slowModeSeconds: Readonly<Record<GroupSettings['slowMode'], number>
   '1h': 3_600
 }
 
-/** What the SDK does not need: the line in `--help`, and the level of a choice that 1.1.0 lacks. */
+/** What the SDK does not need: the line in `--help`, and the level of a choice that 2.2.0 lacks. */
 export const groupChoiceFacts: Record<GroupChoice, { level?: number; help: string }> = {
   joining: { help: 'joins without invitation' },
   history: { help: 'what new members may read' },
-  reading: { level: featureLevels.reading, help: 'who may read an open group without joining' },
+  reading: { help: 'who may read an open group without joining' },
   posting: { help: 'who may write' },
   adding: { help: 'who may add users' },
   alerting: { help: 'who may mention all' },
-  slowMode: { level: featureLevels.slowMode, help: 'time between two messages of a member' },
+  slowMode: { help: 'time between two messages of a member' },
   status: { help: 'archived: read-only' }
 }
 

@@ -238,7 +238,7 @@ export {
   readUid,
   tokenLayout
 } from './token-claim.ts'
-export { batchLimits, batchShare, inBatches } from './work/batch-sizes.ts'
+export { batchLimits, batchShare } from './work/batch-sizes.ts'
 export { afterEffect, noteEffect } from './work/effects.ts'
 export { EmptySlots } from './work/empty-slots.ts'
 export { admitJson, checkShape, type ShapeLimits } from './work/json-shape.ts'

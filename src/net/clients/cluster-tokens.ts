@@ -1,5 +1,5 @@
 import type { Clock, ErrorCode } from '@ringset/core/base'
-import { familyOf, featureLevels, hasLevel, type TableView } from '@ringset/core/protocol/table'
+import { familyOf, type TableView } from '@ringset/core/protocol/table'
 import { createToken, type VerifiedToken, verifyToken } from './token.ts'
 
 /** What a node needs to issue and verify the tokens of its cluster. */
@@ -28,8 +28,7 @@ interface NewToken {
 export function signToken(cluster: TokenCluster, token: NewToken): string {
   const { uid, expiresAtMs, issuedAtMs, origin } = token
   const { table } = cluster.table()
-  const isNamed = table?.origin !== undefined && hasLevel(table, featureLevels.clusterTokens)
-  const clusterId = isNamed ? table.clusterId : undefined
+  const clusterId = table?.origin === undefined ? undefined : table.clusterId
   return createToken(cluster.tokenKeys.value[0]!, uid, expiresAtMs, issuedAtMs, origin, clusterId)
 }
 

@@ -62,7 +62,7 @@ export class GreyOperator {
 
   /**
    * Stores the stable versions of handlers, and removes those whose version is empty. Returns when
-   * the nodes that respond have them. Throws FEATURE_DISABLED before the upgrade is finalized.
+   * the nodes that respond have them.
    */
   async setStable(all: readonly StableVersion[]): Promise<void> {
     for (let at = 0; at < all.length; at += stableChangesMax) {

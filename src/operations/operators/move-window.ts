@@ -8,11 +8,6 @@ interface WindowLimits {
   readonly atOnce?: number | undefined
   readonly batchesAtOnce?: number | undefined
   readonly perSecond?: number | undefined
-  /**
-   * Whether slots move in batches. False below `featureLevels.batches`: each slot is a batch, and
-   * the table limits the moves.
-   */
-  readonly hasBatches: boolean
 }
 
 /** Decides which moves of a plan begin next. */
@@ -39,8 +34,8 @@ export class MoveWindow {
   }
 
   #room(underWay: readonly PlannedMove[]): number {
-    const { atOnce, batchesAtOnce = tableLimits.moves, hasBatches } = this.#limits
-    if (atOnce !== undefined || !hasBatches) return (atOnce ?? batchesAtOnce) - underWay.length
+    const { atOnce, batchesAtOnce = tableLimits.moves } = this.#limits
+    if (atOnce !== undefined) return atOnce - underWay.length
     let batches = batchesOf(underWay)
     // Each beginning is an epoch, and only slots that begin together can share a batch.
     if (batches > batchesAtOnce / 2) return 0

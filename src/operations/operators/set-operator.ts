@@ -1,8 +1,6 @@
 import { ignoring, RingsetError } from '@ringset/core/base'
 import { waitUntil } from '@ringset/core/base/wait.ts'
 import {
-  featureLevels,
-  hasLevel,
   ownersOf,
   pinName,
   placementText,
@@ -173,8 +171,7 @@ export class SetOperator {
     const facts = { set: id, lost: set.state === 'lost', fence: reports.fence, awaited, avoided }
     const chosen = reports.choose(from)
     const missingSlots = reports.missingSlots(chosen.survivor.replica, table)
-    const readsCopies = hasLevel(table, featureLevels.fencing)
-    return { ...facts, ...chosen, missingSlots, readsCopies, moves: drainOf(open, id) }
+    return { ...facts, ...chosen, missingSlots, moves: drainOf(open, id) }
   }
 
   /**

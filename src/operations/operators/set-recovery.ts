@@ -27,8 +27,6 @@ export interface RecoveryPlan {
   readonly fence?: SetFence | undefined
   /** The other sets without a leader. The recovery waits for them, to read their copies. */
   readonly awaited: readonly string[]
-  /** Whether the feature level lets the recovery read the copies in all other sets. */
-  readonly readsCopies: boolean
   /** The other sets that are fenced. They get no slots. */
   readonly avoided: readonly string[]
   /** The replica whose data is read. */

@@ -1,7 +1,5 @@
 import { RingsetError } from '@ringset/core/base'
 import {
-  featureLevels,
-  hasLevel,
   ownersOf,
   pinNames,
   pinnedSlots,
@@ -130,7 +128,7 @@ export class SlotOperator {
 
   /** The moves with the sizes of their slots, as far as the sets give them. */
   async measure(plan: readonly PlannedMove[]): Promise<PlannedMove[]> {
-    return plan.length === 0 ? [] : (await this.#measure(plan)).moves
+    return plan.length === 0 ? [] : await this.#measure(plan)
   }
 
   /**
@@ -140,8 +138,8 @@ export class SlotOperator {
   async carry(plan: readonly PlannedMove[], options: CarryOptions = {}): Promise<MoveReport> {
     const { wait = true, signal, onProgress } = options
     const startMs = performance.now()
-    const { moves, hasBatches } = await this.#measure(plan)
-    const window = new MoveWindow(moves, { ...options, hasBatches })
+    const moves = await this.#measure(plan)
+    const window = new MoveWindow(moves, options)
     let underWay: PlannedMove[] = []
     const arrived: PlannedMove[] = []
     const aborted: number[] = []
@@ -173,10 +171,9 @@ export class SlotOperator {
   }
 
   async #measure(plan: readonly PlannedMove[]) {
-    if (plan.length === 0) return { moves: [], hasBatches: false }
-    const { table, status } = await this.#arbiters.look()
-    const moves = await withSizes(plan, status, id => this.#cluster.node(id))
-    return { moves, hasBatches: hasLevel(table, featureLevels.batches) }
+    if (plan.length === 0) return []
+    const { status } = await this.#arbiters.look()
+    return await withSizes(plan, status, id => this.#cluster.node(id))
   }
 
   /**

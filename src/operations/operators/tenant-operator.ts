@@ -150,7 +150,7 @@ export class TenantOperator {
 
   /**
    * The plan that adds a tenant, and moves it if a place is given. Throws TENANT_OVERLAPS,
-   * TOO_MANY_TENANTS, SLOT_MOVING, SINK_BEHIND, FEATURE_DISABLED, USAGE, and the errors of
+   * TOO_MANY_TENANTS, SLOT_MOVING, SINK_BEHIND, USAGE, and the errors of
    * `planMove`.
    */
   async planAdd(id: string, prefix: string, place: TenantPlace = {}): Promise<TenantPlan> {
@@ -373,7 +373,6 @@ function judged(table: RoutingTable, order: TenantOrder): RoutingTable {
   }
   const texts: Partial<Record<typeof next, string>> = {
     moving: `${table.moves.length} slots are moving; wait for them, or run \`ringset slot abort\``,
-    oldLevel: 'not all nodes run version 2.1.0 or later yet',
     unknownSet: `the sets are ${table.sets.map(({ id }) => id).join(', ')}`,
     lastSet: 'no set would be left for the other users; `ringset set add` adds one',
     pinned: 'a pin, or the placement of another tenant, does not allow these sets'

@@ -54,11 +54,10 @@ export interface AppendOptions extends MemberPlace {
   readonly type?: 'text' | 'bytes' | 'url'
   /** Sends a system notice: see `Message.isNotice`. */
   readonly notice?: boolean
-  /** The notice completes an earlier one, and does not count as unread. Needs feature level 4. */
+  /** The notice completes an earlier one, and does not count as unread. */
   readonly uncounted?: boolean
   /**
-   * The user has not just written the message, so it does not mark the earlier ones as read. Needs
-   * feature level 7.
+   * The user has not just written the message, so it does not mark the earlier ones as read.
    */
   readonly deferred?: boolean
   /**

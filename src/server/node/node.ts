@@ -15,8 +15,10 @@ import { limiterEnv, noTenant, TenantWork } from '@ringset/core/limits'
 import type { EndpointId, Packet } from '@ringset/core/protocol'
 import {
   createTableKeeper,
+  hasLevel,
   highestLevel,
   levelFault,
+  oldestLevel,
   type TableKeeper,
   type TableView,
   tenantOf
@@ -28,6 +30,7 @@ import { shareDescriptors } from '#config/descriptors.ts'
 import { listenHostOf } from '#config/node-ports.ts'
 import type { ClusterConfig, NodeConfig } from '#config/schema/schema.ts'
 import { textOf } from '#config/text-of.ts'
+import { replaceFile } from '#config/whole-file.ts'
 import { type ControlServer, startControlServer } from '#services/control/control-server.ts'
 import { type Database, openDatabase } from '#storage/database.ts'
 import { AddressBook } from './address-book.ts'
@@ -279,14 +282,26 @@ export class Node implements RunningNode {
   /** A restored node knows its cluster before its first link, so it cannot join the original. */
   #loadTable({ tokenKeys }: NodeSecrets): TableCache {
     const { dataDirectory, nodeId } = this.#options
-    const restored = textOf(dataFolder(dataDirectory).restoredTableFile(nodeId))
+    const restoredFile = dataFolder(dataDirectory).restoredTableFile(nodeId)
+    const restored = textOf(restoredFile)
     if (restored !== undefined) {
       this.#keeper.adopt(Buffer.from(restored, 'base64'))
       const { clusterId, origin } = this.#keeper.view().table ?? {}
       const facts = { clusterId, original: origin?.clusterId, backupAtMs: origin?.backupAtMs }
       this.#log.info('cluster_was_restored', facts)
     }
-    return new TableCache(join(this.#folder, 'table.bin'), tokenKeys, this.#keeper, this.#log)
+    const isTooOld = () => !hasLevel(this.#keeper.view().table, oldestLevel)
+    const isRestoreTooOld = isTooOld()
+    const cache = new TableCache(
+      join(this.#folder, 'table.bin'),
+      tokenKeys,
+      this.#keeper,
+      this.#log
+    )
+    // The cluster was upgraded after its restore, so the node must start without the cache too.
+    if (isRestoreTooOld && !isTooOld())
+      replaceFile(restoredFile, this.#keeper.view().encoded.toString('base64'))
+    return cache
   }
 
   #createPlacement(): Placement {

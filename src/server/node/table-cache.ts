@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { open, rename } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Log } from '@ringset/core/base'
-import type { TableKeeper, TableView } from '@ringset/core/protocol/table'
+import { oldestLevel, type TableKeeper, type TableView } from '@ringset/core/protocol/table'
 import type { Current } from '@ringset/net'
 
 /**
@@ -43,8 +43,9 @@ export class TableCache {
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
     }
-    const store = ({ epoch, encoded }: TableView): void => {
-      if (epoch === 0) return
+    const store = ({ table, encoded }: TableView): void => {
+      // A table that is too old would stop the node also after the upgrade of its cluster.
+      if (table === undefined || table.level < oldestLevel) return
       this.#pending = encoded
       this.#writing ??= this.#write()
     }

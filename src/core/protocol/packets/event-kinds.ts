@@ -61,7 +61,7 @@ const plainItem = struct({ atMs: uint(), era: uint(), fact: eventFact }, 'journa
 
 /**
  * An event in the journal. `branch` is that of the log entry that added the event; none before
- * feature level 7 (ADR 322).
+ * version 2.2.0 (ADR 322).
  */
 export type JournalItem = ValueOf<typeof plainItem> & { branch?: number | undefined }
 

@@ -346,7 +346,7 @@ export const slotParts = [
   'plain'
 ] as const
 
-/** The slots of a batch; missing if there is only one. It needs `featureLevels.batches`. */
+/** The slots of a batch; missing if there is only one. */
 export const batchSlots = added(optional(list(u16(), 0xffff)), undefined)
 
 /**

@@ -99,25 +99,24 @@ export interface MessageHeader {
   /**
    * Of an edit that only adds the preview of a link: the version of the target that it extends. It
    * has no effect if an edit follows the msgid `asOf`. The target keeps this `editedAtMs`. Users
-   * cannot send it. From level 4 on.
+   * cannot send it.
    */
   readonly previewOf?: Pick<MessageStatus, 'asOf' | 'editedAtMs'> | undefined
   /**
    * Of a message that a webhook posts to a group: the member who is responsible for it. That member
-   * needs the permission to write, and the message counts for that member's storage. From level 4
-   * on.
+   * needs the permission to write, and the message counts for that member's storage.
    */
   readonly onBehalfOf?: string | undefined
-  /** A notice that completes an earlier one, such as the end of a call. From level 4 on. */
+  /** A notice that completes an earlier one, such as the end of a call. */
   readonly uncounted?: boolean | undefined
   /**
    * The content was written some time before it was sent, so it does not show that its sender has
-   * read the earlier messages. From level 7 on.
+   * read the earlier messages.
    */
   readonly deferred?: boolean | undefined
-  /** The home stores the message only if it can use up this permit (ADR 380). From level 7 on. */
+  /** The home stores the message only if it can use up this permit (ADR 380). */
   readonly permit?: number | undefined
-  /** A notice in a user's own notes that is unread for that user. From level 7 on. */
+  /** A notice in a user's own notes that is unread for that user. */
   readonly reminder?: boolean | undefined
   /** The encoded fields of a newer release. They are kept when the message is encoded again. */
   readonly unknownFields?: Buffer

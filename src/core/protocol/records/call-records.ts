@@ -75,7 +75,7 @@ const call = z.object({
   hasEncoder: z.boolean().optional(),
   number: z.string().optional(),
   isDialed: z.boolean().optional(),
-  /** A conference of telephones, which has no members. From feature level 7 on. */
+  /** A conference of telephones, which has no members. */
   dialOut: dialOut.optional()
 })
 export type StoredCall = z.output<typeof call>

@@ -3,7 +3,7 @@ import { thrownBy } from '@ringset/test/support/codes.ts'
 import { sampleTable } from '@ringset/test/support/sample-table.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { featureLevels } from './feature-level.ts'
+import { tableLevels } from './feature-level.ts'
 import { targetOwners } from './ring/ring.ts'
 import { ownersOf, runsOf } from './runs.ts'
 import type { GreyRule, RoutingTable, SetEntry, Tenant } from './table.ts'
@@ -42,8 +42,8 @@ const rule = (change: Partial<GreyRule> = {}): GreyRule => {
   return { version: '0.2.0', percent: 5, uids: [], prefixes: [], ...change }
 }
 
-it('a table of the level of batches has any number of moves', () => {
-  const table = { ...sampleTable(2, 4_096), level: featureLevels.batches }
+it('a table from version 2.2.0 on has any number of moves', () => {
+  const table = { ...sampleTable(2, 4_096), level: tableLevels['2.2.0'] }
   const moves = ownersOf(table.runs).map((owner, slot) => {
     return { slot, to: table.sets.find(({ id }) => id !== owner)!.id, epoch: 1 }
   })

@@ -14,7 +14,7 @@ import {
   uint
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
-import { featureLevels, highestLevel, oldestLevel } from './feature-level.ts'
+import { highestLevel, tableLevels } from './feature-level.ts'
 import { lineageField, replacedAtField } from './lineage.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
@@ -196,10 +196,10 @@ function layoutOf(pool: StringPool, level: number) {
     settings: optional(struct({ version: uint(), values: settingsField }))
   }
   // Such a table is read only to name its level in the refusal.
-  if (level < oldestLevel) return struct(common)
+  if (level < tableLevels['1.1.0']) return struct(common)
   const apiKeys = optional(list(apiKeyField, apiKeyLimits.keys))
   const released = { ...common, apiKeys, lineage: optional(lineageField) }
-  if (level < featureLevels.drains) return struct(released as typeof common)
+  if (level < tableLevels['2.1.0']) return struct(released as typeof common)
   const drainedZones = optional(list(drainedZoneField, tableLimits.drainedZones))
   return struct({ ...released, drainedZones } as typeof common)
 }
@@ -289,7 +289,7 @@ export function decodeTable(encoded: Buffer, earlier?: RoutingTable): RoutingTab
   const reader = new ByteReader(encoded, 0, encoded.length - hashBytes)
   const pool = new StringPool(encoded, earlier && partsOf.get(earlier))
   const table = read(reader, pool)
-  if (table.level >= oldestLevel && table.level <= highestLevel) reader.end()
+  if (table.level >= tableLevels['1.1.0'] && table.level <= highestLevel) reader.end()
   const fault = tableFault(table, earlier)
   if (fault !== undefined) throw new RingsetError('BAD_PACKET', `a bad routing table: ${fault}`)
   if (!write(table, pool).finish().equals(encoded.subarray(0, reader.position))) {
@@ -344,17 +344,14 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   const moves = table.moves.slice(0, tableLimits.moves)
   const { original, additions } = separateAdditions({ ...table, moves })
   layoutOf(pool, table.level).write(writer, original as Mutable<Required<RoutingTable>>)
-  assert(additions === undefined || table.level >= featureLevels.splits, 'splits need their level')
-  if (table.level >= featureLevels.splits)
-    optional(additionsLayoutOf(pool)).write(writer, additions)
-  if (table.level >= featureLevels.fencing) recoveryField.write(writer, table.recovery)
-  if (table.level >= featureLevels.stableVersions)
-    stableVersionsFieldOf(pool).write(writer, table.stableVersions)
-  if (table.level >= featureLevels.batches) {
-    furtherMovesOf(pool).write(writer, table.moves.slice(tableLimits.moves))
-  }
+  if (table.level < tableLevels['2.1.0']) return writer
+  optional(additionsLayoutOf(pool)).write(writer, additions)
+  if (table.level < tableLevels['2.2.0']) return writer
+  recoveryField.write(writer, table.recovery)
+  stableVersionsFieldOf(pool).write(writer, table.stableVersions)
+  furtherMovesOf(pool).write(writer, table.moves.slice(tableLimits.moves))
   // At its first level, this field is the last one, and an empty one is omitted.
-  if (table.replacedAtMs !== undefined || table.level > featureLevels.clusterTokens) {
+  if (table.replacedAtMs !== undefined || table.level > tableLevels['2.2.0']) {
     replacedAtField.write(writer, table.replacedAtMs as number[] | undefined)
   }
   return writer
@@ -372,15 +369,14 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const slotCount = 2 ** exponent
   const level = reader.varint()
   const original = { ...head, slotCount, level, ...layoutOf(pool, level).read(reader) }
-  const additions =
-    level < featureLevels.splits ? undefined : optional(additionsLayoutOf(pool)).read(reader)
+  if (level < tableLevels['2.1.0']) return original
+  const additions = optional(additionsLayoutOf(pool)).read(reader)
   const table = additions === undefined ? original : joinAdditions(original, additions)
-  const recovery = level < featureLevels.fencing ? undefined : recoveryField.read(reader)
-  const stableVersions =
-    level < featureLevels.stableVersions ? undefined : stableVersionsFieldOf(pool).read(reader)
-  const further = level < featureLevels.batches ? [] : furtherMovesOf(pool).read(reader)
-  const hasTimes = level >= featureLevels.clusterTokens && reader.remaining > 0
-  const replacedAtMs = hasTimes ? replacedAtField.read(reader) : undefined
+  if (level < tableLevels['2.2.0']) return table
+  const recovery = recoveryField.read(reader)
+  const stableVersions = stableVersionsFieldOf(pool).read(reader)
+  const further = furtherMovesOf(pool).read(reader)
+  const replacedAtMs = reader.remaining > 0 ? replacedAtField.read(reader) : undefined
   const moves = [...table.moves, ...further]
   return {
     ...table,

@@ -1,5 +1,5 @@
 import { apiKeyLimits, validApiKey } from './api-keys.ts'
-import { featureLevels } from './feature-level.ts'
+import { tableLevels } from './feature-level.ts'
 import { ancestorsMax } from './lineage.ts'
 import { ownersOf } from './runs.ts'
 import { declaredTenants, slotTotal } from './slot-of.ts'
@@ -41,7 +41,7 @@ export const tableLimits = {
   /** The limit of the slots of one declared tenant, because a pin moves all of them at once. */
   tenantSlots: 1_024,
   tenantPrefixBytes: 32,
-  /** Slots that move at the same time, below `featureLevels.batches`: see `movesMax`. */
+  /** The moves in the first section of an encoded table. See also `movesMax`. */
   moves: 1_024,
   /** Rules of grey releases. */
   greyRules: 16,
@@ -206,9 +206,7 @@ function pinsFault(table: RoutingTable): string | undefined {
 }
 
 function splitsFault(table: RoutingTable): string | undefined {
-  const { splits, placements, level, epoch } = table
-  if ((splits ?? placements) && level < featureLevels.splits)
-    return 'the feature level has no splits'
+  const { splits, epoch } = table
   if (splits === undefined) return undefined
   if (!whole(splits.length, 1, tableLimits.splits) || slotTotal(table) > tableLimits.slotTotal) {
     return 'too few or many splits'
@@ -279,7 +277,7 @@ export function validPrefix(prefix: string): boolean {
 
 /** The limit of the slots that move at the same time. */
 export function movesMax({ level }: Pick<RoutingTable, 'level'>): number {
-  return level >= featureLevels.batches ? tableLimits.slotTotal : tableLimits.moves
+  return level >= tableLevels['2.2.0'] ? tableLimits.slotTotal : tableLimits.moves
 }
 
 function movesFault(table: RoutingTable): string | undefined {
@@ -304,10 +302,9 @@ function greyFault({ grey }: RoutingTable): string | undefined {
   return grey.every(validGreyRule) ? undefined : 'a rule of a canary release is malformed'
 }
 
-function stableVersionsFault({ stableVersions, level }: RoutingTable): string | undefined {
+function stableVersionsFault({ stableVersions }: RoutingTable): string | undefined {
   if (stableVersions === undefined) return undefined
   const isValid =
-    level >= featureLevels.stableVersions &&
     whole(stableVersions.length, 1, tableLimits.stableVersions) &&
     ascending(stableVersions, poolIdOf) &&
     stableVersions.every(validStableVersion)
@@ -329,10 +326,9 @@ export function validStableVersion({ tenant, name, version }: StableVersion): bo
   )
 }
 
-function replacementsFault({ replacedAtMs, lineage, level }: RoutingTable): string | undefined {
+function replacementsFault({ replacedAtMs, lineage }: RoutingTable): string | undefined {
   if (replacedAtMs === undefined) return undefined
   const isValid =
-    level >= featureLevels.clusterTokens &&
     whole(replacedAtMs.length, 1, lineage?.ancestors.length ?? 0) &&
     replacedAtMs.every(atMs => whole(atMs, 0, Number.MAX_SAFE_INTEGER))
   return isValid ? undefined : 'the times of the takeovers are malformed'
@@ -349,11 +345,10 @@ function lineageFault({ lineage, clusterId, epoch }: RoutingTable): string | und
 }
 
 /** The first rule that the drained zones violate, or undefined. */
-export function drainedZonesFault({ drainedZones, level }: RoutingTable): string | undefined {
+export function drainedZonesFault({ drainedZones }: RoutingTable): string | undefined {
   if (drainedZones === undefined) return undefined
   const all = drainedZones.flatMap(({ nodes }) => nodes)
   const isValid =
-    level >= featureLevels.drains &&
     whole(drainedZones.length, 1, tableLimits.drainedZones) &&
     all.length <= tableLimits.drainedNodes &&
     all.every(id => id !== '' && validText(id, tableLimits.nodeIdBytes)) &&

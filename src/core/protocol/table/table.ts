@@ -51,7 +51,7 @@ export interface RoutingTable {
   readonly replacedAtMs?: readonly number[] | undefined
   /** The drained zones, sorted by name; missing if there are none. */
   readonly drainedZones?: readonly DrainedZone[] | undefined
-  /** The last recovery of lost sets; missing until a set is given up at `featureLevels.fencing`. */
+  /** The last recovery of lost sets; missing until a set is given up. */
   readonly recovery?: LastRecovery | undefined
   /** The stable versions of handlers, sorted by tenant and name; missing if there are none. */
   readonly stableVersions?: readonly StableVersion[] | undefined

@@ -1,6 +1,3 @@
-import { featureLevels, hasLevel } from '../table/feature-level.ts'
-import type { TableView } from '../table/table-view.ts'
-
 /** Limits of the slots that move together (ADR 350). */
 export const batchLimits = {
   /** The size of the rows of all slots in a batch. Users wait while these are copied. */
@@ -21,15 +18,4 @@ export function batchShare(sizeBytes: number | undefined): number {
   if (sizeBytes === undefined || sizeBytes >= batchLimits.largeBytes) return 1
   if (sizeBytes === 0) return 1 / batchLimits.emptySlots
   return Math.max(sizeBytes / batchLimits.sizeBytes, 1 / batchLimits.slotsWithSessions)
-}
-
-/** Whether commands and packets may name several slots. */
-export function hasBatches({ table }: TableView): boolean {
-  return hasLevel(table, featureLevels.batches)
-}
-
-/** The slots in lists that one command or packet may name. */
-export function inBatches(view: TableView, slots: readonly number[]): number[][] {
-  if (slots.length === 0) return []
-  return hasBatches(view) ? [[...slots]] : slots.map(slot => [slot])
 }

@@ -1,6 +1,6 @@
 import { assert } from '#base/errors.ts'
 import { id48, list, u8 } from '#base/fields.ts'
-import { highestLevel, levelFault } from '#protocol/table/feature-level.ts'
+import { highestLevel, levelFault, tableLevels } from '#protocol/table/feature-level.ts'
 import { withStableChanges } from '#protocol/table/handlers/stable-versions.ts'
 import { withAncestorsReplaced, withReplacement, withTakeover } from '#protocol/table/lineage.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
@@ -93,11 +93,14 @@ export class ArbiterMachine implements StateMachine {
     return this.#table ?? undefined
   }
 
-  /** Throws its `levelFault`: this replica would encode such a table with other fields (I-6). */
+  /**
+   * Throws the `levelFault` of a table that this replica would encode with other fields (I-6). The
+   * log of an upgraded cluster begins with tables that are too old to be served, but they are
+   * valid.
+   */
   #checked(table: RoutingTable): RoutingTable {
-    const fault = levelFault(table.level, this.#knownLevel)
-    if (fault !== undefined) throw fault
-    return table
+    if (table.level >= tableLevels['1.1.0'] && table.level <= this.#knownLevel) return table
+    throw levelFault(table.level, this.#knownLevel)
   }
 
   reset(): void {

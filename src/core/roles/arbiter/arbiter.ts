@@ -510,6 +510,8 @@ export class Arbiter implements Role {
   #publish(): void {
     const table = this.#table()
     if (table === undefined || table.epoch === this.#publishedEpoch) return
+    // Such a table stops the node. Only a leader knows that no upgrade follows in the log.
+    if (table.level < oldestLevel && !this.#replica.leading()) return
     this.#publishedEpoch = table.epoch
     this.#env.metrics.gauge('arbiter_epoch', table.epoch)
     const adoption = this.#options.keeper.adopt(storedTable(this.#getRow)!)

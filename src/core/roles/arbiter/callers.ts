@@ -55,7 +55,6 @@ export const codeOfRefusal = {
   tooManyKeys: 'TOO_MANY_API_KEYS',
   pinned: 'SLOT_PINNED',
   unknownTenant: 'TENANT_UNKNOWN',
-  oldLevel: 'FEATURE_DISABLED',
   overlappingTenant: 'TENANT_OVERLAPS',
   tooManyTenants: 'TOO_MANY_TENANTS',
   fixedTenant: 'TENANT_IN_USE'

@@ -3,7 +3,6 @@ import type { EndpointId } from '#protocol/endpoint.ts'
 import { isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import type { ApiKey } from '#protocol/table/api-keys.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { StableChange } from '#protocol/table/handlers/stable-changes.ts'
 import { withStableChanges } from '#protocol/table/handlers/stable-versions.ts'
 import { withReplacement } from '#protocol/table/lineage.ts'
@@ -69,7 +68,7 @@ export class OperatorChanges {
 
   /**
    * Starts the moves of all these slots to another set, or of none; the table shows when they are
-   * complete. Several slots need `featureLevels.batches`.
+   * complete.
    */
   move(slots: readonly number[], to: string, done: Done): void {
     const command: Change['command'] =
@@ -126,10 +125,8 @@ export class OperatorChanges {
 
   /** Puts the cluster into production. Its stores must name it as their owner already. */
   takeOver(done: Done): void {
-    this.#request(done, table => {
-      const command: Change['command'] = hasLevel(table, featureLevels.clusterTokens)
-        ? { type: 'takeOverAt', atMs: Math.floor(this.#ports.wallMs()) }
-        : { type: 'takeOver' }
+    this.#request(done, () => {
+      const command = { type: 'takeOverAt', atMs: Math.floor(this.#ports.wallMs()) } as const
       return { endpoint: 'take-over', command, caller: done }
     })
   }
@@ -149,11 +146,6 @@ export class OperatorChanges {
    */
   changeZone(change: ZoneChange, done: Done): void {
     const { step, drained } = change
-    const table = this.#ports.table()
-    if (table !== undefined && !hasLevel(table, featureLevels.drains)) {
-      done('FEATURE_DISABLED')
-      return
-    }
     if (step === 'drain') this.#ports.replaceLeaderOn(drained.nodes)
     const endpoint = `zone/${drained.zone}${step === 'join' ? `/${drained.nodes}` : ''}`
     const command = { type: 'zone', change } as const
@@ -176,10 +168,7 @@ export class OperatorChanges {
     return { settings, history: settingsHistory(table, this.#ports.getRow) }
   }
 
-  /**
-   * Cancels the moves of slots that are not complete yet; the table shows the result. Several slots
-   * need `featureLevels.batches`.
-   */
+  /** Cancels the moves of slots that are not complete yet; the table shows the result. */
   abort(slots: readonly number[], done: Done): void {
     const named = new Set(slots)
     this.#request(done, table => {

@@ -2,7 +2,6 @@ import { ArbiterLog } from '@ringset/test/support/arbiter-log.ts'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { slotOfKey } from '#protocol/table/slot-of.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
 import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
@@ -229,7 +228,6 @@ describe('a set that is lost', () => {
 
   it('begins an era that no earlier recovery has used', () => {
     const scene = new Scene()
-    scene.apply({ type: 'level', level: featureLevels.fencing })
     scene.change('add', 's3')
     scene.change('lose', 's2', survivor(1))
     const { epoch } = scene.table

@@ -1,5 +1,5 @@
 import { assert } from '#base/errors.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
+import { tableLevels } from '#protocol/table/feature-level.ts'
 import type { ReplicaEntry, RouterEntry, RoutingTable, SetEntry } from '#protocol/table/table.ts'
 import { processCount, tableFault, tableLimits, validReplica } from '#protocol/table/table-rules.ts'
 import { sharedSets } from '#protocol/table/tenants/placements.ts'
@@ -178,7 +178,7 @@ function lost(
 
 /** Sets that are lost at the same time share the epoch of the first one. */
 function nextRecovery(table: RoutingTable, epoch: number): Pick<RoutingTable, 'recovery'> {
-  if (!hasLevel(table, featureLevels.fencing)) return {}
+  if (table.level < tableLevels['2.2.0']) return {}
   const { recovery, origin, sets } = table
   const era = Math.max(recovery?.era ?? 0, origin?.era ?? 0) + 1
   const isRunning = recovery !== undefined && sets.some(({ state }) => state === 'lost')

@@ -10,7 +10,6 @@ import { plainHeader } from '#protocol/packets/message-header.ts'
 import { answer, errorPayload, type Packet, packet } from '#protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '#protocol/role.ts'
 import { isGroup, parseSession, positionOf, routingKeyOf } from '#protocol/session.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { WorkMeter } from '#protocol/work/work.ts'
 import { findReaders } from '../route/group-readers.ts'
 import { HistoryReads } from '../route/history-reads.ts'
@@ -249,7 +248,6 @@ export class Logic implements Role {
   /** The set of the user answers a member. Only the home can admit a visitor (ADR 275). */
   #readAsMemberOrVisitor(from: EndpointId, request: Packet<'THREAD' | 'PINS' | 'REACTIONS'>): void {
     const { kind, payload } = request
-    const view = this.#env.table()
     const options = this.#answering<typeof kind>(from, request)
     const deadlineAtMs = this.#env.nowMs() + options.deadlineMs
     this.#route.request({ key: payload.uid }, kind, payload, {
@@ -257,8 +255,7 @@ export class Logic implements Role {
       onDone: result => {
         const isOutsider = result instanceof RingsetError && result.code === 'NOT_MEMBER'
         const deadlineMs = deadlineAtMs - this.#env.nowMs()
-        if (!isOutsider || deadlineMs <= 0 || !hasLevel(view.table, featureLevels.visitors))
-          return options.onDone(result)
+        if (!isOutsider || deadlineMs <= 0) return options.onDone(result)
         const key = parseSession(payload.session).routingKey
         this.#route.request({ key }, kind, payload, { ...options, deadlineMs })
       }

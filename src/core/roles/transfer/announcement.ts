@@ -1,7 +1,6 @@
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { answer, type Packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { reconnectWindowMs } from './connections/drain.ts'
 import type { TransferOptions } from './transfer-options.ts'
 
@@ -50,7 +49,7 @@ export function welcomeOf(
     editWindowMs: limits.editWindowMs,
     clusterId: Number.parseInt(clusterId, 16),
     restoredEra: origin?.era ?? 0,
-    takesDeferred: hasLevel(env.table().table, featureLevels.deferredMessages) || undefined,
+    takesDeferred: true,
     reconnectMs: reconnectWindowMs(connections)
   }
 }

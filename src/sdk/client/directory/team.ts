@@ -111,10 +111,7 @@ export class Team {
     })
   }
 
-  /**
-   * Like `invite`, for a guest. Rejects with ACCOUNT_EXISTS, NOT_MEMBER, NOT_ADMIN, and below
-   * feature level 7 with FEATURE_DISABLED.
-   */
+  /** Like `invite`, for a guest. Rejects with ACCOUNT_EXISTS, NOT_MEMBER and NOT_ADMIN. */
   inviteGuest(user: string, access: GuestAccess, name?: string): Promise<PersonalLink> {
     return this.#client.request('POST', 'admin/guests/invite', {
       body: { user, name, ...access },

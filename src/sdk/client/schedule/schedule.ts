@@ -22,7 +22,7 @@ export interface Reminder {
 
 /**
  * Reminders and scheduled messages. The cluster sends each one once, also while all devices are
- * off. The client needs an entry point, and the cluster feature level 7. Calls reject as
+ * off. The client needs an entry point. Calls reject as
  * `client.request` does.
  */
 export class Schedule {

@@ -1,5 +1,4 @@
 import { type ErrorCode, firstWhere, RingsetError } from '@ringset/core/base'
-import { inBatches } from '@ringset/core/protocol'
 import {
   type ApiKey,
   decodeTable,
@@ -41,7 +40,7 @@ export class TableHandler {
     this.#arbiter = arbiter
     this.pins = new PinHandler(parts.keeper.view.bind(parts.keeper), (order, textOf) => {
       const { changes } = this.#leading()
-      return this.#changed([order], (order, done) => changes.order(order, done), textOf)
+      return this.#changed(order, (order, done) => changes.order(order, done), textOf)
     })
     this.settings = new SettingsHandler(parts, {
       read: () => {
@@ -52,7 +51,7 @@ export class TableHandler {
       write: revision => {
         const { changes } = this.#leading()
         return this.#changed(
-          [revision],
+          revision,
           (change, done) => changes.changeSettings(change, done),
           () => undefined
         )
@@ -67,7 +66,7 @@ export class TableHandler {
       throw new RingsetError('USAGE', 'the role must be learner, voter or none')
     const router = { setId: set, replicaId: replica, role: known, nodeId: node, address }
     await this.#changed(
-      [router],
+      router,
       (one, done) => changes.place(one, done),
       refusal => placeText(refusal, router)
     )
@@ -86,7 +85,7 @@ export class TableHandler {
     }
     const wanted = versions.map(({ tenant, name, version }) => ({ tenant, name, to: version }))
     await this.#changed(
-      [wanted],
+      wanted,
       (all, done) => changes.changeStable(all, `operator/${all[0]?.name}`, done),
       () => undefined
     )
@@ -99,7 +98,7 @@ export class TableHandler {
     const recovery = { table: parseTable(json), kept: [...new Set(kept)], term }
     const known = Math.max(recovery.table.epoch, this.#parts.keeper.view().epoch)
     await this.#changed(
-      [recovery],
+      recovery,
       (one, done) => arbiter.recover(one, () => done(undefined)),
       () => undefined
     )
@@ -109,8 +108,9 @@ export class TableHandler {
   /** Returns the epoch of a table with the moves, except those that have already ended. */
   async move({ slots, to }: RequestOf<'moveSlots'>): Promise<number> {
     const { changes } = this.#leading()
+    if (slots.length === 0) return this.#parts.keeper.view().epoch
     await this.#changed(
-      this.#batchesOf(slots),
+      [...new Set(slots)],
       (batch, done) => changes.move(batch, to, done),
       (refusal, batch) => this.#moveText(refusal, batch, to)
     )
@@ -128,15 +128,11 @@ export class TableHandler {
     // Without slots, sends an abort without effect: a node that is not the leader must not report
     // that there are no moves.
     await this.#changed(
-      named.length === 0 ? [[]] : this.#batchesOf(named),
+      [...new Set(named)],
       (batch, done) => changes.abort(batch, done),
       () => undefined
     )
     return this.#parts.keeper.view().epoch
-  }
-
-  #batchesOf(slots: readonly number[]): number[][] {
-    return inBatches(this.#parts.keeper.view(), [...new Set(slots)])
   }
 
   /** The text names the first slot that causes the refusal. */
@@ -163,7 +159,7 @@ export class TableHandler {
       })
     }
     await this.#changed(
-      [change],
+      change,
       (change, done) => changes.changeSet(change, done),
       refusal => setText(refusal, order.set)
     )
@@ -178,7 +174,7 @@ export class TableHandler {
   ): Promise<number> {
     const { changes } = this.#leading()
     await this.#changed(
-      [{ step, drained: { zone, nodes: [...nodes] } }],
+      { step, drained: { zone, nodes: [...nodes] } },
       (change, done) => changes.changeZone(change, done),
       refusal => (refusal === 'BAD_PACKET' ? 'a name is invalid, or there are too many' : undefined)
     )
@@ -196,7 +192,7 @@ export class TableHandler {
       throw new RingsetError('USAGE', 'a name has up to 64 letters, digits and . _ : -')
     }
     await this.#changed(
-      [key],
+      key,
       (key, done) => changes.addKey(key, done),
       refusal => (refusal === 'TENANT_UNKNOWN' ? `there is no tenant ${key.tenant}` : undefined)
     )
@@ -207,7 +203,7 @@ export class TableHandler {
   async setKeyScopes(key: Pick<ApiKey, 'hash' | 'scopes'>): Promise<number> {
     const { changes } = this.#leading()
     await this.#changed(
-      [key],
+      key,
       (one, done) => changes.setKeyScopes(one, done),
       () => undefined
     )
@@ -218,7 +214,7 @@ export class TableHandler {
   async revokeKey(hash: string): Promise<number> {
     const { changes } = this.#leading()
     await this.#changed(
-      [hash],
+      hash,
       (one, done) => changes.revokeKey(one, done),
       () => undefined
     )
@@ -228,7 +224,7 @@ export class TableHandler {
   /** Returns the epoch of a table in which the cluster is in production. */
   async takeOver(): Promise<number> {
     await this.#changed(
-      [this.#leading().changes],
+      this.#leading().changes,
       (changes, done) => changes.takeOver(done),
       () => undefined
     )
@@ -245,7 +241,7 @@ export class TableHandler {
    * loses its leadership.
    */
   async #changed<T>(
-    things: readonly T[],
+    thing: T,
     ask: (thing: T, done: Done) => void,
     textOf: (refusal: ErrorCode, thing: T) => string | undefined
   ): Promise<void> {
@@ -256,16 +252,14 @@ export class TableHandler {
         reject(new RingsetError('TIMEOUT', text))
       }, changeMs)
     })
-    const answers = things.map(thing => {
-      return new Promise<void>((resolve, reject) => {
-        ask(thing, refusal => {
-          if (refusal === undefined) resolve()
-          else reject(new RingsetError(refusal, textOf(refusal, thing)))
-        })
+    const answer = new Promise<void>((resolve, reject) => {
+      ask(thing, refusal => {
+        if (refusal === undefined) resolve()
+        else reject(new RingsetError(refusal, textOf(refusal, thing)))
       })
     })
     this.#parts.runner.wake(this.#leading())
-    await Promise.race([Promise.all(answers), late]).finally(() => clearTimeout(timer))
+    await Promise.race([answer, late]).finally(() => clearTimeout(timer))
   }
 }
 

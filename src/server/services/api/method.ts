@@ -7,7 +7,6 @@ import {
   p2pSession
 } from '@ringset/core/protocol'
 import type { FileRecord } from '@ringset/core/protocol/records'
-import { hasLevel } from '@ringset/core/protocol/table'
 import type { Current } from '@ringset/net'
 import type { ApiRequest, ApiResponse, MethodName } from '@ringset/net/rpc'
 import type { SmsGateway } from '../adapters/sms/sms-gateway.ts'
@@ -140,11 +139,6 @@ export type Methods = {
 export function requireIsolation({ caller, config }: Call): void {
   if (caller.key?.tenant && !config.cluster.isolateTenants)
     throw new RingsetError('TENANT_NOT_ISOLATED')
-}
-
-/** Throws FEATURE_DISABLED. @param level one of `featureLevels`. */
-export function requireLevel({ table }: Call, level: number): void {
-  if (!hasLevel(table().table, level)) throw new RingsetError('FEATURE_DISABLED')
 }
 
 /** Throws BAD_REQUEST. */

@@ -1,5 +1,5 @@
 import type { Prng } from '@ringset/core/base'
-import { inBatches, parseSession, routerEndpoint } from '@ringset/core/protocol'
+import { parseSession, routerEndpoint } from '@ringset/core/protocol'
 import { Arbiter } from '@ringset/core/roles/arbiter'
 import { Router } from '@ringset/core/roles/router'
 import type { SimProcess } from '../cluster/sim-process.ts'
@@ -25,8 +25,8 @@ export function moveSlots(world: World, random: Prng): void {
   atArbiter(world, (arbiter, view) => {
     for (const to of new Set(targets)) {
       const leaving = slots.filter((slot, i) => targets[i] === to && view.owner(slot)?.setId !== to)
-      for (const batch of inBatches(view, leaving)) {
-        arbiter.changes.move(batch, to, refusal => {
+      if (leaving.length > 0) {
+        arbiter.changes.move(leaving, to, refusal => {
           if (refusal === undefined) world.marks.hit('slot sent on its way')
         })
       }
@@ -104,7 +104,7 @@ export function abortMove(world: World, random: Prng): void {
     const moves = view.table?.moves ?? []
     const aborted = moves.slice(Math.floor(at * moves.length)).slice(0, count)
     const slots = aborted.map(({ slot }) => slot)
-    for (const batch of inBatches(view, slots)) arbiter.changes.abort(batch, () => {})
+    if (slots.length > 0) arbiter.changes.abort(slots, () => {})
   })
 }
 

@@ -9,7 +9,6 @@ import {
   type RoleEnv
 } from '@ringset/core/protocol'
 import { encodeValue, keyIn, scheduleRecords } from '@ringset/core/protocol/records'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import { RouteRole } from '@ringset/core/roles/route'
 import type { SimContext } from '../context.ts'
 import { isFailure } from '../history.ts'
@@ -69,7 +68,7 @@ export class SimScheduler extends RouteRole {
     this.#nextAtMs = env.nowMs() + pauseMs
     for (const retry of this.#retries.splice(0)) retry()
     if (this.isBusy || !this.working) return
-    if (hasLevel(env.table().table, featureLevels.deferredMessages)) this.#begin()
+    if (env.table().table !== undefined) this.#begin()
   }
 
   #begin(): void {

@@ -20,8 +20,7 @@ const english = {
     title: `Make ${name} a member?`,
     text: 'Members see all people and open groups. This cannot be undone.',
     action: 'Make a member'
-  }),
-  disabled: 'Guests are available after the upgrade of the cluster is finalized.'
+  })
 }
 
 const chinese: typeof english = {
@@ -44,8 +43,7 @@ const chinese: typeof english = {
     title: `将 ${name} 转为正式成员？`,
     text: '正式成员可以看到所有人和公开群组。此操作无法撤销。',
     action: '转为正式成员'
-  }),
-  disabled: '集群完成升级后才能使用访客功能。'
+  })
 }
 
 /** The texts with which an administrator manages guests. They are loaded with their screens. */

@@ -1,4 +1,4 @@
-import { oldestLevel } from '../feature-level.ts'
+import { tableLevels } from '../feature-level.ts'
 import type { RoutingTable } from '../table.ts'
 
 /**
@@ -9,7 +9,8 @@ export function outlineOf({ clusterId, epoch, sets }: RoutingTable): RoutingTabl
   return {
     clusterId,
     epoch,
-    level: oldestLevel,
+    // The shortest layout, which instances of all versions read.
+    level: tableLevels['1.1.0'],
     slotCount: 1,
     runs: [{ first: 0, count: 1, setId: sets[0]!.id, slotEpoch: 1 }],
     sets: sets.map(set => ({ ...set, state: 'active', logics: [], routers: [] })),

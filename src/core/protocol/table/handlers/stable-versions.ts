@@ -1,4 +1,3 @@
-import { featureLevels, hasLevel } from '../feature-level.ts'
 import type { RoutingTable } from '../table.ts'
 import { poolIdOf, tableLimits, validStableVersion } from '../table-rules.ts'
 import type { StableChange } from './stable-changes.ts'
@@ -7,8 +6,7 @@ import type { StableChange } from './stable-changes.ts'
 export function withStableChanges(
   table: RoutingTable,
   changes: readonly StableChange[]
-): RoutingTable | 'malformed' | 'full' | 'oldLevel' {
-  if (!hasLevel(table, featureLevels.stableVersions)) return 'oldLevel'
+): RoutingTable | 'malformed' | 'full' {
   const entries = new Map(table.stableVersions?.map(entry => [poolIdOf(entry), entry]))
   let isChanged = false
   for (const { tenant, name, from, to } of changes) {

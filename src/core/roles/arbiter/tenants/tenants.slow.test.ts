@@ -103,8 +103,7 @@ describe('the changes of tenants', () => {
     expect(changed(first, ...orders)).toBe(refusal)
   })
 
-  it('need feature level 5, and slot numbers', () => {
-    expect(changed({ ...first, level: 4 }, add('a'))).toBe('oldLevel')
+  it('need slot numbers', () => {
     const large = {
       ...oneSetTable().table!,
       slotCount: 16_384,

@@ -1,4 +1,3 @@
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { pinnedSlots } from '#protocol/table/pins.ts'
 import { appendRuns, runsWithin } from '#protocol/table/runs.ts'
 import { parentSlot, slotTotal } from '#protocol/table/slot-of.ts'
@@ -11,7 +10,6 @@ import type { PinRefusal } from '../pins.ts'
 /** Why a tenant cannot be added, placed or removed. */
 export type TenantRefusal =
   | PinRefusal
-  | 'oldLevel'
   | 'overlappingTenant'
   | 'tooManyTenants'
   | 'fixedTenant'
@@ -31,7 +29,6 @@ export function withTenant(
   const { slotCount, tenants, splits = [] } = table
   if (!validId(id) || id.toLowerCase() === noTenant || !validPrefix(prefix)) return 'malformed'
   if (tenants.some(other => other.id === id && other.prefix === prefix)) return table
-  if (!hasLevel(table, featureLevels.splits)) return 'oldLevel'
   const overlaps =
     tenants.some(other => other.id === id || prefix.startsWith(other.prefix)) ||
     [...tenants, ...splits].some(
@@ -120,7 +117,6 @@ export function withPlacement(
   if (!table.tenants.some(({ id }) => id === tenant)) return 'unknownTenant'
   const rest = withoutPlacement(table, tenant)
   if (wanted.sets.length === 0) return rest
-  if (!hasLevel(table, featureLevels.splits)) return 'oldLevel'
   const sets = [...new Set(wanted.sets)].sort()
   const known = table.placements?.find(other => other.tenant === tenant)
   if (known?.isExclusive === isExclusive && known.sets.join() === sets.join()) return table

@@ -1,6 +1,5 @@
 import { ArbiterLog } from '@ringset/test/support/arbiter-log.ts'
 import { expect, it } from 'vitest'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
 import { isDrained } from '#protocol/table/zones.ts'
 import type { ArbiterCommand } from '../arbiter-commands.ts'
@@ -11,15 +10,15 @@ const change = (step: ZoneChange['step'], zone: string, ...nodes: string[]): Arb
   return { type: 'zone', change: { step, drained: { zone, nodes } } }
 }
 
-function logAt(level: number): ArbiterLog {
+function newLog(): ArbiterLog {
   const routers = [{ replicaId: 1, nodeId: 'n1', address: 'n1:7100' }]
   const sets = [{ id: 's1', zone: 'default', weight: 1, routers }]
   const plan = { clusterId: '0123456789ab', slotCount: 4, tenants: [], sets }
-  return new ArbiterLog({ ...firstTable(plan, routers), level })
+  return new ArbiterLog(firstTable(plan, routers))
 }
 
 it('a drain is one fact in the table, and its repetition changes nothing', () => {
-  const log = logAt(featureLevels.drains)
+  const log = newLog()
   log.apply(change('drain', 'west', 'n2', 'n1', 'n2'), change('drain', 'east', 'n3'))
   log.apply(change('drain', 'west', 'n1', 'n2'))
   expect(decodeTable(encodeTable(log.table))).toMatchObject({
@@ -33,7 +32,7 @@ it('a drain is one fact in the table, and its repetition changes nothing', () =>
 })
 
 it('a node joins a drained zone, but its late report does not undo an undrain', () => {
-  const log = logAt(featureLevels.drains)
+  const log = newLog()
   log.apply(change('drain', 'west', 'n2'), change('join', 'west', 'n1'))
   expect(log.table.drainedZones).toEqual([{ zone: 'west', nodes: ['n1', 'n2'] }])
   log.apply(change('undrain', 'west'), change('join', 'west', 'n3'))
@@ -41,14 +40,11 @@ it('a node joins a drained zone, but its late report does not undo an undrain', 
 })
 
 it('refuses what the table cannot hold', () => {
-  const log = logAt(featureLevels.drains)
+  const log = newLog()
   expect(log.apply(change('drain', '', 'n1'), change('drain', 'west', 'a\nb'))).toEqual([
     'malformed',
     'malformed'
   ])
   const many = Array.from({ length: 17 }, (_, i) => change('drain', `z${i}`, `n${i}`))
   expect(log.apply(...many).slice(15)).toEqual(['done', 'malformed'])
-  expect(logAt(featureLevels.drains - 1).apply(change('drain', 'west', 'n1'))).toEqual([
-    'malformed'
-  ])
 })

@@ -52,10 +52,7 @@ export class ArbiterReports {
     for (const slot of this.#reportedMs.keys()) if (!slots.has(slot)) this.#reportedMs.delete(slot)
   }
 
-  /**
-   * Reports the outcome of a move, except for the slots that were reported a moment ago. Several
-   * slots need `featureLevels.batches`.
-   */
+  /** Reports the outcome of a move, except for the slots that were reported a moment ago. */
   report(
     all: readonly number[],
     epoch: number,

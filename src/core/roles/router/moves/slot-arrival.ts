@@ -4,7 +4,6 @@ import { eraMessages } from '#protocol/eras.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { SessionRange } from '#protocol/packets/layouts.ts'
 import { isGroup } from '#protocol/session.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { slotFamily } from '#protocol/table/slot-of.ts'
 import type { RouterParts } from '../leader/admission.ts'
 import { cursorOf } from '../leader/channels/base-pieces.ts'
@@ -200,19 +199,15 @@ export class SlotArrival {
       })
       const messages = (of: readonly MovedSession[]): void =>
         this.#runStep(task, () => this.#messages(task, of, answer.next))
-      if (this.#copySets.length > 0 || !this.#readsCopies()) messages(sessions)
+      if (this.#copySets.length > 0 || !this.lost) messages(sessions)
       else this.#runStep(task, () => this.#findForks(task, sessions, messages))
     })
-  }
-
-  #readsCopies(): boolean {
-    return this.lost && hasLevel(this.#ports.parts.env.table().table, featureLevels.fencing)
   }
 
   /** Begins to read the sessions of a lost slot. It waits for each set that is in the table. */
   #beginCopies(task: Task): void {
     const { env, setId } = this.#ports.parts
-    const sets = this.#readsCopies() ? env.table().table!.sets.map(({ id }) => id) : []
+    const sets = this.lost ? env.table().table!.sets.map(({ id }) => id) : []
     this.#copySets = sets.filter(id => id !== setId && id !== this.#source)
     this.#runStep(task, () => this.#sessions(task, ''))
   }

@@ -1,7 +1,6 @@
 import { restMs } from '#base/collections/tick-list.ts'
 import { parseSession } from '#protocol/session.ts'
 import { slotOfKey, slotTotal } from '#protocol/table/slot-of.ts'
-import { hasBatches } from '#protocol/work/batch-sizes.ts'
 import type { SharedPorts } from '../leader/shared-ports.ts'
 import { type CommandOf, writeCommand } from '../state/commands.ts'
 import { listingRows, slotGroupRows } from '../state/groups/group-copies.ts'
@@ -87,11 +86,8 @@ export class SlotDivider {
     const originals = [...(yield* this.#ids(divisionPrefix, id => id))].map(Number)
     if (originals.length === 0) term.dividedTotal = total
     originals.sort((a, b) => a - b)
-    if (!hasBatches(this.#ports.parts.env.table())) term.queue = originals
-    else {
-      while (originals.length > 0) {
-        term.queue.push(...(yield* this.#divideTogether(originals.splice(0, familiesPerEntry))))
-      }
+    while (originals.length > 0) {
+      term.queue.push(...(yield* this.#divideTogether(originals.splice(0, familiesPerEntry))))
     }
   }
 

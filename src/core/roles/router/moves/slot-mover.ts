@@ -4,7 +4,6 @@ import { stretchedMs } from '#base/retry/recurring-lag.ts'
 import { type EndpointId, routerEndpoint } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import type { TableView } from '#protocol/table/table-view.ts'
-import { inBatches } from '#protocol/work/batch-sizes.ts'
 import type { GapPuller } from '../leader/channels/gap-puller.ts'
 import type { CommandOf } from '../state/commands.ts'
 import { ArbiterReports } from './arbiter-reports.ts'
@@ -161,13 +160,12 @@ export class SlotMover {
   }
 
   #propose(step: CommandOf<'slotSteps'>): void {
-    for (const slots of inBatches(this.#ports.parts.env.table(), step.slots)) {
-      const isProposed = proposeStep(this.#ports, { ...step, slots }, () => {
-        for (const slot of slots) this.#stepping.delete(slot)
-        this.#replan()
-      })
-      if (isProposed) for (const slot of slots) this.#stepping.add(slot)
-    }
+    const { slots } = step
+    const isProposed = proposeStep(this.#ports, step, () => {
+      for (const slot of slots) this.#stepping.delete(slot)
+      this.#replan()
+    })
+    if (isProposed) for (const slot of slots) this.#stepping.add(slot)
   }
 
   #report(view: TableView, slots: readonly number[], outcome: 'imported' | 'stuck'): void {
@@ -183,7 +181,7 @@ export class SlotMover {
       const origin = `${view.owner(slot)!.setId} ${view.move(slot)!.epoch}`
       getOrInsert(groups, origin, () => []).push(slot)
     }
-    return [...groups.values()].flatMap(group => inBatches(this.#ports.parts.env.table(), group))
+    return [...groups.values()]
   }
 
   /** The sealed slots whose new set does not work on them. */

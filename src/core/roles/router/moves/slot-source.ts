@@ -9,7 +9,6 @@ import { hardLimits, type Message } from '#protocol/packets/layouts.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import { parentSlot, slotTotal } from '#protocol/table/slot-of.ts'
 import { lacksMajority } from '#protocol/table/table.ts'
-import { hasBatches } from '#protocol/work/batch-sizes.ts'
 import type { RowPage } from '#raft/replica/store.ts'
 import { holdExpiry, readBase } from '../leader/channels/base-pieces.ts'
 import { headerOf } from '../leader/replies.ts'
@@ -126,8 +125,7 @@ export class SlotSource {
       const isValid = (isOfBatch || payload.part === 'seal') && payload.slots?.length !== 0
       if (!isValid || payload.ofCopies) return 'BAD_PACKET'
       // The slots of a lost set arrive one by one. The answer brings the table that says so.
-      if (survives || !hasBatches(view))
-        return request.epoch > view.epoch ? 'ROUTER_BEHIND' : 'MOVED'
+      if (survives) return request.epoch > view.epoch ? 'ROUTER_BEHIND' : 'MOVED'
     }
     for (const slot of slotsOf(request)) {
       const refusal = this.#slotRefusal(from, request, slot)

@@ -14,7 +14,7 @@ export function isDone(result: unknown): boolean {
 }
 
 /**
- * Proposes a step of a move. Several slots need `hasBatches`.
+ * Proposes a step of a move.
  * @param onResult gets the result of its command.
  * @returns false when there is no room now; then there is no effect.
  */

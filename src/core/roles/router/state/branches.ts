@@ -47,7 +47,7 @@ export class Branches extends GroupTable<BranchesRow> {
     return this.ofGroup(rows).branches
   }
 
-  /** The id of the newest branch; undefined below `featureLevels.branches`. */
+  /** The id of the newest branch; undefined before the first one. */
   current(rows: RowReader): number | undefined {
     return this.ofGroup(rows).branches.at(-1)?.id
   }
@@ -131,7 +131,7 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
   }
 
   /**
-   * Stores the branches of this set in a slot that it has sealed. Below feature level 5 there are
+   * Stores the branches of this set in a slot that it has sealed. Before version 2.1.0 there are
    * none.
    */
   sealed(rows: RowReader, slot: number, log: FormerLog): void {

@@ -101,7 +101,7 @@ export function writeCommand<K extends CommandName>(
 export const entryVersion = 1
 /** An entry that adds the tenants of the cluster to the log: their list follows the header. */
 const tenantsVersion = 2
-/** Like `tenantsVersion`, and the splits of the cluster follow. Only feature level 5 has them. */
+/** Like `tenantsVersion`, and the splits of the cluster follow. */
 const splitsVersion = 3
 
 /** Offset of the time in the header: after the version. */

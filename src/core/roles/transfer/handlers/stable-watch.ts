@@ -1,7 +1,6 @@
 import { arbitersOf } from '#protocol/announcer.ts'
 import { packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { byAge } from '#protocol/table/handlers/instance-choice.ts'
 import { type StableChange, stableChangesMax } from '#protocol/table/handlers/stable-changes.ts'
 import type { StableVersion } from '#protocol/table/table.ts'
@@ -13,10 +12,6 @@ import type { Pool } from './pool.ts'
 const returnMs = 60_000
 /** The stored versions of one tenant, so that it cannot take the room of the others. */
 const storedPerTenant = 512
-
-/** Numbers in a version are compared by their values: 1.9 precedes 1.10. */
-const sortable = (version: string): string =>
-  `${version.replaceAll(/\d+/g, digits => digits.padStart(32, '0'))} ${version}`
 
 /**
  * Chooses the version for the users whom no rule selects, and tells the arbiters when the routing
@@ -48,14 +43,10 @@ export class StableWatch {
    * @param present the last result for this pool.
    */
   versionOf(id: string, serving: readonly HandlerInstance[], present = ''): string {
-    const { table } = this.#env.table()
     const versions = serving.toSorted(byAge).map(({ version }) => version)
     const stored = this.#stored.get(id)?.version ?? ''
     if (versions.includes(stored)) return stored
-    // Gateways of version 2.1 may still run, and they choose the lowest version.
-    if (!hasLevel(table, featureLevels.stableVersions)) {
-      versions.sort((a, b) => (sortable(a) < sortable(b) ? -1 : 1))
-    } else if (versions.includes(present)) versions.unshift(present)
+    if (versions.includes(present)) versions.unshift(present)
     return versions.find(version => !this.#hasRule(version)) ?? versions[0] ?? ''
   }
 
@@ -71,7 +62,7 @@ export class StableWatch {
   /** Notes which stored versions do not run, and reports the changes that the table needs. */
   check(pools: ReadonlyMap<string, Pool>): void {
     const view = this.#env.table()
-    if (!hasLevel(view.table, featureLevels.stableVersions)) return
+    if (view.table === undefined) return
     const nowMs = this.#env.nowMs()
     this.#noteAbsences(pools, nowMs)
     const changes: StableChange[] = []

@@ -1,9 +1,9 @@
 import { RingsetError, reasonOf } from '@ringset/core/base'
 import { callLimits } from '@ringset/core/protocol'
-import { dialScope, featureLevels } from '@ringset/core/protocol/table'
+import { dialScope } from '@ringset/core/protocol/table'
 import { callTargetOf } from '../../features/calls/call-access.ts'
 import { turnCredentials } from '../../features/calls/turn-credentials.ts'
-import { inRange, type Methods, requireLevel } from '../method.ts'
+import { inRange, type Methods } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import { maskedNumber } from './sms-methods.ts'
 
@@ -65,7 +65,6 @@ export const callMethods = {
     names: ({ uid }) => [uid],
     async run(request, call) {
       const { idempotency, config, dialOuts } = call
-      requireLevel(call, featureLevels.dialOuts)
       if (idempotency === undefined)
         throw new RingsetError('BAD_REQUEST', 'DialConference needs an Idempotency-Key')
       const longestSeconds = Math.floor(config.calls.phone.maxDurationMs / 1_000)

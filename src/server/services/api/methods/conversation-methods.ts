@@ -1,18 +1,9 @@
 import { checkUid, conversationLimits, messageBytes } from '@ringset/core/protocol'
-import { featureLevels } from '@ringset/core/protocol/table'
 import { settingsPatch, storeSettings, typingSignals } from '@ringset/sdk/client/core'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 import { type Listed, shownConversation } from '../answers/shown-conversation.ts'
 import { mapPaced } from '../answers/shown-message.ts'
-import {
-  type Call,
-  inRange,
-  type Methods,
-  namesAt,
-  ownsSession,
-  requireLevel,
-  sessionAt
-} from '../method.ts'
+import { type Call, inRange, type Methods, namesAt, ownsSession, sessionAt } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 
 /** An answer takes no further page of a router after these bytes of previews, or of work. */
@@ -87,7 +78,6 @@ export const conversationMethods = {
     async run(request, call) {
       const { uid, typing = true } = request
       checkUid(uid)
-      requireLevel(call, featureLevels.syncStates)
       const name = typing ? typingSignals.begin : typingSignals.end
       await call.asUser(uid).signal(sessionAt(uid, request), name)
       return {}

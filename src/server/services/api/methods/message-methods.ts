@@ -9,7 +9,6 @@ import {
   namesOfSession,
   searchLimits
 } from '@ringset/core/protocol'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import type { Plain } from '@ringset/net/rpc'
 import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { emojiRule, type ReadPage, type ReadResults, searchResults } from '@ringset/sdk/client/core'
@@ -39,11 +38,8 @@ function bodyOf({ text, content, data }: Pick<SendRequest, 'text' | 'content' | 
   return oneOf<unknown>({ text, content, data }) as Body
 }
 
-async function send(request: SendRequest, { actor, table }: Call, key: string | undefined) {
-  const { from: uid, notice, clientId } = request
-  // An outbox must be able to send before the upgrade is finalized.
-  const deferred =
-    request.deferred === true && hasLevel(table().table, featureLevels.deferredMessages)
+async function send(request: SendRequest, { actor }: Call, key: string | undefined) {
+  const { from: uid, notice, clientId, deferred = false } = request
   const message = { uid, session: sessionAt(uid, request), body: bodyOf(request), notice, deferred }
   if (clientId !== undefined) {
     // Routers treat these ids as keys, which belong to the user and not to a device.

@@ -1,13 +1,13 @@
 import { RingsetError } from '@ringset/core/base'
 import { dayOf, sketchError } from '@ringset/core/protocol'
-import { featureLevels, tenantNamed, tenantUnknown } from '@ringset/core/protocol/table'
+import { tenantNamed, tenantUnknown } from '@ringset/core/protocol/table'
 import { dayOfDate, monthDays, statisticsDays } from '../../features/statistics/day-records.ts'
 import {
   csvOf,
   readStatistics,
   type StatisticsQuery
 } from '../../features/statistics/statistics.ts'
-import { type Call, inRange, type Methods, requireLevel } from '../method.ts'
+import { type Call, inRange, type Methods } from '../method.ts'
 
 /** The tenant whose figures the caller gets. Throws OUTSIDE_TENANT and TENANT_UNKNOWN. */
 function tenantFor({ caller, table }: Call, id: string | undefined): StatisticsQuery['tenant'] {
@@ -25,7 +25,6 @@ export const statisticsMethods = {
   getStatistics: {
     names: () => [],
     async run({ days = monthDays, until, set: setId, tenant: tenantId, format }, call) {
-      requireLevel(call, featureLevels.statistics)
       const tenant = tenantFor(call, tenantId)
       const seesSets = !call.caller.key?.tenant
       if (setId !== undefined && !seesSets)

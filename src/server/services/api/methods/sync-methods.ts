@@ -1,11 +1,10 @@
 import { RingsetError } from '@ringset/core/base'
 import { checkUid, handlerLimits } from '@ringset/core/protocol'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import { signToken } from '@ringset/net/clients'
 import { type Attempt, requestHandler } from '@ringset/sdk/client/core'
 import { httpPrefix } from '../../foundation/devices/stored-session.ts'
 import { isToken } from '../callers.ts'
-import { type Call, inRange, type Methods, requireIsolation, requireLevel } from '../method.ts'
+import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
 import { wishesOf } from '../sync/wishes.ts'
 
 const waitSecondsDefault = 50
@@ -46,8 +45,6 @@ export const syncMethods = {
       const { poller } = request
       if (poller !== undefined) checkDevice(poller, 'poller')
       const wishes = wishesOf(request)
-      const isNew = wishes.include.size > 0 || poller !== undefined
-      requireLevel(call, isNew ? featureLevels.syncStates : featureLevels.sync)
       const { secret, connection, verify } = origin
       const issue = () => signToken(call, { uid, expiresAtMs: clock.wallMs() + tokenMs })
       return await call.devices.serve({
@@ -73,8 +70,6 @@ export const syncMethods = {
       checkUid(uid)
       checkDevice(device)
       inRange('timeoutMs', timeoutMs, 1, handlerLimits.timeoutMs)
-      if (!hasLevel(call.table().table, featureLevels.handlers))
-        throw new RingsetError('FEATURE_DISABLED')
       // The dispatcher has checked the token of a user against bans and the rules for guests.
       const isChecked = call.caller.actsAs !== undefined && call.caller.bot === undefined
       if (!isChecked) await requireHandlerAccess(call, uid)

@@ -8,7 +8,7 @@ import {
   botRecords,
   type StoredBot
 } from '@ringset/core/protocol/records'
-import { featureLevels, hasLevel, isProduction } from '@ringset/core/protocol/table'
+import { isProduction } from '@ringset/core/protocol/table'
 import { HttpClient, PublicHttpClient } from '@ringset/net'
 import { parseWebhookSecrets, webhookHeaders } from '#config/secrets.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
@@ -207,14 +207,13 @@ export class BotWebhook {
   }
 
   async #read(session: string, cursor: number, sinceMs: number): Promise<Batch | undefined> {
-    const { clock, asBackend, table } = this.#context
+    const { clock, asBackend } = this.#context
     const uid = this.#uid
     const sync = { ...blankSync, uid, cursors: [{ session, msgid: cursor }], startMs: sinceMs - 1 }
     const [page] = (await asBackend().request(uid, 'SYNC', sync)).pages
     if (page === undefined) return undefined
     const { first, messages } = page
-    if (first <= cursor + 1 || !hasLevel(table().table, featureLevels.receivedHistory))
-      return { messages, to: messages.at(-1)?.msgid ?? first - 1 }
+    if (first <= cursor + 1) return { messages, to: messages.at(-1)?.msgid ?? first - 1 }
     const read: ReadReceived = (from, limit) =>
       asBackend().request(uid, 'HISTORY_READ', {
         uid,

@@ -62,7 +62,7 @@ export class Bots {
       : bot.value
   }
 
-  /** Returns the secrets. Rejects with ACCOUNT_EXISTS, BANNED, BAD_PROFILE and FEATURE_DISABLED. */
+  /** Returns the secrets. Rejects with ACCOUNT_EXISTS, BANNED and BAD_PROFILE. */
   async create(uid: string, name: string | undefined, change: Omit<BotChange, 'newKey'>) {
     const { directory } = this.#context
     this.#checkUrl(change)

@@ -8,7 +8,6 @@ import {
   teamRecords,
   webhooksPerGroup
 } from '@ringset/core/protocol/records'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import { hashOfApiKey } from '@ringset/net/clients'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { checkedName } from '../../foundation/directory/names.ts'
@@ -124,7 +123,7 @@ export class IncomingWebhooks {
     request: Buffer,
     contentType = ''
   ): Promise<string[]> {
-    const { asUser, config, table } = this.#context
+    const { asUser, config } = this.#context
     const group = Buffer.from(encodedGroup, 'base64url').toString()
     const secretHash = hashOfApiKey(secret)
     const webhook = isUid(group) ? await this.#webhooks.get(group, idOf(secretHash)) : undefined
@@ -148,15 +147,13 @@ export class IncomingWebhooks {
       config.limits.bodyBytes,
       contentType
     )
-    const isKnown = hasLevel(table().table, featureLevels.serviceFields)
-    if (!isKnown) await asUser(manager).check(session, text)
     const found = await Promise.all(wanted.mentions.map(name => this.#member(group, name, manager)))
     const mentions = found.filter(member => member !== undefined)
     const unreached = wanted.mentions.filter((_, i) => found[i] === undefined)
     const append = (mentionsAll: true | undefined) =>
       asUser(uid).append(
         { session, body: { text, mentions, mentionsAll } },
-        isKnown ? { onBehalfOf: manager } : undefined
+        { onBehalfOf: manager }
       )
     if (wanted.mentionsAll) {
       if (await append(true).catch(ignoring('NOT_ADMIN'))) return unreached

@@ -1,7 +1,6 @@
 import { ignoring, isFinalRefusal, RingsetError } from '@ringset/core/base'
 import { callLimits, type RecordChange, streamAnnouncement } from '@ringset/core/protocol'
 import { callRecords, type StoredCall, type StoredMember } from '@ringset/core/protocol/records'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import type { Caller } from '../../foundation/callers/callers.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
@@ -173,10 +172,9 @@ export class CallStore {
 
   async #announce(
     { kind, id, owner }: CallTarget,
-    { uncounted: isLast = false, ...notice }: ReturnType<typeof noticesOf>[number]
+    { uncounted = false, ...notice }: ReturnType<typeof noticesOf>[number]
   ): Promise<void> {
-    const { asBackend, table } = this.#context
-    const uncounted = isLast && hasLevel(table().table, featureLevels.serviceFields)
+    const { asBackend } = this.#context
     try {
       if (kind === 'stream')
         await asBackend().publish({ ...notice, room: owner, body: streamAnnouncement })

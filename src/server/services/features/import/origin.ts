@@ -10,7 +10,7 @@ export interface Origin {
   readonly id: string
 }
 
-/** Names the records of an origin. Throws BAD_REQUEST and FEATURE_DISABLED. */
+/** Names the records of an origin. Throws BAD_REQUEST. */
 export function originKey(context: ServiceContext, { prefix, source, id }: Origin): string {
   if (context.directory.prefixOf(prefix) !== prefix)
     throw new RingsetError('BAD_REQUEST', 'prefix must be that of a tenant')

@@ -7,7 +7,6 @@ import {
   parseSession,
   plainHeader
 } from '@ringset/core/protocol'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { ParserThread } from '../../foundation/parsing/parser-thread.ts'
 import { PageFetcher, previewLimits, type Requester } from './page-fetcher.ts'
@@ -35,9 +34,7 @@ export class LinkPreviews {
     msgid: number,
     link: string
   ): Promise<LinkPreview | undefined> {
-    const { config, table } = this.#context
-    if (!config.linkPreviews.enabled || !hasLevel(table().table, featureLevels.serviceFields))
-      return undefined
+    if (!this.#context.config.linkPreviews.enabled) return undefined
     this.#requests.of(requester.uid).take()
     try {
       return await this.#add(requester, session, msgid, link)

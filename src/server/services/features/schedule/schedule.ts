@@ -11,7 +11,6 @@ import {
   type Scheduled
 } from '@ringset/core/protocol'
 import { fileRecords, type ScheduledRecord, scheduleLimits } from '@ringset/core/protocol/records'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
 import { hasEnded, ScheduleStore, type StoredItem } from './schedule-store.ts'
@@ -54,12 +53,10 @@ export class Schedule {
   }
 
   /**
-   * Has no effect if the id is in use. Rejects with BAD_REQUEST, BODY_TOO_LARGE, FEATURE_DISABLED,
+   * Has no effect if the id is in use. Rejects with BAD_REQUEST, BODY_TOO_LARGE,
    * FILE_NOT_ATTACHABLE, STORAGE_QUOTA_EXCEEDED, and the refusals that a message would get now.
    */
   async add(uid: string, id: string, draft: Draft): Promise<{ id: string; atMs: number }> {
-    if (!hasLevel(this.#context.table().table, featureLevels.deferredMessages))
-      throw new RingsetError('FEATURE_DISABLED')
     const place =
       draft.kind === 'message'
         ? { session: draft.session }

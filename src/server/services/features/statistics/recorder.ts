@@ -1,13 +1,7 @@
 import { timeUnits } from '@ringset/core/base'
 import { dayOf, partitionsOf, type SetFigures, UserSketch } from '@ringset/core/protocol'
 import { type SetDay, statisticsRecords } from '@ringset/core/protocol/records'
-import {
-  featureLevels,
-  hasLevel,
-  type RoutingTable,
-  type TableView,
-  type Tenant
-} from '@ringset/core/protocol/table'
+import type { RoutingTable, TableView, Tenant } from '@ringset/core/protocol/table'
 import type { Records } from '../../foundation/records/records.ts'
 import { ignoreUnavailable } from '../../foundation/records/sets.ts'
 import { ConnectionMeter } from './connection-meter.ts'
@@ -77,7 +71,7 @@ export class StatisticsRecorder {
     if (term !== this.#term) this.#meter = new ConnectionMeter()
     this.#term = term
     const { table } = this.#ports.table()
-    if (term === 0 || table === undefined || !hasLevel(table, featureLevels.statistics)) return
+    if (term === 0 || table === undefined) return
     const wallMs = records.wallMs()
     this.#meter.measure(figures.gateways(), wallMs)
     if (this.#isBusy) return

@@ -1,5 +1,4 @@
 import { ignoring } from '@ringset/core/base'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 
 /** Values by the names of their fields. */
@@ -11,12 +10,9 @@ export type ChangeSettings = (uid: string, title: string, values: SettingValues)
 const firstGroup = 'general'
 
 /** The settings that give the team a name. Its first name also shares presence (ADR 276). */
-export function namingOf({ config, table }: ServiceContext, name: string): SettingValues {
+export function namingOf({ config }: ServiceContext, name: string): SettingValues {
   const { teamName, presence } = config.directory
-  const sharesPresence =
-    teamName === undefined &&
-    presence === 'auto' &&
-    hasLevel(table().table, featureLevels.teamPresence)
+  const sharesPresence = teamName === undefined && presence === 'auto'
   return { 'directory.teamName': name, ...(sharesPresence && { 'directory.presence': 'team' }) }
 }
 

@@ -1,7 +1,6 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { ignoring, RingsetError } from '@ringset/core/base'
 import { type StoredTeamLink, teamRecords } from '@ringset/core/protocol/records'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import { accountUid, linkCode } from '../../foundation/accounts/accounts.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
@@ -56,8 +55,7 @@ export class TeamLinks {
   *#newIds(prefix: string, creatorUid: string | undefined): Generator<string> {
     const view = this.#context.table()
     const setOf = (slot: number) => view.owner(slot)?.setId
-    const tenants = hasLevel(view.table, featureLevels.tenantLinks) ? view.table!.tenants : []
-    const tenant = tenants.find(tenant => tenant.prefix === prefix)
+    const tenant = view.table?.tenants.find(tenant => tenant.prefix === prefix)
     const suffix = tenant?.first.toString(16).padStart(4, '0') ?? ''
     const preferred = creatorUid && setOf(view.slotOf(creatorUid))
     const setIds = this.#context.records

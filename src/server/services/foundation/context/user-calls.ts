@@ -62,7 +62,7 @@ export class UserCalls {
     return this.#amend('unreact', options)
   }
 
-  /** Sends a signal, such as `typing`. It may be lost. Needs feature level 7. */
+  /** Sends a signal, such as `typing`. It may be lost. */
   async signal(session: string, name: string): Promise<void> {
     const uid = this.#uid
     const parts = parseSession(session)

@@ -2,7 +2,6 @@ import { randomInt } from 'node:crypto'
 import { ignoring, RingsetError } from '@ringset/core/base'
 import { groupLimits, parseSession, type RecordChange } from '@ringset/core/protocol'
 import { accountRecords, teamRecords } from '@ringset/core/protocol/records'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { taskRetryMs } from '../records/records.ts'
@@ -62,7 +61,7 @@ export class Guests {
 
   /**
    * Makes an unused uid a guest, before it gets an account. For a guest whose account is not in
-   * use yet, it replaces the expiry. Rejects with ACCOUNT_EXISTS and FEATURE_DISABLED.
+   * use yet, it replaces the expiry. Rejects with ACCOUNT_EXISTS.
    * @param isReused the uid may have conversations.
    */
   async create(
@@ -70,8 +69,7 @@ export class Guests {
     { untilMs, invitedBy }: Pick<GuestView, 'untilMs' | 'invitedBy'>,
     isReused: boolean
   ): Promise<void> {
-    const { accounts, records, table } = this.#context
-    if (!hasLevel(table().table, featureLevels.guests)) throw new RingsetError('FEATURE_DISABLED')
+    const { accounts, records } = this.#context
     if (await this.has(uid)) {
       const account = await accounts.get(uid)
       if (account?.passwordHash ?? account?.link?.isReset) throw new RingsetError('ACCOUNT_EXISTS')

@@ -81,8 +81,7 @@ function InviteForm({ chat, onChange }: Changing) {
     const invited = await new Team(chat.client)
       .inviteGuest(label, access, name)
       .catch((error: RingsetError) => {
-        const isOld = error.code === 'FEATURE_DISABLED'
-        throw new PageError(isOld ? texts.disabled : reasonOf(error, hasAccount))
+        throw new PageError(reasonOf(error, hasAccount))
       })
     element.reset()
     const note = invited.mailed ? mailed : invited.mailed === false ? notMailed : passOn

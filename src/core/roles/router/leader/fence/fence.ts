@@ -2,7 +2,6 @@ import { restMs } from '#base/collections/tick-list.ts'
 import { backoffMs } from '#base/retry/backoff.ts'
 import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { SetMark } from '#protocol/witnesses/set-marks.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
@@ -126,7 +125,7 @@ export class Fence {
    */
   maySendTo(setId: string): boolean {
     if (this.state !== 'open') return false
-    if (!this.#isEnabled() || this.#questions.get(setId)?.hasAnswer) return true
+    if (this.#questions.get(setId)?.hasAnswer) return true
     return !this.#otherSets().includes(setId)
   }
 
@@ -146,11 +145,7 @@ export class Fence {
 
   /** Fences the set, because another one has applied items that its outbox lacks. */
   onLostItems(witness: string): void {
-    if (this.#isEnabled()) this.#addProof({ witness, lost: undefined })
-  }
-
-  #isEnabled(): boolean {
-    return hasLevel(this.#ports.parts.env.table().table, featureLevels.fencing)
+    this.#addProof({ witness, lost: undefined })
   }
 
   #otherSets(): string[] {
@@ -250,9 +245,10 @@ export class Fence {
     if (this.#waitsUntilMs === 0) return false
     const { env, setId } = this.#ports.parts
     // A replica with an empty folder learns its witnesses from the first table.
-    if (env.table().table === undefined)
+    if (env.table().table === undefined) {
       this.#waitsUntilMs = env.nowMs() + this.#ports.limits.witnessWaitMs
-    if (!this.#isEnabled()) return false
+      return false
+    }
     const silent = this.#silent()
     if (silent.length > 0 && env.nowMs() < this.#waitsUntilMs) return true
     const hasWaited = this.state === 'waiting' && silent.length > 0

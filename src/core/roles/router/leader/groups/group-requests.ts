@@ -5,7 +5,7 @@ import { groupLimits } from '#protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import { checkUid, isGroup } from '#protocol/session.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
+import { hasLevel } from '#protocol/table/feature-level.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { AppendRouting } from '../../state/commands/append.ts'
 import { commandError, isCommandError } from '../../state/commands/command.ts'
@@ -141,10 +141,8 @@ export class GroupRequests {
       return false
     }
     const routing = { slot, slotEpoch, targetSets, ...this.#placement(slots) }
-    if (hasLevel(env.table().table, featureLevels.largeGroups)) {
-      const sizes = { membersMax: groupLimits.members, largeAbove: this.#limits.largeGroupAbove }
-      writeCommand(writer, 'largeGroupChange', { ...routing, ...payload, ...sizes })
-    } else writeCommand(writer, 'groupChange', { ...routing, ...payload })
+    const sizes = { membersMax: groupLimits.members, largeAbove: this.#limits.largeGroupAbove }
+    writeCommand(writer, 'largeGroupChange', { ...routing, ...payload, ...sizes })
     this.#proposals.own(result => {
       this.#end(session, unapplied)
       const changed = !isCommandError(result) && (result as { changed: boolean }).changed
@@ -215,7 +213,7 @@ function joiningUsers({ uid, change }: PayloadOf<'GROUP_CHANGE'>): readonly stri
   return change.action === 'create' ? [uid, ...change.uids].filter(one => one !== '') : []
 }
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: refusing control characters is the point.
+// biome-ignore lint/suspicious/noControlCharactersInRegex: they are to be refused.
 const controlCharacters = /[\u0000-\u001f\u007f-\u009f]/
 
 /** Throws BAD_UID or BAD_PACKET for a change that is invalid in any state of the group. */

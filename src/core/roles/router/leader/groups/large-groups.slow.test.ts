@@ -2,7 +2,6 @@ import { far, GroupWorld, msgidsOf, near } from '@ringset/test/support/group-wor
 import { beforeAll, describe, expect, it } from 'vitest'
 import { anyMember, blankChange, groupLimits } from '#protocol/packets/group-layouts.ts'
 import type { Page } from '#protocol/packets/layouts.ts'
-import { compileTable } from '#protocol/table/compile-table.ts'
 import { defaultRouterLimits } from '../../limits.ts'
 
 const [owner, admin, local] = near
@@ -36,12 +35,9 @@ describe('a large group', () => {
     for (const uid of [local, bob]) made.connect(uid)
   })
 
-  it('needs its feature level, and a reader continues while it becomes large', () => {
-    const { view, name, session } = made
+  it('lets a reader continue while it becomes large', () => {
+    const { name, session } = made
     add(made, uids.slice(0, small))
-    made.adopt(compileTable({ ...view.table!, level: 3 }))
-    expect(add(made, uids.slice(small))).toEqual(['GROUP_FULL'])
-    made.adopt(view)
     const page = made.get(name, 'GROUP_MEMBERS', { uid: bob, session, after: 0 })
     expect(add(made, uids.slice(small))).toEqual(['changed'])
     const rest = made.members(bob, { after: page.next }).flat()

@@ -5,7 +5,6 @@ import type { Packet } from '#protocol/packets/packet.ts'
 import { recordFields } from '#protocol/records/declaration.ts'
 import { groupNameOwner, teamRecords } from '#protocol/records/team-records.ts'
 import { isBotUid, parseSession } from '#protocol/session.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { GroupRows } from '../../state/groups/group-events.ts'
 import { groupNameKey, lastingContent } from '../../state/groups/group-records.ts'
 import { bySuccession, retryLater } from '../../state/groups/group-rules.ts'
@@ -56,7 +55,6 @@ export function* prepareChange(
 function* isGuestMember(parts: RouterParts, at: GroupRows, uid: string): Steps<boolean> {
   const { env, machine, rows } = parts
   const view = env.table()
-  if (!hasLevel(view.table, featureLevels.guests)) return false
   if (!isPresent(at.groups.member(rows, at.group, uid))) return false
   const slot = view.slotOf(uid)
   if (machine.ownership.state(rows, slot) === 'owned') {

@@ -7,7 +7,6 @@ import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { Message } from '#protocol/packets/layouts.ts'
 import { isContent, isThreadOnly, messageBytes } from '#protocol/packets/message-header.ts'
 import { isGroup } from '#protocol/session.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { MessageView } from '../../state/conversations/message-view.ts'
 import { isPresent, placeholderFor, wasMemberAt } from '../../state/groups/member.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
@@ -39,16 +38,13 @@ const pageMentions = 30
 /** The list of mentions ends after this number. */
 const listedMentionsMax = 1_000
 
-/** Throws BAD_PACKET or FEATURE_DISABLED for a reply or a mention of all that cannot be stored. */
-export function checkGroupFields({ env }: RouterParts, sent: PayloadOf<'APPEND'>): void {
+/** Throws BAD_PACKET for a reply or a mention of all that cannot be stored. */
+export function checkGroupFields(sent: PayloadOf<'APPEND'>): void {
   if (sent.header === undefined) return
   const { thread, mentionsAll } = sent.header
   if (!thread && !mentionsAll) return
-  if (!isGroup(sent.session)) {
-    if (mentionsAll || thread?.broadcast)
-      throw new RingsetError('BAD_PACKET', 'only groups have broadcasts and @all')
-    if (!hasLevel(env.table().table, featureLevels.pairThreads))
-      throw new RingsetError('FEATURE_DISABLED')
+  if (!isGroup(sent.session) && (mentionsAll || thread?.broadcast)) {
+    throw new RingsetError('BAD_PACKET', 'only groups have broadcasts and @all')
   }
   if (mentionsAll && isThreadOnly(sent)) {
     throw new RingsetError('BAD_PACKET', 'only a message of the main timeline can mention all')

@@ -13,7 +13,6 @@ import { atQuotaOf, quotaOf } from '#protocol/records/collections.ts'
 import { keyIn } from '#protocol/records/declaration.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
 import { scheduleRecords } from '#protocol/records/schedule-records.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { isDrainedService } from '#protocol/table/zones.ts'
 import { workOfValue } from '#protocol/work/work.ts'
 import type { RowPage } from '#raft/replica/store.ts'
@@ -121,13 +120,11 @@ export class RecordRequests {
     const write = { slot, slotEpoch, ...payload }
     if (this.#exceedsTenantQuota(write)) return 'STORAGE_QUOTA_EXCEEDED'
     const quotas = changes.map(({ key, content }) => (content ? quotaOf(key) : 0))
-    const isCounted =
-      quotas.some(Boolean) && hasLevel(parts.env.table().table, featureLevels.recordQuotas)
     proposer.propose<PayloadOf<'RECORDS_WRITE_OK'>>(
       from,
       request,
       writer =>
-        isCounted
+        quotas.some(Boolean)
           ? writeCommand(writer, 'writeCountedRecords', { ...write, quotas })
           : writeCommand(writer, 'writeRecords', write),
       answer => replies.ok(from, request, 'RECORDS_WRITE_OK', answer)

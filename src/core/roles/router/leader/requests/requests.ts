@@ -13,7 +13,6 @@ import {
 import { hardLimits, type ReadState } from '#protocol/packets/layouts.ts'
 import {
   isContent,
-  type MessageHeader,
   messageBytes,
   messageKinds,
   plainHeader
@@ -21,7 +20,6 @@ import {
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RetentionPolicy } from '#protocol/packets/retention-kinds.ts'
 import { checkUid, isGroup, p2pSession, positionOf } from '#protocol/session.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { workOfValue } from '#protocol/work/work.ts'
 import type { Readiness } from '#raft/replica/read-ahead.ts'
 import { type AppendResult, type AppendRouting, writeAppend } from '../../state/commands/append.ts'
@@ -184,8 +182,9 @@ export class Requests {
     if (payload.body.length > limits.bodyBytes) throw new RingsetError('BODY_TOO_LARGE')
     // Logic clients send requests here directly, so no logic has checked the message.
     checkMessage(payload)
-    checkGroupFields(this.#with.parts, payload)
-    if (payload.header !== undefined) this.#checkLaterFields(payload, payload.header)
+    checkGroupFields(payload)
+    if (payload.header?.reminder && payload.session !== p2pSession(payload.uid, payload.uid))
+      throw new RingsetError('BAD_PACKET', 'a reminder belongs in the notes of its user')
     if (!this.#admitted(from, request, route.slot)) return
     const noRoom = this.#with.admission.room()
     if (noRoom !== undefined) {
@@ -209,21 +208,6 @@ export class Requests {
     const reads = this.#with.plans.readFor(from, payload, route)
     this.#appends.add(uid, { from, request, route, atMs, reads }, costBytes)
     this.hasWork = true
-  }
-
-  /** Throws FEATURE_DISABLED for a field of a header that needs a higher level, and BAD_PACKET. */
-  #checkLaterFields({ session, uid }: PayloadOf<'APPEND'>, header: MessageHeader): void {
-    const { table } = this.#with.parts.env.table()
-    const isOfService = header.previewOf ?? header.onBehalfOf ?? header.uncounted
-    const isDeferred = header.deferred ?? header.permit ?? header.reminder
-    if (
-      (isOfService && !hasLevel(table, featureLevels.serviceFields)) ||
-      (isDeferred && !hasLevel(table, featureLevels.deferredMessages))
-    ) {
-      throw new RingsetError('FEATURE_DISABLED')
-    }
-    if (header.reminder && session !== p2pSession(uid, uid))
-      throw new RingsetError('BAD_PACKET', 'a reminder belongs in the notes of its user')
   }
 
   /** Like `#routeOf`. In a group, a back end needs no user for a notice, an edit or a recall. */

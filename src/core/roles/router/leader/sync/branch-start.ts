@@ -1,16 +1,12 @@
 import { restMs } from '#base/collections/tick-list.ts'
 import type { Position } from '#protocol/packets/layouts.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
 import type { WarmUp } from '../fence/warm-up.ts'
 import type { Proposals } from '../proposals.ts'
 
-/**
- * Begins a branch of the log in each term of leadership, before the requests of that term. A second
- * one begins if the cluster reaches `featureLevels.fencing` during the term.
- */
+/** Begins a branch of the log in each term of leadership, before the requests of that term. */
 export class BranchStart {
   /** The branch of this term is applied, and witnesses may get marks in it. */
   isWitnessed = false
@@ -19,8 +15,8 @@ export class BranchStart {
   readonly #parts: RouterParts
   readonly #proposals: Proposals
   readonly #warmUp: WarmUp
-  /** The feature level of the branch that is proposed in this term; undefined on a follower. */
-  #term: { level: number } | undefined
+  /** Whether the branch of this term is proposed; undefined on a follower. */
+  #term: { isProposed: boolean } | undefined
 
   constructor(parts: RouterParts, proposals: Proposals, warmUp: WarmUp) {
     this.#parts = parts
@@ -29,7 +25,7 @@ export class BranchStart {
   }
 
   onLeadership(leading: boolean): void {
-    this.#term = leading ? { level: 0 } : undefined
+    this.#term = leading ? { isProposed: false } : undefined
     this.isWitnessed = false
     this.tick()
   }
@@ -41,20 +37,15 @@ export class BranchStart {
   tick(): number {
     const { env } = this.#parts
     const term = this.#term
-    const { table } = env.table()
-    const level = hasLevel(table, featureLevels.fencing)
-      ? featureLevels.fencing
-      : featureLevels.branches
-    if (term === undefined || term.level >= level || !hasLevel(table, level)) return restMs
+    if (term === undefined || term.isProposed || env.table().table === undefined) return restMs
     const writer = this.#proposals.open()
     if (writer === undefined) return 0
-    term.level = level
+    term.isProposed = true
     const id = env.random.id48()
-    if (level === featureLevels.branches) writeCommand(writer, 'beginBranch', { id })
-    else writeCommand(writer, 'beginWitnessedBranch', { id, isStart: !this.#warmUp.isWarm })
+    writeCommand(writer, 'beginWitnessedBranch', { id, isStart: !this.#warmUp.isWarm })
     this.#proposals.own(result => {
-      if (isCommandError(result)) term.level = 0
-      else if (term === this.#term && level === featureLevels.fencing) {
+      if (isCommandError(result)) term.isProposed = false
+      else if (term === this.#term) {
         this.isWitnessed = true
         this.onBegun()
       }

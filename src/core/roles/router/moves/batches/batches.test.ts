@@ -2,7 +2,6 @@ import { twoSetTable, uidsOf } from '@ringset/test/support/router-table.ts'
 import { RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
 import { compileTable } from '#protocol/table/compile-table.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { ownersOf } from '#protocol/table/runs.ts'
 import { batchLimits } from '#protocol/work/batch-sizes.ts'
 import { withMoves, withMovesEnded } from '#roles/arbiter/moves.ts'
@@ -14,8 +13,8 @@ class Migration {
   readonly users: [string, string]
   readonly slots: number[]
 
-  constructor(level: number = featureLevels.batches) {
-    const view = compileTable({ ...twoSetTable().table!, level })
+  constructor() {
+    const view = twoSetTable()
     this.world = new RouterWorld(view, ['s1', 's2'])
     this.users = uidsOf(view, 's1', 2) as [string, string]
     this.slots = ownersOf(view.table!.runs).flatMap((owner, slot) => (owner === 's1' ? slot : []))
@@ -72,16 +71,6 @@ describe('many slots with little data', () => {
       new Set(migration.slots.filter(slot => !used.includes(slot)))
     ])
     expect([migration.send('s2', 1), migration.send('s2', 2)]).toEqual([1, 2])
-  })
-
-  it('move one by one while the cluster has older nodes', () => {
-    const migration = new Migration(featureLevels.batches - 1)
-    migration.send('s1', 1)
-    migration.begin()
-    expect(migration.complete().sort(([a], [b]) => a! - b!)).toEqual(
-      migration.slots.map(slot => [slot])
-    )
-    expect(migration.send('s2', 2)).toBe(2)
   })
 
   it('keep a conversation that begins after they were measured as empty', () => {

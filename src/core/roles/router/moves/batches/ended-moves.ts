@@ -1,4 +1,3 @@
-import { hasBatches } from '#protocol/work/batch-sizes.ts'
 import type { GapPuller } from '../../leader/channels/gap-puller.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { LoggedSlot } from '../next-step.ts'
@@ -54,9 +53,6 @@ export class EndedMoves {
     )
     this.#arrived = left.filter(({ state }) => state === 'owned')
     this.#gone = left.filter(({ state }) => state === 'gone')
-    if (hasBatches(this.#ports.parts.env.table())) return
-    for (const logged of [...this.#arrived, ...this.#gone]) this.#addWorker(logged)
-    this.#arrived = this.#gone = []
   }
 
   tick(): void {

@@ -1,6 +1,5 @@
 import { getOrInsert } from '#base/collections/lookup.ts'
 import type { TableView } from '#protocol/table/table-view.ts'
-import { hasBatches } from '#protocol/work/batch-sizes.ts'
 import type { SetCall } from '../../leader/set-calls.ts'
 import { firstStep } from '../next-step.ts'
 import type { ArrivalPorts } from '../slot-arrival.ts'
@@ -142,9 +141,8 @@ export class IncomingBatches {
 
   /** The slots of a lost set have several sources, and arrive one by one. */
   #beginBatches(waiting: Waiting): void {
-    const isMeasured = !waiting.lost && hasBatches(this.#ports.parts.env.table())
     while (waiting.slots.length > 0 && this.#hasRoom()) {
-      const slots = isMeasured ? this.#choose(waiting) : [{ slot: waiting.slots[0]! }]
+      const slots = waiting.lost ? [{ slot: waiting.slots[0]! }] : this.#choose(waiting)
       if (slots.length === 0) return
       const chosen = new Set(slots.map(({ slot }) => slot))
       waiting.slots = waiting.slots.filter(slot => !chosen.has(slot))

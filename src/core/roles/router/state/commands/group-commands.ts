@@ -6,7 +6,6 @@ import { encodeGroupEvent, type GroupChange, groupChange } from '#protocol/packe
 import { name, type ReadState, session, uid } from '#protocol/packets/layouts.ts'
 import { messageKinds } from '#protocol/packets/message-header.ts'
 import { isGroup } from '#protocol/session.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { slotOfKey } from '#protocol/table/slot-of.ts'
 import { introductionId } from '../groups/group-copies.ts'
 import { type GroupRows, restatedPart } from '../groups/group-events.ts'
@@ -99,7 +98,6 @@ export const groupCommands = {
    */
   largeGroupChange: ownerCommand({
     number: 38,
-    level: featureLevels.largeGroups,
     names: namesIn.session,
     layout: struct({ ...changeFields, membersMax: uint(), largeAbove: uint() }),
     apply: changeGroup
@@ -128,7 +126,6 @@ export const groupCommands = {
    */
   introduceSome: ownerCommand({
     number: 39,
-    level: featureLevels.largeGroups,
     names: namesIn.session,
     layout: struct({ ...owned, ...placement, session, from: u16() }),
     apply(state, { slot, epoch, owners, session, from }, entry) {
@@ -156,7 +153,6 @@ export const groupCommands = {
    */
   settleBuckets: command({
     number: 40,
-    level: featureLevels.largeGroups,
     layout: struct({ members: uint() }),
     apply(state, { members }, entry) {
       for (let left = members; left > 0; ) {
@@ -171,7 +167,6 @@ export const groupCommands = {
   /** Appends the next parts of the roster of a large group, after a break. */
   restateSome: ownerCommand({
     number: 41,
-    level: featureLevels.largeGroups,
     names: namesIn.session,
     layout: struct({ ...owned, session, targetSets: list(name) }),
     apply(state, { slot, session, targetSets }, entry) {
@@ -232,7 +227,7 @@ export const groupCommands = {
       const member = isPair ? pairMember(change.uid) : state.groups.member(rows, row, change.uid)
       if (member === undefined) return commandError('NOT_MEMBER')
       const threads = new FollowedThreads(state, rows, row, member, change.slot)
-      // Replicas below feature level 4 store no mark, and such a cluster has no reply of two.
+      // Replicas of version 1.1.0 store no mark, and such a cluster has no reply of two.
       const mayMark = !isPair || state.groups.threads.hasAny(rows, row)
       if (mayMark && threads.mark(change)) state.ownChanged(row, change.uid)
       return threads.stateOf(threads.of(change.root))

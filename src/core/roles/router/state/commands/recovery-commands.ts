@@ -4,7 +4,6 @@ import { isBreak, isNext } from '#protocol/eras.ts'
 import { type Message, name, session } from '#protocol/packets/layouts.ts'
 import { isContent, plainHeader } from '#protocol/packets/message-header.ts'
 import { isGroup } from '#protocol/session.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { timelineRow } from '../sessions/timelines.ts'
 import { announce } from './append.ts'
 import { applyMessage } from './apply-message.ts'
@@ -16,7 +15,6 @@ export const recoveryCommands = {
   /** Extends sessions of the slot with messages from the copies of another set. */
   importCopies: arrivalCommand({
     number: 224,
-    level: featureLevels.fencing,
     layout: struct({ ...arriving, messages: list(struct({ session, message: sizedMessage })) }),
     apply(state, { slot, messages }, entry) {
       for (const { session, message } of messages) {
@@ -37,7 +35,6 @@ export const recoveryCommands = {
    */
   appendDiverged: arrivalCommand({
     number: 225,
-    level: featureLevels.fencing,
     layout: struct({
       ...arriving,
       session,
@@ -62,7 +59,6 @@ export const recoveryCommands = {
   /** The sessions of this set are listed for the users of the recovery with this era. */
   relisted: command({
     number: 226,
-    level: featureLevels.fencing,
     layout: struct({ era: uint() }),
     apply({ history }, { era }, { rows }) {
       history.setRelistedEra(rows, era)

@@ -8,7 +8,6 @@ import {
 } from '#protocol/packets/conversation-layouts.ts'
 import { session, uid } from '#protocol/packets/layouts.ts'
 import { p2pSession } from '#protocol/session.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { RouterState } from '../router-state.ts'
 import { restrictionOwner } from '../rows/row-owners.ts'
@@ -76,7 +75,6 @@ export const settingsCommands = {
   /** Like `settings`, but it also sets a level of notifications that `muted` cannot express. */
   settingsWithLevel: ownerCommand({
     number: 210,
-    level: featureLevels.notificationLevels,
     names: namesIn.uid,
     layout: struct({ ...changeFields, notify: notifyLevel, hasTask: bool() }),
     apply: (state, { notify, hasTask, ...change }, { rows }) =>
@@ -122,7 +120,6 @@ export const settingsCommands = {
    */
   privacyWithLevel: ownerCommand({
     number: 211,
-    level: featureLevels.notificationLevels,
     names: namesIn.uid,
     layout: struct({ ...privacyFields, homeSlot: u16(), notify: notifyLevel }),
     apply(state, change, { rows, wallMs }) {

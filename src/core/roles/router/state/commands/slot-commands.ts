@@ -5,7 +5,6 @@ import { eraMessages, isBreak, isNext } from '#protocol/eras.ts'
 import { base, hardLimits, name, session, sessionState } from '#protocol/packets/layouts.ts'
 import { messageKinds } from '#protocol/packets/message-header.ts'
 import { isGroup } from '#protocol/session.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { slotFamily } from '#protocol/table/slot-of.ts'
 import { type SlotStep, slotSteps } from '../ownership.ts'
 import { countAsSeen, dropBase } from '../retention/bases.ts'
@@ -65,7 +64,6 @@ export const slotCommands = {
   /** Each slot takes the step or not, by its own state. `done`: all have taken it. */
   slotSteps: command({
     number: 240,
-    level: featureLevels.batches,
     layout: struct({ step: oneOf(slotSteps), slots: list(u16()), move: uint(), epoch: uint() }),
     apply: (state, { slots, ...step }, entry) => ({
       done: slots.filter(slot => !takeStep(state, entry, slot, step)).length === 0
@@ -148,7 +146,6 @@ export const slotCommands = {
   /** Like `importRows`, for any slots of one move. It skips a slot that no longer arrives. */
   importSlots: command({
     number: 241,
-    level: featureLevels.batches,
     layout: struct({ move: uint(), rows: movedRows }),
     apply(state, { move, rows }, entry) {
       for (const { key, value } of rows) {
@@ -198,7 +195,6 @@ export const slotCommands = {
    */
   forgetSlots: command({
     number: 242,
-    level: featureLevels.batches,
     layout: struct({ slots: list(u16()), epoch: uint(), keys: list(rowKey) }),
     apply(state, { slots, epoch, keys }, entry) {
       const gone = new Set(slots.filter(slot => mayDelete(state, entry, slot, epoch)))

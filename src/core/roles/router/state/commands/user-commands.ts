@@ -1,7 +1,6 @@
 import { bool, id48, oneOf, struct, u8, uint, type ValueOf } from '#base/fields.ts'
 import type { DisconnectReason } from '#protocol/packets/event-kinds.ts'
 import { name, route, signInIds, uid, userChanges } from '#protocol/packets/layouts.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import type { RouterState } from '../router-state.ts'
 import {
   type AppliedEntry,
@@ -83,7 +82,6 @@ export const userCommands = {
   /** The first command of a leader. The positions of devices name its branch. */
   beginBranch: command({
     number: 220,
-    level: featureLevels.branches,
     layout: struct({ id: id48() }),
     apply({ branches, index }, { id }, { rows }) {
       branches.begin(rows, id, index)

@@ -1,6 +1,5 @@
 import { bool, id48, optional, struct, text } from '#base/fields.ts'
 import { name } from '#protocol/packets/layouts.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { setMark } from '#protocol/witnesses/set-marks.ts'
 import { command } from '../commands/command.ts'
 
@@ -9,7 +8,6 @@ export const fenceCommands = {
   /** Like `beginBranch`. Marks and events name the branch. `isStart`: see `SetHistory.begin`. */
   beginWitnessedBranch: command({
     number: 221,
-    level: featureLevels.fencing,
     layout: struct({ id: id48(), isStart: bool() }),
     apply({ branches, history, index }, { id, isStart }, { rows }) {
       branches.begin(rows, id, index)
@@ -21,7 +19,6 @@ export const fenceCommands = {
   /** The set begins to serve without the answers of all witnesses, or has got the last of them. */
   setUnchecked: command({
     number: 227,
-    level: featureLevels.fencing,
     layout: struct({ isUnchecked: bool() }),
     apply({ history }, { isUnchecked }, { rows }) {
       history.setUnchecked(rows, isUnchecked)
@@ -32,7 +29,6 @@ export const fenceCommands = {
   /** Stores the mark of another set. */
   witness: command({
     number: 222,
-    level: featureLevels.fencing,
     layout: struct({ setId: name, clusterId: text(12), mark: setMark }),
     apply({ history }, { setId, clusterId, mark }, { rows }) {
       history.witness(rows, setId, clusterId, mark)
@@ -46,7 +42,6 @@ export const fenceCommands = {
    */
   fence: command({
     number: 223,
-    level: featureLevels.fencing,
     layout: struct({ witness: name, lost: optional(setMark) }),
     apply({ history }, { witness, lost }, { rows }) {
       history.addProof(rows, witness, lost)

@@ -38,7 +38,7 @@ const suspectStart = struct({ index: uint(), messages: uint(), hasAssigned: bool
 
 /**
  * The history of this set.
- * - `branch`: the newest branch that has begun at `featureLevels.fencing`; 0 before that level.
+ * - `branch`: the newest witnessed branch; 0 before the first one.
  * - `messages`, `uncopied`: see `SetMark`.
  * - `startMessages`, `startUncopied`: their values at the last start of the whole set.
  * - `isUnchecked`: the set has served after a start, and not all witnesses have answered since.
@@ -127,7 +127,7 @@ export class SetHistory {
     return fence !== undefined && suspectStart.hasAssigned ? suspectStart.index : undefined
   }
 
-  /** The branch that marks and events name; undefined before `featureLevels.fencing`. */
+  /** The branch that marks and events name; undefined before the first witnessed one. */
   branch(rows: RowReader): number | undefined {
     return this.#own.ofGroup(rows).branch || undefined
   }

@@ -56,7 +56,7 @@ export interface ChangeRequest {
   readonly uid: string
   readonly change: GroupChange
   readonly wallMs: number
-  /** The limit of the members. Default: the limit below `featureLevels.largeGroups`. */
+  /** The limit of the members. Default: the limit of version 1.1.0. */
   readonly membersMax?: number
 }
 

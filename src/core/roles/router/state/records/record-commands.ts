@@ -3,7 +3,6 @@ import { recordLimits, recordWrite } from '#protocol/packets/record-kinds.ts'
 import { encodeValue, keyIn } from '#protocol/records/declaration.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
 import { partitionOf } from '#protocol/statistics/set-figures.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { type AppliedEntry, commandError, owned, ownerCommand } from '../commands/command.ts'
 import type { RouterState } from '../router-state.ts'
 import { countedFilesKey } from '../statistics/file-bytes.ts'
@@ -22,7 +21,6 @@ export const recordCommands = {
   /** Like `writeRecords`, for a write that stores a record of a collection with a quota. */
   writeCountedRecords: ownerCommand({
     number: 250,
-    level: featureLevels.recordQuotas,
     names: ({ owner }) => [owner],
     layout: struct({ ...owned, ...recordWrite, quotas: list(uint(), recordLimits.changes) }),
     apply(state, write, entry) {

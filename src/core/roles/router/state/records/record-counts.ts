@@ -15,7 +15,7 @@ export const collectionPrefixOf = (key: string): string => key.slice(0, key.inde
 
 /**
  * The number of records of one owner in a collection with a quota (ADR 254). Records from before
- * feature level 5 were not counted, so a count may be too low, but it is never too high.
+ * version 2.1.0 were not counted, so a count may be too low, but it is never too high.
  */
 export class RecordCounts {
   readonly #table: SlotTable<CountRow>

@@ -1,7 +1,6 @@
 import { bool, list, struct, u16, uint } from '#base/fields.ts'
 import { session } from '#protocol/packets/layouts.ts'
 import { parseSession } from '#protocol/session.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { slotOfKey } from '#protocol/table/slot-of.ts'
 import { command } from '../commands/command.ts'
 import type { RouterState } from '../router-state.ts'
@@ -16,7 +15,6 @@ export const divisionCommands = {
    */
   divideGroups: command({
     number: 230,
-    level: featureLevels.splits,
     layout: struct({
       original: u16(),
       changedIndex: uint(),
@@ -41,7 +39,6 @@ export const divisionCommands = {
   /** Ends a division for which `mayEndDivision` holds. Its slots can then move. */
   endDivision: command({
     number: 231,
-    level: featureLevels.splits,
     layout: struct({ original: u16() }),
     apply: (state, { original }, { rows }) => ({ done: endDivision(state, rows, original) })
   }),
@@ -49,7 +46,6 @@ export const divisionCommands = {
   /** Applies `divideGroups` without corrections, and `endDivision`, to each of these families. */
   endDivisions: command({
     number: 243,
-    level: featureLevels.batches,
     layout: struct({ families: list(struct({ original: u16(), changedIndex: uint() })) }),
     apply(state, { families }, { rows }) {
       for (const { original, changedIndex } of families) {

@@ -44,8 +44,8 @@ export class DailyCounts {
   }
 
   /**
-   * Whether the log has reached `featureLevels.statistics`. The first witnessed branch shows that,
-   * because it has the same level, and each leader begins one as soon as its table allows it.
+   * Whether the log has reached version 2.2.0, before which no replica counted. The first
+   * witnessed branch shows that.
    */
   isCounting(rows: RowReader): boolean {
     return this.#history.branch(rows) !== undefined

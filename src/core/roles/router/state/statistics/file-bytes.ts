@@ -8,7 +8,7 @@ export const countedFilesKey = keyIn(statisticsRecords.countedFiles)
 
 /**
  * For each partition, the sum of the records `countedFiles` in this set. It follows each write of
- * such a record, also that of a slot move. They exist only from `featureLevels.statistics` on.
+ * such a record, also that of a slot move. They exist only from version 2.2.0 on.
  */
 export class FileBytes {
   readonly #table: GroupTable<Row & { sizeBytes: number }>

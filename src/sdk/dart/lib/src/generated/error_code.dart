@@ -628,8 +628,8 @@ extension type const ErrorCode(String name) {
   /// The cluster has a feature level that this version of ringset does not know.
   static const versionTooOld = ErrorCode('VERSION_TOO_OLD');
 
-  /// A version of ringset before 1.1.0 has written the data, and this one cannot read it. It was
-  /// not changed.
+  /// The data is from a version of ringset before 2.2.0, or its upgrade to 2.2.0 was not
+  /// finalized. It was not changed.
   static const formatTooOld = ErrorCode('FORMAT_TOO_OLD');
 
   /// After the change, the failure of one zone would cost the group its majority.

@@ -1786,7 +1786,7 @@ export type SendMessageRequest = Message$1<"ringset.api.v1.SendMessageRequest"> 
 
   /**
    * The message has waited, as in the outbox of an offline device, so it does not mark the earlier
-   * messages as read. A retry with `clientId` may add it. It is ignored below feature level 7.
+   * messages as read. A retry with `clientId` may add it.
    *
    * @generated from field: optional bool deferred = 10;
    */
@@ -7471,7 +7471,7 @@ export const ServerApi: GenService<{
   /**
    * Creates the built-in account of a guest, who sees only the given groups and their members. For
    * a guest who has not used the link yet, it replaces the link and the expiry. It also needs the
-   * scope `groups:write`, and feature level 7.
+   * scope `groups:write`.
    *
    * @generated from rpc ringset.api.v1.ServerApi.InviteGuest
    */
@@ -7820,7 +7820,7 @@ export const ServerApi: GenService<{
   },
   /**
    * Dials two or more telephones over the SIP trunk, and joins those that answer. It returns at
-   * once; events report each leg. It needs an `Idempotency-Key`, and feature level 7.
+   * once; events report each leg. It needs an `Idempotency-Key`.
    *
    * @generated from rpc ringset.api.v1.ServerApi.DialConference
    */

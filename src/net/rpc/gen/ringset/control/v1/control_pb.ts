@@ -5008,7 +5008,7 @@ export const UndrainTransferResponseSchema: GenMessage<UndrainTransferResponse> 
  */
 export type MoveSlotsRequest = Message<"ringset.control.v1.MoveSlotsRequest"> & {
   /**
-   * Numbers of the slots; at most 1,024 below feature level 7.
+   * Numbers of the slots.
    *
    * @generated from field: repeated uint32 slots = 1;
    */
@@ -7041,8 +7041,8 @@ export const NodeControl: GenService<{
   },
   /**
    * Starts to move slots to another set. Needs the leader of the arbiter group. Responds when the
-   * routing table lists the moves; the table also shows their end. An error names one slot. From
-   * feature level 7 on, no move starts then.
+   * routing table lists the moves; the table also shows their end. An error names one slot, and
+   * no move starts then.
    *
    * @generated from rpc ringset.control.v1.NodeControl.MoveSlots
    */
