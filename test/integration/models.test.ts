@@ -104,3 +104,39 @@ describe('the model of vouching', { timeout }, () => {
     )
   })
 })
+
+describe('the model of the lineage', { timeout }, () => {
+  const witnesses = 'ROUTERS=1 ENTRIES=5'
+  const bounds = [
+    'ENTRIES=3 ROLLBACKS=1',
+    'ENTRIES=4',
+    `${witnesses} ROLLBACKS=3`,
+    `${witnesses} COMMANDS=2`,
+    'ROUTERS=1 ARBITERS=3 ENTRIES=4',
+    'ARBITERS=3 ENTRIES=3'
+  ]
+  it.each(sample(bounds, 1))('holds with %s', async macros => {
+    const { isViolated, states } = await search('lineage', macros)
+    expect(isViolated).toBe(false)
+    expect(states).toBeGreaterThan(leastStates / 10)
+  })
+
+  const errors = [
+    // The rules of version 2.2.0.
+    'ENTRIES=3 TERMS_ONLY',
+    `${witnesses} COMMANDS=0 MARK_BEFORE_ANSWER`,
+    `${witnesses} COMMANDS=0 ROLLBACKS=3 PERMANENT_FENCE`,
+    'ENTRIES=3 ANY_DIFFERENCE_HALTS',
+    'ENTRIES=3 HALT_IN_MEMORY',
+    'ENTRIES=3 PERMANENT_HALT',
+    'ENTRIES=3 ABANDONED_REPLICA_HALTS',
+    `${witnesses} NO_FENCE`,
+    `${witnesses} MARK_WHILE_IDLE`,
+    `${witnesses} LIFT_ANY_FENCE`,
+    `${witnesses} ABANDONED_MARK_FENCES`,
+    `${witnesses} MARK_OF_ORIGINAL_FENCES`
+  ]
+  it.each(sample(errors, 2))('fails with %s', async macros => {
+    expect(await search('lineage', macros)).toMatchObject({ isViolated: true })
+  })
+})
