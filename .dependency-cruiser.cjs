@@ -221,12 +221,19 @@ const layers = {
     ...foundation,
     ...features
   ],
-  'server/services/control': ['core/base', 'core/protocol/table', 'net', 'server/config'],
+  'server/services/control': [
+    'core/base',
+    'core/protocol/table',
+    'core/raft',
+    'net',
+    'server/config'
+  ],
   'server/services/pki': ['core/base', 'server/config', 'net', 'server/services/control'],
   'operations/operators': [
     'core/base',
     'core/protocol/table',
     'core/protocol',
+    'core/raft',
     'core/roles/arbiter',
     'net',
     'server/services/control'
@@ -395,6 +402,10 @@ const layers = {
     'core/roles/logic',
     'core/roles/transfer',
     'server/storage',
+    'server/node',
+    'server/services/control',
+    'operations/backup',
+    'operations/operators',
     'verify/follow',
     'verify/check',
     'sdk/client'

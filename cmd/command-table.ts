@@ -74,6 +74,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/backups/backup.ts')).configureTakeover
   },
   {
+    name: 'resume',
+    summary: 'continue after nodes were started from older folders',
+    load: async () => (await import('./commands/backups/resume.ts')).configureResume
+  },
+  {
     name: 'archive',
     summary: 'check and repair the archive in PostgreSQL',
     load: async () => (await import('./commands/cluster/archive.ts')).configureArchive

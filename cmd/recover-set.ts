@@ -15,7 +15,7 @@ export interface RecoverOptions extends JsonOptions {
   readonly acceptLoss?: true
 }
 
-const undoneRemovals =
+export const undoneRemovals =
   'Bans, deactivations, erasures, removals from groups, and changes of guests, roles and passwords that the replica lacks may be undone, so that users regain their access. Repeat these actions after the recovery: the audit log of the console, and `operator_action` in the logs of the nodes, list those of operators. Ask the owners of groups to check their members.'
 const folders =
   'never start them again, but keep their folders: they may hold data that the other sets lack'

@@ -206,7 +206,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Set {{ $labels.set }} runs on older copies of its folders, and refuses its users.
-          description: Put its newest folders back, or run `ringset set recover {{ $labels.set }}`.
+          description: Put its newest folders back, or run `ringset resume`.
 
       - alert: RingsetInvariantViolated
         expr: |
@@ -214,7 +214,6 @@ groups:
             ringset_table_conflicts_total > 0
             or ringset_arbiter_state_lost > 0
             or ringset_router_misrouted_total > 0
-            or ringset_router_rolled_back_total > 0
           )
         labels: { severity: critical }
         annotations:

@@ -1,5 +1,5 @@
 import { createReplica as createWhole, type ReplicaApi } from '@ringset/core/raft'
-import type { ReplicaOptions } from '../../src/core/raft/replica/replica.ts'
+import type { ReplicaOptions } from '../../src/core/raft/replica/replica-api.ts'
 import { ArbiterMachine } from '../../src/core/roles/arbiter/arbiter-machine.ts'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'
 import { siteOf, tampering } from './tampering.ts'

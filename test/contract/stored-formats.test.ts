@@ -30,6 +30,7 @@ import {
   finishEntry,
   writeCommand
 } from '../../src/core/roles/router/state/commands.ts'
+import { setAsideKey } from '../../src/core/roles/router/state/fence/resumption-state.ts'
 import { blockItems } from '../../src/core/roles/router/state/journal/journal-rows.ts'
 import type { SlotStep } from '../../src/core/roles/router/state/ownership.ts'
 import { emptyState } from '../../src/core/roles/router/state/sessions/session-state.ts'
@@ -630,6 +631,25 @@ routerScript.push(
   })
 )
 
+const resumed = { slot: table.slotOf('gus'), move: 90, session: 'p2p/gus/hal' }
+const forked = Array.from({ length: 3 }, (_, i) => ({ ...resumed, message: stored(i + 1, 'gus') }))
+routerScript.push(
+  step('resume', { index: 2e9, epoch: resumed.move, era: 3, slots: [resumed.slot] }),
+  step('beginCountedBranch', { id: 0xe1f2a3b4c5d6, isStart: true }),
+  step('importCopies', { ...resumed, messages: forked }),
+  step('dropDiverged', { ...resumed, forkMsgid: 3, limit: 2 }),
+  step('dropMessages', { limit: 2 }),
+  step('appendSetAside', {
+    items: [{ key: setAsideKey(resumed.session, message(3, 'gus')), targetSets: ['s2'] }]
+  }),
+  slotStep('imported', resumed.move, 0, resumed.slot),
+  step('resumed', {}),
+  step('restartInbox', { sourceSet: 's2', epoch: 91, acked: 17 }),
+  step('beginCountedBranch', { id: 0xf1a2b3c4d5e6, isStart: true }),
+  step('fence', { witness: '', lost: { ...mark, messages: 0 } }),
+  step('liftFence', {})
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,
@@ -720,7 +740,9 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'stable', changes: [{ tenant: '', name: 'orders.get', from: '', to: '1.0' }] },
   { type: 'moves', slots: ofSecondSet, to: 's1' },
   { type: 'endMoves', moves: ofSecondSet.map(slot => ({ slot, epoch: 1_000_033 })), done: true },
-  { type: 'takeOverAt', atMs: 3_000 }
+  { type: 'takeOverAt', atMs: 3_000 },
+  { type: 'level', level: 8 },
+  { type: 'resume', order: [{ setId: 's1', replicaId: 2, bootId: 77, index: 2e9, slots: [] }] }
 ]
 
 /**

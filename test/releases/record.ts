@@ -59,19 +59,30 @@ import { addAccounts, addFactors, personalize, removeUsers } from './write-peopl
  */
 const unrecorded = [
   'command appendDiverged',
+  'command appendSetAside',
   'command beginBranch',
+  'command beginWitnessedBranch',
+  'command dropDiverged',
+  'command dropMessages',
   'command fence',
   'command importCopies',
+  'command liftFence',
   'command relisted',
+  'command restartInbox',
   'command restateSome',
+  'command resume',
+  'command resumed',
   'command setUnchecked',
+  'diverged',
   'era',
+  'inbox-epoch',
   'postponed-erasures',
   'record dial-receipt',
   'record local-audit',
   'record stopped-task',
   'record wanted-handle',
-  'restatements'
+  'restatements',
+  'resumption'
 ]
 
 if (releases.includes(version)) throw new Error(`version ${version} is recorded already`)

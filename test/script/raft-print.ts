@@ -66,6 +66,7 @@ function printBody(message: RaftMessage): string {
       )
     case 'snapshotAnswer':
       return message.installed ? ` installed=${message.index}` : ` next=${message.nextChunk}`
+    case 'lineage':
     case 'timeoutNow':
       return ''
     case 'readIndex':

@@ -219,6 +219,17 @@ export class FakeReplica implements ReplicaApi {
     return true
   }
 
+  lineage() {
+    return {
+      branches: [],
+      commit: 0,
+      lastIndex: 0,
+      refoundedAt: 0,
+      rivals: [],
+      needsHealing: false
+    }
+  }
+
   refound(): boolean {
     return false
   }

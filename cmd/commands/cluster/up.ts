@@ -12,7 +12,7 @@ import {
   readYaml,
   withWebNodes
 } from '@ringset/server/config'
-import { type ClusterStatus, clusterStatus } from '@ringset/server/services/control'
+import { type ClusterStatus, clusterStatus, fencedGroups } from '@ringset/server/services/control'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { program } from '../../invocation.ts'
@@ -74,8 +74,11 @@ async function up(options: UpOptions): Promise<void> {
   try {
     const sample = await cluster.control.sample()
     const status = clusterStatus(sample)
+    const fenced = fencedGroups(status)
+    for (const { text, remedy } of fenced) note(`${text}; ${remedy}`)
     if (options.json) printJson(upReport(cluster, status))
-    else welcome(options.data, cluster, status, performance.now() - startMs).forEach(printText)
+    else if (fenced.length === 0)
+      welcome(options.data, cluster, status, performance.now() - startMs).forEach(printText)
     for (const id of unlistedSets(cluster.config, sample)) {
       note(
         `set ${id} is not part of the cluster yet: run \`ringset set add ${id}\` or \`ringset set remove ${id}\``

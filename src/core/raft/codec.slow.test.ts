@@ -151,6 +151,9 @@ function decodesOrRefuses(bytes: Buffer): boolean {
   }
 }
 
+/** The branch of the sender, and the flag of its lineage. Version 2.2.0 sends neither. */
+const trailerBytes = 7
+
 describe('Raft codec', () => {
   it('gives back every message', () => {
     fc.assert(
@@ -158,6 +161,14 @@ describe('Raft codec', () => {
         expect(decodeRaftMessage(encodeRaftMessage(sent))).toEqual(sent)
       }),
       { numRuns: 5_000 }
+    )
+  })
+
+  it('reads a message of version 2.2.0', () => {
+    fc.assert(
+      fc.property(message, sent => {
+        expect(decodeRaftMessage(encodeRaftMessage(sent).subarray(0, -trailerBytes))).toEqual(sent)
+      })
     )
   })
 
@@ -172,7 +183,9 @@ describe('Raft codec', () => {
     fc.assert(
       fc.property(message, fc.nat(), fc.nat(255), (sent, at, byte) => {
         const bytes = encodeRaftMessage(sent)
-        expect(() => decodeRaftMessage(bytes.subarray(0, at % bytes.length))).toThrow(RingsetError)
+        expect(() =>
+          decodeRaftMessage(bytes.subarray(0, at % (bytes.length - trailerBytes)))
+        ).toThrow(RingsetError)
         const damaged = Buffer.from(bytes)
         damaged[at % bytes.length] = byte
         return decodesOrRefuses(damaged)
@@ -209,7 +222,10 @@ describe('Raft codec', () => {
       commit: 0,
       entries: []
     })
-    const lie = Buffer.concat([bytes.subarray(0, -1), Buffer.from([0xff, 0xff, 0xff, 0x7f])])
+    const lie = Buffer.concat([
+      bytes.subarray(0, -1 - trailerBytes),
+      Buffer.from([0xff, 0xff, 0xff, 0x7f])
+    ])
     expect(() => decodeRaftMessage(lie)).toThrow('more entries than bytes')
   })
 

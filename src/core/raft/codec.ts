@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter } from '#base/bytes.ts'
 import { bool, type Codec, type Field, list, oneOf, struct, uint } from '#base/fields.ts'
 import { platformBytes } from '#base/platform-bytes.ts'
+import { lineageField } from './lineage/lineage.ts'
 import { badRaftBytes, membershipField, replicaId } from './membership-codec.ts'
 import {
   type EntryKind,
@@ -83,7 +84,8 @@ const bodies = {
     standing: oneOf(standings),
     incarnation: uint(),
     founders: list(struct({ id: replicaId, incarnation: uint() }), 255)
-  })
+  }),
+  lineage: struct({ wantsAnswer: bool() })
 } satisfies Record<Exclude<MessageType, 'append'>, unknown>
 
 /** The first byte of a message is the position of its type in this list. */
@@ -121,6 +123,9 @@ export function encodeRaftMessage(message: RaftMessage): Buffer {
   writer.varint(message.term)
   if (message.type === 'append') writeAppend(writer, message)
   else (bodies[message.type] as Codec<unknown>).write(writer, message)
+  writer.u48(message.branch ?? 0)
+  writer.u8(message.lineage === undefined ? 0 : 1)
+  if (message.lineage !== undefined) lineageField.write(writer, message.lineage)
   return writer.finish()
 }
 
@@ -138,7 +143,17 @@ export function decodeRaftMessage(input: Buffer): RaftMessage {
   const to = replicaId.read(reader)
   const term = reader.varint()
   if (type === 'append') return readAppend(reader, input, from, to, term)
-  return Object.assign(bodies[type].read(reader), { type, from, to, term }) as RaftMessage
+  const message = Object.assign(bodies[type].read(reader), { type, from, to, term }) as RaftMessage
+  return withLineage(message, reader)
+}
+
+/** Reads the fields that end every message. Version 2.2.0 does not send them. */
+function withLineage<T extends RaftMessage>(message: T, reader: ByteReader): T {
+  if (reader.remaining === 0) return message
+  const branch = reader.u48()
+  if (branch !== 0) message.branch = branch
+  if (reader.u8() !== 0) message.lineage = lineageField.read(reader)
+  return message
 }
 
 /** Encodes an append. The indexes of its entries follow from `prevIndex`, so they are not sent. */
@@ -184,5 +199,7 @@ function readAppend(
     const data = reader.bytes(reader.remaining)
     entries.push({ index: prevIndex + i, term, kind: kind as EntryKind, data })
   }
-  return { type: 'append', from, to, term: messageTerm, prevIndex, prevTerm, commit, entries }
+  const term = messageTerm
+  const append: Append = { type: 'append', from, to, term, prevIndex, prevTerm, commit, entries }
+  return withLineage(append, reader)
 }

@@ -6,7 +6,6 @@ import { entryKinds, type RaftMessage, type ReplicaId, type VoteRequest } from '
 
 type VoteAnswer = Extract<RaftMessage, { type: 'preVoteAnswer' | 'voteAnswer' }>
 
-const noData = Buffer.alloc(0)
 const scanBytes = 1 << 20
 
 /** Starts an election, because of the election timer or an explicit call. */
@@ -166,7 +165,7 @@ function becomeLeader(state: RaftState): void {
   }
   // Some entry of the log may be a membership change that is not applied yet.
   state.pendingChange = lastIndex
-  state.termStart = appendOwn(state, entryKinds.noop, noData)
+  state.termStart = appendOwn(state, entryKinds.noop, state.branchEntry())
   countOwnDisk(state)
 }
 

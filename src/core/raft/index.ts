@@ -1,5 +1,6 @@
 /** The interface of Raft: a replica, and what its store and its state machine must provide. */
 
+export { commonIndex, type LogLineage, refoundingIndex, relationOf } from './lineage/lineage.ts'
 export { decodeMembership } from './membership-codec.ts'
 export {
   fittest,
@@ -12,7 +13,7 @@ export {
 export { jointVote } from './quorum.ts'
 export type { RaftConfig, RaftStatus, Refusal } from './raft-api.ts'
 export { createReplica } from './replica/replica.ts'
-export type { ReplicaApi } from './replica/replica-api.ts'
+export type { LineageStatus, ReplicaApi } from './replica/replica-api.ts'
 export { rowContent, storedRow } from './replica/row-format.ts'
 export type { Attempt, Rows, StateMachine } from './replica/state-machine.ts'
 export type {

@@ -44,6 +44,7 @@ import { type RaftInitial, RaftState } from './state.ts'
 import type { MembershipTarget } from './types.ts'
 import {
   entryKinds,
+  isFromLeader,
   type Membership,
   type RaftMessage,
   type ReplicaId,
@@ -318,10 +319,20 @@ export class Raft implements RaftCore {
     for (const { id, inflight } of this.#state.others) inflight.windowBytes = windowBytes(id)
   }
 
-  abandon(): void {
+  /** Begins a branch within the present term. Only a leader whose log has none may call this. */
+  beginBranch(): void {
+    appendOwn(this.#state, entryKinds.noop, this.#state.branchEntry())
+  }
+
+  /** Stops leading, campaigning and following. The next tick or message may begin any of these. */
+  withdraw(): void {
     const state = this.#state
     if (state.role !== 'follower' || state.leader !== 0) state.becomeFollower(state.term, 0)
-    state.log.commitTo(state.log.lastIndex)
+  }
+
+  abandon(): void {
+    this.withdraw()
+    this.#state.log.commitTo(this.#state.log.lastIndex)
   }
 
   acknowledged(peer: ReplicaId): number {
@@ -430,8 +441,4 @@ export class Raft implements RaftCore {
       }))
     }
   }
-}
-
-function isFromLeader(message: RaftMessage): boolean {
-  return message.type === 'append' || message.type === 'heartbeat' || message.type === 'snapshot'
 }

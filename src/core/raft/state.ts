@@ -35,6 +35,8 @@ export interface RaftInitial {
   readonly quarantined: boolean
   /** Term and vote are unreliable too: the replica may have forgotten a promise. */
   readonly amnesiac?: boolean
+  /** Returns the data of the no-op with which a leader begins its term. Default: none. */
+  readonly branchEntry?: () => Buffer
 }
 
 /**
@@ -73,6 +75,7 @@ export class RaftState {
   readonly config: RaftConfig
   readonly log: RaftLog
   readonly random: Random
+  readonly branchEntry: () => Buffer
   readonly reads = new Reads()
 
   /** This replica should avoid leadership, and reports it to the leader. */
@@ -181,6 +184,7 @@ export class RaftState {
     this.id = config.id
     this.config = config
     this.random = random
+    this.branchEntry = initial.branchEntry ?? (() => Buffer.alloc(0))
     this.term = initial.hardState.term
     this.vote = initial.hardState.vote
     this.membership = initial.membership

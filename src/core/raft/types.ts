@@ -3,6 +3,8 @@
  * mean "none".
  */
 
+import type { LogLineage } from './lineage/lineage.ts'
+
 /** A member of one group: 1–255, never re-used. 0 = none. */
 export type ReplicaId = number
 
@@ -14,8 +16,9 @@ export interface LogEntry {
   readonly term: number
   readonly kind: EntryKind
   /**
-   * The content of the entry: opaque bytes, or for `config` an encoded `Membership`. It never
-   * changes, and the log owns it, so it must not be a view of a socket's buffer.
+   * The content of the entry: opaque bytes, for `config` an encoded `Membership`, and for a `noop`
+   * nothing or the id of a new branch. It never changes, and the log owns it, so it must not be a
+   * view of a socket's buffer.
    */
   readonly data: Buffer
 }
@@ -123,6 +126,7 @@ export type RaftMessage =
       index: number
     } & Addressed)
   | ({ type: 'timeoutNow' } & Addressed)
+  | ({ type: 'lineage'; wantsAnswer: boolean } & Addressed)
   | ({
       type: 'readIndex'
       token: number
@@ -191,6 +195,8 @@ export interface StandingRecord {
    */
   readonly member: boolean
   readonly peers: readonly PeerRecord[]
+  /** The peers whose logs have diverged from this one: see `LineageGuard`. Missing: none. */
+  readonly rivals?: readonly ReplicaId[]
 }
 
 export interface Founder {
@@ -208,6 +214,15 @@ export interface Addressed {
   from: ReplicaId
   to: ReplicaId
   term: number
+  /** The id of the last branch in the sender's log; missing if it has none. See `LineageGuard`. */
+  branch?: number
+  /** The sender's lineage, if the receiver's log may end in another branch. */
+  lineage?: LogLineage
+}
+
+/** Whether only a leader sends such a message, and its receiver follows that leader. */
+export function isFromLeader({ type }: RaftMessage): boolean {
+  return type === 'append' || type === 'heartbeat' || type === 'snapshot'
 }
 
 /** A request for a vote or a pre-vote. */

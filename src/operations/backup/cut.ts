@@ -5,7 +5,7 @@ import {
   type ClusterStatus,
   type ControlCalls,
   clusterStatus,
-  fencedSets,
+  fencedGroups,
   listedSets,
   type ResponseOf
 } from '@ringset/server/services/control'
@@ -52,7 +52,7 @@ async function attemptCut(control: ClusterControl): Promise<Cut> {
     const text = `set ${lost.id} is lost: complete \`ringset set recover\` first`
     throw new RingsetError('SET_UNAVAILABLE', text, { set: lost.id })
   }
-  const [fenced] = fencedSets(status)
+  const [fenced] = fencedGroups(status)
   if (fenced !== undefined) {
     throw new RingsetError('SET_UNAVAILABLE', `${fenced.text}; ${fenced.remedy}`, {
       set: fenced.id

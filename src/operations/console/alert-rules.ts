@@ -3,7 +3,7 @@ import type { ClusterConfig } from '@ringset/server/config'
 import {
   ackQuantileMs,
   behindEntriesMax,
-  fencedSets,
+  fencedGroups,
   type NodeStatus
 } from '@ringset/server/services/control'
 import { connectionsWatermark } from '../autoscale/measured-load.ts'
@@ -32,12 +32,7 @@ const minuteMs = 60_000
 const hourMs = 60 * minuteMs
 
 export function hasBrokenInvariant({ metrics }: NodeStatus): boolean {
-  const names = [
-    'table_conflicts_total',
-    'arbiter_state_lost',
-    'router_misrouted_total',
-    'router_rolled_back_total'
-  ]
+  const names = ['table_conflicts_total', 'arbiter_state_lost', 'router_misrouted_total']
   return names.some(name => (metrics[name] ?? 0) > 0)
 }
 
@@ -221,8 +216,8 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   SetFenced: rule(
     'critical',
     0,
-    'Put its newest folders back, or run `ringset set recover`.',
-    ({ status }) => fencedSets(status).map(({ id, text }) => [id, sentence(text)])
+    'Put its newest folders back, or run `ringset resume`.',
+    ({ status }) => fencedGroups(status).map(({ id, text }) => [id || 'arbiters', sentence(text)])
   ),
   InvariantViolated: rule(
     'critical',

@@ -221,7 +221,7 @@ describe('the checks of a cluster', () => {
       return { ...status, routers: status.routers.map(own => ({ ...own, fence })) }
     }
     const text = expect.stringMatching(/^set s1 is fenced: .* set s2 knows/)
-    const remedy = expect.stringContaining('ringset set recover s1')
+    const remedy = expect.stringContaining('ringset resume')
     expect(wrong({ say })).toMatchObject([{ check: 'fenced', level: 'fail', text, remedy }])
   })
 
@@ -290,9 +290,6 @@ describe('the checks of a cluster', () => {
     const metrics = { router_misrouted_total: 2, table_conflicts_total: 0 }
     expect(wrong({ say: onNode(2, { metrics }) })).toMatchObject([
       { check: 'invariants', level: 'fail', text: 'node n2: router_misrouted_total is 2' }
-    ])
-    expect(wrong({ say: onNode(2, { metrics: { router_rolled_back_total: 1 } }) })).toMatchObject([
-      { check: 'invariants', level: 'fail', text: expect.stringContaining('older copies') }
     ])
     expect(wrong({ say: onNode(2, { version: '0.2.0' }) })).toMatchObject([
       { check: 'versions', level: 'warn', text: 'nodes run 0.1.0 and 0.2.0' }

@@ -6,7 +6,7 @@ import {
   type ClusterSample,
   clusterStatus,
   diskShareOf,
-  fencedSets,
+  fencedGroups,
   foreignTables,
   type GroupView,
   type IssuedTable,
@@ -82,7 +82,7 @@ export function clusterChecks(
     ...leaders(sample),
     ...serviceChecks(sample),
     ...lostSets(sample),
-    ...fencedSets(clusterStatus(sample)).map(({ text, remedy }) => fail('fenced', text, remedy)),
+    ...fencedGroups(clusterStatus(sample)).map(({ text, remedy }) => fail('fenced', text, remedy)),
     ...replicas(sample),
     ...tables(sample, issued, dueEpoch),
     ...addresses(sample),
@@ -176,14 +176,14 @@ export function nodeChecks({ nodes: all }: ClusterSample, living: ReadonlySet<st
   return orOk(found, 'nodes', `${all.length} are running`)
 }
 
-/** All groups except those of lost sets, which have no leader. */
+/** All groups except lost sets and stopped groups, which have findings of their own. */
 function groupsOf(sample: ClusterSample): { name: string; set?: string; view: GroupView }[] {
   const { arbiter, sets } = clusterStatus(sample)
   const alive = listedSets({ sets }).filter(({ state }) => state !== 'lost')
   return [
     { name: arbitersName, view: arbiter },
     ...alive.map(({ id, router }) => ({ name: `set ${id}`, set: id, view: router }))
-  ]
+  ].filter(({ view }) => view.stopped === undefined)
 }
 
 function leaders(sample: ClusterSample): Finding[] {
@@ -441,12 +441,6 @@ function invariants({ nodes: all }: ClusterSample): Finding[] {
       return [fail('invariants', `node ${id}: ${name} is ${count}`, remedy)]
     })
   )
-  for (const { id, status } of all) {
-    if (!status?.metrics.router_rolled_back_total) continue
-    const text = `node ${id}: a set runs on older copies of its folders, so messages between sets are skipped; the log line set_rolled_back names it`
-    const remedy = 'see "Copies of data folders" in docs/operate/backup.md'
-    found.push(fail('invariants', text, remedy))
-  }
   return orOk(found, 'invariants', 'none is broken')
 }
 

@@ -48,6 +48,18 @@ export function readiness(config: ClusterConfig, sample: ClusterSample): Readine
 }
 
 /**
+ * Whether all nodes run, and a group has stopped without a leader. `ringset resume` needs these
+ * nodes running.
+ */
+export function needsOperator({ arbiter, sets, nodes }: ClusterStatus): boolean {
+  const groups = [arbiter, ...sets.map(({ router }) => router)]
+  return (
+    nodes.every(({ state }) => state === 'running') &&
+    groups.some(({ stopped, leader }) => stopped && leader === null)
+  )
+}
+
+/**
  * Sets that are in the configuration but not in the table, because of an unfinished `set add` or
  * `set remove`. Their processes stay idle until it is finished.
  */

@@ -36,7 +36,7 @@ import {
   spawnNode,
   waitGone
 } from './node-process.ts'
-import { nodeRuns, type Readiness, readiness, unlistedSets } from './readiness.ts'
+import { needsOperator, nodeRuns, type Readiness, readiness, unlistedSets } from './readiness.ts'
 
 /** How a node ended. */
 export interface StopReport {
@@ -185,7 +185,8 @@ export class RunningCluster {
 
   /**
    * Waits until every node is running, every group has a leader and every process is in the table,
-   * except for sets that the table does not list. Throws TIMEOUT, NODE_FAILED or EPOCH_CONFLICT.
+   * except for sets that the table does not list. It also ends if only `ringset resume` can help.
+   * Throws TIMEOUT, NODE_FAILED or EPOCH_CONFLICT.
    */
   async waitReady(options: WaitOptions = {}): Promise<Readiness> {
     const { timeoutMs = this.#readyTimeoutMs, onProgress, signal } = options
@@ -194,7 +195,7 @@ export class RunningCluster {
       const unlisted = unlistedSets(this.config, sample)
       const progress = readiness(withoutRolesOf(this.config, unlisted), sample)
       onProgress?.(progress)
-      if (progress.ready) return progress
+      if (progress.ready || needsOperator(progress.status)) return progress
       for (const { id } of this.config.nodes) await this.#mustLive(id)
       if (signal?.aborted) throw new RingsetError('CANCELLED', 'stopped while starting')
       await this.#mustAgree(sample)

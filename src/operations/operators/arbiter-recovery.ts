@@ -8,7 +8,7 @@ import type {
   ReplicaStatus
 } from '@ringset/server/services/control'
 import { arbiterGroup, type OperatedCluster, ReplicaOperator } from './replica-operator.ts'
-import { isSound, votersAmong } from './set-recovery.ts'
+import { isSound, mustHaveOneHistory, votersAmong } from './set-recovery.ts'
 
 /** An arbiter, and what a recovery does with it. */
 export interface ArbiterFate {
@@ -33,6 +33,8 @@ export interface ArbiterRecoveryPlan {
   readonly table: RoutingTable
   /** The highest term of the arbiters that respond. */
   readonly term: number
+  /** The highest index in their logs. */
+  readonly lastIndex: number
 }
 
 export interface ArbiterRecoveryReport {
@@ -73,6 +75,10 @@ export function planArbiterRecovery(sample: ClusterSample, nodeId?: string): Arb
   const listed = responders.filter(({ raft }) =>
     table.arbiters.some(({ replicaId }) => replicaId === raft.replica)
   )
+  mustHaveOneHistory(
+    'the arbiters',
+    listed.map(({ raft }) => raft)
+  )
   mustBeLost(listed)
   mustHaveNewestTable(answered, table)
   const unused = responders.filter(
@@ -92,18 +98,19 @@ export function planArbiterRecovery(sample: ClusterSample, nodeId?: string): Arb
     arbiters: arbiters.sort((a, b) => a.replica - b.replica),
     silent: sample.nodes.flatMap(({ id, status }) => (status === undefined ? id : [])),
     table,
-    term: Math.max(0, ...listed.map(({ raft }) => raft.term))
+    term: Math.max(0, ...listed.map(({ raft }) => raft.term)),
+    lastIndex: Math.max(0, ...listed.map(({ raft }) => raft.lastIndex))
   }
 }
 
 /** Executes a plan, and gives the kept arbiters their votes. Throws the errors of the arbiter. */
 export async function recoverArbiters(
   cluster: RecoveredCluster,
-  { arbiters, table, term }: ArbiterRecoveryPlan
+  { arbiters, table, term, lastIndex }: Omit<ArbiterRecoveryPlan, 'source' | 'silent'>
 ): Promise<ArbiterRecoveryReport> {
   const first = arbiters.find(({ fate }) => fate === 'continues')!
   const kept = arbiters.flatMap(({ fate, replica }) => (fate === 'kept' ? replica : []))
-  const order = { table: JSON.stringify(table), kept, term }
+  const order = { table: JSON.stringify(table), kept, term, lastIndex }
   const { epoch } = await cluster.node(first.node).calls.recoverArbiters(order)
   const operator = new ReplicaOperator(cluster)
   const voters = [first.replica]
@@ -153,7 +160,7 @@ function mustHaveNewestTable(answered: readonly NodeStatus[], { epoch }: Routing
   throw new RingsetError('TABLE_LOST', text, { set: ahead.set })
 }
 
-/** The logs of the other arbiters are cut at the commit index of the chosen one. */
+/** The logs of the other arbiters are replaced by that of the chosen one. */
 function choose(candidates: readonly Responder[], nodeId: string | undefined): Responder {
   const [best] = candidates.toSorted((a, b) => {
     return b.raft.commit - a.raft.commit || Number(b.stateLost) - Number(a.stateLost)

@@ -16,6 +16,8 @@ export {
   type PlacedReplica,
   ReplicaOperator
 } from './replica-operator.ts'
+export { ResumeOperator, type ResumePlan } from './resume-operator.ts'
+export { arbiterOrderOf, type GroupPlan, planResume, resumeOrderOf } from './resume-plan.ts'
 export { type CarriedSlots, SetOperator, type SetWork } from './set-operator.ts'
 export { isBeyond, type LogEnd, type RecoveryPlan } from './set-recovery.ts'
 export { type SettingsChange, SettingsOperator, type SettingsVersion } from './settings-operator.ts'

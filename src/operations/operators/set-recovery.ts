@@ -71,6 +71,10 @@ export class ReplicaReports {
       }
     }
     if (this.#set.state === 'lost') return
+    mustHaveOneHistory(
+      `set ${this.#set.id}`,
+      [...this.#said.values()].map(({ raft }) => raft)
+    )
     const unlisted = this.#set.routers.find(({ nodeId }) => nodes.every(({ id }) => id !== nodeId))
     if (unlisted !== undefined) {
       const text = `replica ${unlisted.replicaId} of set ${this.#set.id} is on node ${unlisted.nodeId}, which is not in the configuration, so its state cannot be read`
@@ -205,6 +209,12 @@ function furthestFirst(a: LogEnd, b: LogEnd): number {
 
 export function isBeyond(a: End, b: End): boolean {
   return a.lastTerm > b.lastTerm || (a.lastTerm === b.lastTerm && a.lastIndex > b.lastIndex)
+}
+
+/** Throws HISTORIES_DIVERGED, because the longest log is then not the most complete one. */
+export function mustHaveOneHistory(group: string, replicas: readonly ReplicaStatus[]): void {
+  if (!replicas.some(({ lineage }) => lineage?.rivals.length)) return
+  throw new RingsetError('HISTORIES_DIVERGED', `the replicas of ${group} have different histories`)
 }
 
 /** Whether a replica is a member of its group and may count for majorities. */

@@ -26,7 +26,7 @@ import {
   routerEndpoint,
   transferEndpoint
 } from '@ringset/core/protocol'
-import { isDrainedReplica } from '@ringset/core/protocol/table'
+import { featureLevels, hasLevel, isDrainedReplica } from '@ringset/core/protocol/table'
 import {
   createReplica,
   fittest,
@@ -579,6 +579,7 @@ class RoleBuilder implements NodeRoles {
       log: logWith(log, { group }),
       metrics,
       trim: { trailingEntries, trailingBytes },
+      mayBranch: () => hasLevel(keeper.view().table, featureLevels.lineage),
       reluctant: () => disk.low,
       isDrained: id => isDrainedReplica(keeper.view().table, setId, id),
       roundTripMs: id => network.roundTripMs(`${group}/${id}`),

@@ -181,6 +181,7 @@ export class LevelGroupStore implements GroupStore, BatchSource {
       })
       state.log.truncate(write.truncateFrom)
     }
+    if (write.skipTo !== undefined) this.#restartLog(write.skipTo)
     if (write.entries !== undefined && write.entries.length > 0) {
       this.#giveUpRemains()
       state.log.append(write.entries)
@@ -287,7 +288,7 @@ export class LevelGroupStore implements GroupStore, BatchSource {
       return
     }
     this.#installWritten.length = 0
-    this.#giveUpRemains()
+    this.#restartLog(install.meta)
     this.#sweepRowsLater(state.generation)
     this.#afterNextWrite.push(() => {
       this.#rows = installing.rows
@@ -295,14 +296,20 @@ export class LevelGroupStore implements GroupStore, BatchSource {
     this.#installing = undefined
     state.install = undefined
     state.generation = install.generation
-    state.applied = install.meta.index
     state.membership = install.meta.membership
     state.hardState = hardState
-    state.log.reset(install.meta.index, install.meta.term)
-    this.#sweepLogLater()
     const dirty = this.#dirty
-    dirty.hardState = dirty.progress = dirty.membership = dirty.logStart = dirty.install = true
+    dirty.hardState = dirty.membership = dirty.install = true
     this.#parts.writer.enqueue(this, true, done)
+  }
+
+  /** Replaces the log by an empty one that begins after an applied entry. */
+  #restartLog({ index, term }: Pick<SnapshotMeta, 'index' | 'term'>): void {
+    this.#giveUpRemains()
+    this.#state.applied = index
+    this.#state.log.reset(index, term)
+    this.#sweepLogLater()
+    this.#dirty.progress = this.#dirty.logStart = true
   }
 
   stage(batch: WriteBatch): void {

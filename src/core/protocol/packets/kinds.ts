@@ -317,7 +317,9 @@ export const kinds = {
       part: oneOf(slotParts),
       after: text(hardLimits.rowKeyBytes),
       ranges: list(sessionRange, 1_000),
-      /** The slot's set is lost, and the receiver is asked for its copies of the sessions. */
+      /**
+       * A lost set is recovered, or the caller resumes, and asks for any copies of the sessions.
+       */
       ofCopies: added(optional(bool()), undefined),
       /** The slots of the batch, for the parts `seal`, `sizes` and `plain`. */
       slots: batchSlots
@@ -377,7 +379,12 @@ export const kinds = {
       routeEpoch: uint(),
       firstPosition: uint(),
       items: list(record({ session, message: storedMessage }), hardLimits.listItems),
-      mark: senderMark
+      mark: senderMark,
+      /**
+       * Present after a resumption of either set. `epoch`: see `channelEpoch`. A target that has
+       * had no batch of that epoch continues after the position `acked`.
+       */
+      restart: added(optional(struct({ epoch: uint(), acked: uint() })), undefined)
     })
   ),
   /** Everything up to `position` is applied at the target. */

@@ -20,7 +20,9 @@ export const featureLevels = {
   /** The MQTT port accepts a PROXY header from `cluster.proxies`. */
   proxiedMqtt: 8,
   /** Routers count the stored data of tenants, and apply `retention.quotas`. */
-  tenantBytes: 8
+  tenantBytes: 8,
+  /** Replicas compare their lineages, and a set can be resumed in place. */
+  lineage: 8
 } as const
 
 /** The highest feature level that this program knows. */

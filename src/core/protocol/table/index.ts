@@ -24,7 +24,8 @@ export {
   isProduction,
   modeOf,
   modeTexts,
-  mustBeProduction
+  mustBeProduction,
+  resumptionOf
 } from './lineage.ts'
 export { LinkUse } from './link-use.ts'
 export { pinName, pinNames, pinnedSlots, slotsOfPin } from './pins.ts'

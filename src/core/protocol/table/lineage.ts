@@ -1,6 +1,6 @@
 import { RingsetError } from '#base/errors.ts'
-import { list, oneOf, optional, struct, text, uint } from '#base/fields.ts'
-import type { ClusterMode, RoutingTable } from './table.ts'
+import { id48, list, oneOf, optional, struct, text, u8, uint } from '#base/fields.ts'
+import type { ClusterMode, Resumption, RoutingTable } from './table.ts'
 
 /** More restores than the ids of events have eras for. */
 export const ancestorsMax = 1_024
@@ -12,6 +12,28 @@ export const lineageField = struct({
 })
 
 export const replacedAtField = optional(list(uint(), ancestorsMax))
+
+/** The fields of a `Resumption` that the operator chooses. */
+export const chosenHistory = { setId: text(64), replicaId: u8(), bootId: id48(), index: uint() }
+
+export const resumptionsField = optional(list(struct({ ...chosenHistory, epoch: uint() })))
+
+/** The last resumption of a set; undefined if it has had none. */
+export function resumptionOf(
+  table: RoutingTable | undefined,
+  setId: string
+): Resumption | undefined {
+  return table?.resumptions?.find(resumption => resumption.setId === setId)
+}
+
+/**
+ * The epoch at which the channels between two sets have last begun again, because one of the sets
+ * was resumed; 0 if neither was. Positions from before it mean nothing.
+ */
+export function channelEpoch(table: RoutingTable | undefined, a: string, b: string): number {
+  if (table?.resumptions === undefined) return 0
+  return Math.max(resumptionOf(table, a)?.epoch ?? 0, resumptionOf(table, b)?.epoch ?? 0)
+}
 
 export function modeOf(table: Pick<RoutingTable, 'lineage'>): ClusterMode {
   return table.lineage?.mode ?? 'production'

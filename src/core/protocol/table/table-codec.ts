@@ -14,8 +14,8 @@ import {
   uint
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
-import { highestLevel, tableLevels } from './feature-level.ts'
-import { lineageField, replacedAtField } from './lineage.ts'
+import { featureLevels, highestLevel, tableLevels } from './feature-level.ts'
+import { lineageField, replacedAtField, resumptionsField } from './lineage.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
 import { type Additions, joinAdditions, separateAdditions } from './tenants/additions.ts'
@@ -354,6 +354,9 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   if (table.replacedAtMs !== undefined || table.level > tableLevels['2.2.0']) {
     replacedAtField.write(writer, table.replacedAtMs as number[] | undefined)
   }
+  if (table.level >= featureLevels.lineage) {
+    resumptionsField.write(writer, table.resumptions && [...table.resumptions])
+  }
   return writer
 }
 
@@ -377,13 +380,15 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const stableVersions = stableVersionsFieldOf(pool).read(reader)
   const further = furtherMovesOf(pool).read(reader)
   const replacedAtMs = reader.remaining > 0 ? replacedAtField.read(reader) : undefined
+  const resumptions = level >= featureLevels.lineage ? resumptionsField.read(reader) : undefined
   const moves = [...table.moves, ...further]
   return {
     ...table,
     moves,
     ...(recovery && { recovery }),
     ...(stableVersions && { stableVersions }),
-    ...(replacedAtMs && { replacedAtMs })
+    ...(replacedAtMs && { replacedAtMs }),
+    ...(resumptions && { resumptions })
   }
 }
 

@@ -53,6 +53,8 @@ export interface RoutingTable {
   readonly drainedZones?: readonly DrainedZone[] | undefined
   /** The last recovery of lost sets; missing until a set is given up. */
   readonly recovery?: LastRecovery | undefined
+  /** The last resumption of each set that has had one, sorted by set; missing if there is none. */
+  readonly resumptions?: readonly Resumption[] | undefined
   /** The stable versions of handlers, sorted by tenant and name; missing if there are none. */
   readonly stableVersions?: readonly StableVersion[] | undefined
 }
@@ -73,6 +75,21 @@ export interface LastRecovery {
    */
   readonly era: number
   /** The epoch of the table in which the recovery began. */
+  readonly epoch: number
+}
+
+/**
+ * An operator's choice of the history with which a set continues: see docs/internals/lineage.md.
+ */
+export interface Resumption {
+  readonly setId: string
+  /** The replica that has the chosen history. */
+  readonly replicaId: number
+  /** The run of its process that the operator has seen. A later one may have another disk. */
+  readonly bootId: number
+  /** The log of the set continues after this index. All histories below it are abandoned. */
+  readonly index: number
+  /** The epoch of the first table with this resumption. */
   readonly epoch: number
 }
 

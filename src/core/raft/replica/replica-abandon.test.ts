@@ -91,11 +91,17 @@ describe('a replica whose group is abandoned', () => {
 
 describe('a replica that continues its group alone', () => {
   it('replaces its uncommitted entries, survives a restart, and heals a kept replica', () => {
-    const { group, second, third, commit } = leftAlone()
+    const { group, second, third } = leftAlone()
     group.crash(second)
     group.start(second)
     let durable = false
-    const refounding = { learners: [third], term: 40, data: Buffer.from('again') }
+    const refounding = {
+      learners: [third],
+      term: 40,
+      index: 1_000,
+      keepsTail: false,
+      data: Buffer.from('again')
+    }
     group.replica(second).refound(refounding, () => {
       durable = true
     })
@@ -109,12 +115,7 @@ describe('a replica that continues its group alone', () => {
     expect(term).toBeGreaterThan(40)
     expect(membership).toEqual({ voters: [second], outgoing: [], learners: [third] })
     group.passUntil(() => group.replica(third).status().applied === lastIndex)
-    expect(
-      group
-        .replica(third)
-        .getRow(`entry/${commit + 2}`)
-        ?.toString()
-    ).toBe('again')
+    expect(group.replica(third).getRow('entry/1002')?.toString()).toBe('again')
     expect(group.rows(third, lastIndex)).toEqual(group.rows(second, lastIndex))
   })
 

@@ -1,8 +1,12 @@
-import type { RaftStatus, Refusal } from '../raft-api.ts'
-import type { MembershipTarget, RaftMessage, ReplicaId } from '../types.ts'
+import type { Clock, Log, Metrics, Random } from '#base/ports.ts'
+import type { LogLineage } from '../lineage/lineage.ts'
+import type { Refounding } from '../lineage/refounding.ts'
+import type { RaftConfig, RaftStatus, Refusal } from '../raft-api.ts'
+import type { Membership, MembershipTarget, RaftMessage, ReplicaId } from '../types.ts'
 import type { Readiness } from './read-ahead.ts'
-import type { ReadPlan } from './state-machine.ts'
-import type { RowPage, RowRange, SnapshotSource } from './store.ts'
+import type { ReadPlan, StateMachine } from './state-machine.ts'
+import type { GroupStore, RowPage, RowRange, SnapshotSource } from './store.ts'
+import type { TrimLimits } from './trim.ts'
 
 /**
  * How a proposal has ended. `results` has one result of the state machine for each command of the
@@ -10,14 +14,67 @@ import type { RowPage, RowRange, SnapshotSource } from './store.ts'
  */
 export type ProposeOutcome = { readonly results: readonly unknown[] } | 'lost'
 
-/** The new beginning of a group that has lost its majority. */
-export interface Refounding {
-  /** Replicas that stay. None may have committed more entries than the replica that continues. */
-  readonly learners: readonly ReplicaId[]
-  /** The highest term of these replicas. */
-  readonly term: number
-  /** The first entry for the state machine. */
-  readonly data: Buffer
+export interface ReplicaOptions {
+  readonly config: RaftConfig
+  readonly tickMs: number
+  readonly store: GroupStore
+  readonly machine: StateMachine
+  /** Members of a group that has never run here. */
+  readonly bootstrap: Membership
+  /**
+   * The configured replicas that join the group after its founding: see `VouchingPorts`. Default:
+   * none.
+   */
+  readonly joiners?: readonly ReplicaId[]
+  readonly clock: Clock
+  /** Like `clock.nowMs`, but it also advances during a call. Default: that function. */
+  runningMs?(): number
+  readonly random: Random
+  readonly log: Log
+  readonly metrics: Metrics
+  readonly trim: TrimLimits
+  /** Approximate size of a snapshot's chunks; default 128 KiB. */
+  readonly snapshotChunkBytes?: number
+  /** Whether all replicas can apply the entries that begin branches. Default: false. */
+  readonly mayBranch?: () => boolean
+  /** Whether this replica should avoid leadership at present; called in every tick. */
+  reluctant?(): boolean
+  /** Whether a replica is in a drained zone; called in every tick. Default: none is. */
+  readonly isDrained?: (id: ReplicaId) => boolean
+  /**
+   * The round trip to another replica; undefined if it is unknown. The replica calls this twice a
+   * second.
+   */
+  roundTripMs?(id: ReplicaId): number | undefined
+  /**
+   * How long data waits on the link to another replica: see `LinkWindow.queueMs`. The replica calls
+   * this twice a second.
+   */
+  queueMs?(id: ReplicaId): number
+  /**
+   * The bytes that may be in flight to another replica: see `RoleEnv.windowBytes`. A leader calls
+   * this in every tick. Default: no limit.
+   */
+  readonly windowBytes?: (id: ReplicaId) => number
+  /** Whether files of its database are damaged; called in every tick. */
+  damaged?(): boolean
+  /** Disk space that may be used, in bytes, without the reserve; unlimited by default. */
+  spareBytes?(): number
+  send(message: RaftMessage): void
+  /**
+   * Asks the role to flush soon, because there is work that did not start with one of its calls,
+   * such as the end of a disk write.
+   */
+  wake(): void
+  /** The replica began or ceased to lead and serve requests (see `leading`). */
+  onLeadership?(leading: boolean): void
+}
+
+export interface LineageStatus extends LogLineage {
+  /** The peers whose logs have diverged from this one. With any, the replica is halted. */
+  readonly rivals: readonly ReplicaId[]
+  /** The replica may have lost data, and takes no part until a leader has healed it. */
+  readonly needsHealing: boolean
 }
 
 /**
@@ -35,6 +92,7 @@ export interface ReplicaApi {
   leader(): ReplicaId
   term(): number
   status(): RaftStatus
+  lineage(): LineageStatus
   stability(): Stability
   /** Reads a row. It has the effects of all entries that were applied so far. */
   getRow(key: string): Buffer | undefined
@@ -95,9 +153,8 @@ export interface ReplicaApi {
    */
   abandon(): boolean
   /**
-   * The group has lost its majority permanently, and continues with this replica as its only voter.
-   * Entries that it does not know to be committed are dropped. The caller must ensure that former
-   * members never take part again. `done` is called when the change is durable.
+   * Continues the group with this replica's log, and with this replica as its only voter. All other
+   * logs are abandoned. `done` is called when the change is durable.
    * @returns false, without an effect, while the log is being replaced.
    */
   refound(refounding: Refounding, done: () => void): boolean

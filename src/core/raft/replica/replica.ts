@@ -1,13 +1,13 @@
 import { Queue } from '#base/collections/queue.ts'
-import { SmallMap } from '#base/collections/small-map.ts'
 import { assert } from '#base/errors.ts'
-import type { Clock, Log, Metrics, Random } from '#base/ports.ts'
-import { RoundTrip } from '#base/retry/round-trip.ts'
 import { Evacuation } from '../evacuation.ts'
-import { decodeMembership, encodeMembership } from '../membership-codec.ts'
+import { LineageGuard } from '../lineage/lineage-guard.ts'
+import { beginsBranch, branchEntry, OwnLineage } from '../lineage/own-lineage.ts'
+import { type Refounding, refoundingWrite } from '../lineage/refounding.ts'
+import { decodeMembership } from '../membership-codec.ts'
 import { handOverTarget } from '../operator-rules.ts'
 import { Raft } from '../raft.ts'
-import type { RaftConfig, RaftStatus, Ready, Refusal } from '../raft-api.ts'
+import type { RaftStatus, Ready, Refusal } from '../raft-api.ts'
 import type { MembershipTarget } from '../types.ts'
 import {
   entryKinds,
@@ -22,118 +22,29 @@ import { DiskDelay } from './disk-delay.ts'
 import { Distance } from './distance.ts'
 import { HeldRows } from './held-rows.ts'
 import { MessageGate } from './message-gate.ts'
+import { PendingProposals } from './pending-proposals.ts'
 import type { Readiness } from './read-ahead.ts'
 import { ReadQueue } from './read-queue.ts'
-import type { ProposeOutcome, Refounding, ReplicaApi, Stability } from './replica-api.ts'
+import type {
+  LineageStatus,
+  ProposeOutcome,
+  ReplicaApi,
+  ReplicaOptions,
+  Stability
+} from './replica-api.ts'
 import { SnapshotReceiver } from './snapshot-receiver.ts'
 import { defaultChunkBytes, SnapshotSender } from './snapshot-sender.ts'
 import { Starvation } from './starvation.ts'
 import type { ReadPlan, StateMachine } from './state-machine.ts'
 import type { GroupStore, RowPage, RowRange, SnapshotSource } from './store.ts'
 import { TickGrid } from './tick-grid.ts'
-import { LogTrimmer, type TrimLimits } from './trim.ts'
+import { LogTrimmer } from './trim.ts'
 import { Vouching } from './vouching.ts'
 
-export interface ReplicaOptions {
-  readonly config: RaftConfig
-  readonly tickMs: number
-  readonly store: GroupStore
-  readonly machine: StateMachine
-  /** Members of a group that has never run here. */
-  readonly bootstrap: Membership
-  /**
-   * The configured replicas that join the group after its founding: see `VouchingPorts`. Default:
-   * none.
-   */
-  readonly joiners?: readonly ReplicaId[]
-  readonly clock: Clock
-  /** Like `clock.nowMs`, but it also advances during a call. Default: that function. */
-  runningMs?(): number
-  readonly random: Random
-  readonly log: Log
-  readonly metrics: Metrics
-  readonly trim: TrimLimits
-  /** Approximate size of a snapshot's chunks; default 128 KiB. */
-  readonly snapshotChunkBytes?: number
-  /** Whether this replica should avoid leadership at present; called in every tick. */
-  reluctant?(): boolean
-  /** Whether a replica is in a drained zone; called in every tick. Default: none is. */
-  readonly isDrained?: (id: ReplicaId) => boolean
-  /**
-   * The round trip to another replica; undefined if it is unknown. The replica calls this twice a
-   * second.
-   */
-  roundTripMs?(id: ReplicaId): number | undefined
-  /**
-   * How long data waits on the link to another replica: see `LinkWindow.queueMs`. The replica calls
-   * this twice a second.
-   */
-  queueMs?(id: ReplicaId): number
-  /**
-   * The bytes that may be in flight to another replica: see `RoleEnv.windowBytes`. A leader calls
-   * this in every tick. Default: no limit.
-   */
-  readonly windowBytes?: (id: ReplicaId) => number
-  /** Whether files of its database are damaged; called in every tick. */
-  damaged?(): boolean
-  /** Disk space that may be used, in bytes, without the reserve; unlimited by default. */
-  spareBytes?(): number
-  send(message: RaftMessage): void
-  /**
-   * Asks the role to flush soon, because there is work that did not start with one of its calls,
-   * such as the end of a disk write.
-   */
-  wake(): void
-  /** The replica began or ceased to lead and serve requests (see `leading`). */
-  onLeadership?(leading: boolean): void
-}
-
-interface PendingProposal {
-  readonly index: number
-  readonly term: number
-  readonly atMs: number
-  readonly done: (outcome: ProposeOutcome) => void
-}
-
-/** Bounds of the time after which a leader sends an uncommitted entry to its spare followers. */
-const overdueMinMs = 3
-const overdueMaxMs = 50
-
-/** Proposals of this replica that are not applied yet, by index. */
-class PendingProposals {
-  readonly #proposals = new SmallMap<number, PendingProposal>()
-  readonly #commitTime = new RoundTrip()
-
-  add(proposal: PendingProposal): void {
-    this.#proposals.set(proposal.index, proposal)
-  }
-
-  /** Whether this proposal has taken much longer than the earlier ones. */
-  isOverdue(index: number, clock: Clock): boolean {
-    const proposal = this.#proposals.get(index)
-    if (proposal === undefined) return false
-    return clock.nowMs() - proposal.atMs > this.#commitTime.timeoutMs(overdueMinMs, overdueMaxMs)
-  }
-
-  applied({ index, term }: LogEntry, results: readonly unknown[], clock: Clock): void {
-    const proposal = this.#proposals.get(index)
-    if (proposal === undefined) return
-    this.#proposals.delete(index)
-    this.#commitTime.sample(clock.nowMs() - proposal.atMs)
-    proposal.done(proposal.term === term ? { results } : 'lost')
-  }
-
-  /**
-   * Ends the pending proposals with an unknown outcome.
-   * @param but keep those of this term, in which the replica leads.
-   */
-  lose(but: number | undefined): void {
-    for (const proposal of this.#proposals.values()) {
-      if (proposal.term === but) continue
-      this.#proposals.delete(proposal.index)
-      proposal.done('lost')
-    }
-  }
+interface PendingRefounding {
+  readonly order: Refounding
+  readonly done: () => void
+  step: 'applying' | 'storing' | 'replacing'
 }
 
 /** Time slice for applying entries in one flush, so that packets and heartbeats are not delayed. */
@@ -154,6 +65,8 @@ class Replica implements ReplicaApi {
   readonly #receiver: SnapshotReceiver
   readonly #trimmer: LogTrimmer
   readonly #vouching: Vouching
+  readonly #lineage = new OwnLineage()
+  readonly #guard: LineageGuard
   readonly #gate: MessageGate
   readonly #evacuation: Evacuation
 
@@ -174,7 +87,7 @@ class Replica implements ReplicaApi {
   readonly #reads = new ReadQueue()
 
   #abandoned = false
-  #refounding = false
+  #refounding: PendingRefounding | undefined
   #applyQueue = new Queue<LogEntry>()
   /**
    * The reads that entries wait for. The entries from each `index` on are applied only when its
@@ -185,9 +98,11 @@ class Replica implements ReplicaApi {
   #membership: Membership | undefined
 
   constructor(options: ReplicaOptions) {
-    const { store, bootstrap, log, send, wake } = options
+    const { store, bootstrap, log, wake } = options
     const { hardState, applied, membership, quarantine } = store.recovered
     this.#options = options
+    this.#guard = this.#newGuard()
+    const { send } = this.#guard
     this.#gate = new MessageGate(send)
     this.#evacuation = new Evacuation({
       id: options.config.id,
@@ -239,13 +154,10 @@ class Replica implements ReplicaApi {
       },
       needed: meta => this.#raft.needsSnapshot(meta),
       onInstalled: meta => {
-        this.#applied = meta.index
-        this.#rows.reset(meta.index)
-        this.#applyQueue = new Queue()
-        this.#machine.reset()
+        this.#restartAt(meta.index)
         this.#raft.restored(meta)
+        this.#lineage.load(store, this.#raft.status())
         this.#vouching.reached(this.#term, meta.term, meta.index)
-        this.#trimmer.reset(meta.index)
       }
     })
     this.#trimmer = new LogTrimmer(options.trim, options.spareBytes)
@@ -256,13 +168,51 @@ class Replica implements ReplicaApi {
     const { amnesiac } = this.#vouching
     const quarantined = this.#quarantined
     const initial = { hardState, applied: this.#applied, membership, quarantined, amnesiac }
-    return new Raft(config, initial, this.#store, random)
+    const branchEntry = (): Buffer => this.#branchEntry(this.#lineage.refoundedAt)
+    const raft = new Raft(config, { ...initial, branchEntry }, this.#store, random)
+    this.#lineage.load(this.#store, raft.status())
+    return raft
+  }
+
+  /** The data of an entry that begins a branch; empty while a replica may not know branches. */
+  #branchEntry(refoundedAt: number): Buffer {
+    const { random, mayBranch } = this.#options
+    const isKnown = this.#lineage.branch !== 0 || mayBranch?.() === true
+    return isKnown ? branchEntry(random.id48(), refoundedAt) : Buffer.alloc(0)
+  }
+
+  #newGuard(): LineageGuard {
+    const { config, store, log, send } = this.#options
+    return new LineageGuard({
+      id: config.id,
+      own: this.#lineage,
+      log,
+      send,
+      rivals: store.recovered.standing?.rivals ?? [],
+      peers: () => this.#vouching.others(),
+      term: () => this.#term,
+      onRivals: rivals => {
+        this.#withdraw()
+        this.#vouching.storeRivals(rivals)
+      },
+      onSuperseded: () => {
+        this.#withdraw()
+        this.#vouching.forgetPeers()
+        this.#vouching.awaitHealing()
+      }
+    })
+  }
+
+  #withdraw(): void {
+    this.#raft.withdraw()
+    this.#changed({ role: 'follower', leader: 0, term: this.#term })
   }
 
   #vouchingFor(membership: Membership): Vouching {
     return new Vouching({
       ...this.#options,
       id: this.#options.config.id,
+      send: this.#guard.send,
       founders: this.#options.bootstrap.voters,
       membership,
       members: () => this.#raft.status().membership,
@@ -295,6 +245,11 @@ class Replica implements ReplicaApi {
     const { remains } = this.#store.recovered
     if (remains === undefined || status.lastIndex > 0) return status
     return { ...status, ...remains, damaged: true }
+  }
+
+  lineage(): LineageStatus {
+    const needsHealing = ['new', 'waiting'].includes(this.#vouching.standing)
+    return { ...this.#lineage.copy(), rivals: this.#guard.rivals, needsHealing }
   }
 
   stability(): Stability {
@@ -359,7 +314,7 @@ class Replica implements ReplicaApi {
   }
 
   replaceLeader(isAvoided: (id: ReplicaId) => boolean): void {
-    if (!this.#abandoned && !this.#replacesLog) this.#evacuation.replaceLeader(isAvoided)
+    if (!this.#isWithdrawn && !this.#replacesLog) this.#evacuation.replaceLeader(isAvoided)
   }
 
   changeMembers(target: MembershipTarget): Refusal | undefined {
@@ -388,41 +343,61 @@ class Replica implements ReplicaApi {
     this.#raft = this.#core({ term, vote, commit: applied }, membership)
   }
 
-  refound({ learners, term: known, data }: Refounding, done: () => void): boolean {
-    if (this.#replacesLog) return false
-    this.#drain()
-    const { id, commit, lastIndex, membership, term: own } = this.#raft.status()
-    const term = Math.max(own, known) + 1
-    const members = encodeMembership({ voters: [id], outgoing: [], learners })
-    const entries: LogEntry[] = [
-      { index: commit + 1, term, kind: entryKinds.config, data: members },
-      { index: commit + 2, term, kind: entryKinds.normal, data }
-    ]
-    const hardState = { term, vote: id, commit: commit + entries.length }
-    const dropped = lastIndex > commit ? { truncateFrom: commit + 1 } : {}
-    const healed = { healed: true, standing: this.#vouching.healed() }
-    this.#refounding = true
-    this.#quarantined = false
-    this.#applyQueue = new Queue()
-    this.#changed({ role: 'follower', leader: 0, term })
-    this.#trimmer.grown(entries)
-    this.#store.write({ hardState, ...dropped, entries, ...healed, sync: true }, () => {
-      this.#refounding = false
-      this.#vouching.reached(term, term, hardState.commit)
-      this.#raft = this.#core(hardState, membership)
-      this.#options.wake()
-      done()
-    })
+  refound(order: Refounding, done: () => void): boolean {
+    if (this.#refounding !== undefined || this.#receiver.finishing) return false
+    if (order.keepsTail) this.#raft.abandon()
+    else this.#raft.withdraw()
+    this.#refounding = { order, done, step: 'applying' }
+    this.#options.wake()
     return true
+  }
+
+  /** Replaces the log once the database has the rows of all its committed entries. */
+  #advanceRefounding(refounding: PendingRefounding): void {
+    if (refounding.step !== 'applying' || this.#applied < this.#raft.status().commit) return
+    refounding.step = 'storing'
+    this.#rows.whenStored(() => {
+      const { order, done } = refounding
+      const status = this.#raft.status()
+      const write = refoundingWrite(order, status, this.#branchEntry(order.index))
+      const { term, commit } = write.hardState
+      refounding.step = 'replacing'
+      this.#guard.reset()
+      this.#vouching.forgetPeers()
+      this.#store.write({ ...write, standing: this.#vouching.healed() }, () => {
+        this.#refounding = undefined
+        this.#quarantined = false
+        this.#restartAt(order.index)
+        this.#changed({ role: 'follower', leader: 0, term })
+        this.#vouching.reached(term, term, commit)
+        this.#raft = this.#core(write.hardState, write.membership)
+        this.#options.wake()
+        done()
+      })
+    })
+  }
+
+  /** Drops the state in memory, because the store's log now begins after this applied index. */
+  #restartAt(index: number): void {
+    this.#applied = index
+    this.#rows.reset(index)
+    this.#applyQueue = new Queue()
+    this.#machine.reset()
+    this.#trimmer.reset(index)
+  }
+
+  /** Whether the replica takes no part in its group at present. */
+  get #isWithdrawn(): boolean {
+    return this.#abandoned || this.#refounding !== undefined || this.#guard.rivals.length > 0
   }
 
   /** Log and rows must not change until the disk has completed the replacement. */
   get #replacesLog(): boolean {
-    return this.#refounding || this.#receiver.finishing
+    return this.#refounding?.step === 'replacing' || this.#receiver.finishing
   }
 
   step(message: RaftMessage): void {
-    if (this.#abandoned || this.#refounding) return
+    if (this.#abandoned || this.#refounding !== undefined || !this.#guard.admits(message)) return
     if (message.type === 'claim' || message.type === 'claimAnswer') {
       this.#vouching.step(message)
       return
@@ -443,9 +418,11 @@ class Replica implements ReplicaApi {
   }
 
   tick(): void {
-    if (this.#abandoned || this.#replacesLog) return
-    this.#gate.tick()
     const nowMs = this.#options.clock.nowMs()
+    if (this.#guard.rivals.length > 0) this.#guard.tick(nowMs)
+    if (this.#isWithdrawn || this.#replacesLog) return
+    if (this.#serving && this.#lineage.branch === 0) this.#beginFirstBranch()
+    this.#gate.tick()
     const damaged = this.#options.damaged?.() === true
     this.#raft.damaged = damaged
     const { config, isDrained } = this.#options
@@ -467,6 +444,15 @@ class Replica implements ReplicaApi {
     if (ticks === 0) return
     this.#sender.tick()
     this.#vouching.tick(ticks)
+  }
+
+  /** The leader of a new or upgraded cluster does not wait for the next term. */
+  #beginFirstBranch(): void {
+    if (this.#options.mayBranch?.() !== true) return
+    const { role, handingOverTo, lastIndex } = this.#raft.status()
+    // An entry that is not written yet may be the first branch itself.
+    const isWritten = lastIndex === this.#lineage.lastIndex
+    if (role === 'leader' && handingOverTo === 0 && isWritten) this.#raft.beginBranch()
   }
 
   /**
@@ -502,8 +488,8 @@ class Replica implements ReplicaApi {
   }
 
   peer(id: ReplicaId, up: boolean, refused: boolean): void {
-    if (this.#abandoned) return
     this.#evacuation.peer(id, up)
+    if (this.#isWithdrawn) return
     if (up) {
       this.#vouching.peerUp(id)
       return
@@ -527,6 +513,7 @@ class Replica implements ReplicaApi {
       this.#drain()
     }
     if (this.#mayApply()) this.#applySlice()
+    if (this.#refounding !== undefined) this.#advanceRefounding(this.#refounding)
     this.#writeRows()
     this.#rows.ahead.submit()
     if (this.#mayApply()) this.#options.wake()
@@ -552,6 +539,7 @@ class Replica implements ReplicaApi {
     assert(append !== undefined || afterAppend.length === 0, 'only a write delays messages')
     if (append !== undefined) {
       this.#trimmer.grown(append.entries)
+      this.#lineage.append(append.entries)
       if (this.#role === 'follower') this.#readAheadFor(append.entries)
       this.#appending++
       const { hardState, truncateFrom, entries, mustSync: sync } = append
@@ -569,7 +557,10 @@ class Replica implements ReplicaApi {
     }
     if (ready.now.length > 0) this.#gate.sendAll(ready.now)
     if (ready.change !== undefined) this.#changed(ready.change)
-    for (const entry of ready.committed) this.#applyQueue.push(entry)
+    for (const entry of ready.committed) {
+      this.#applyQueue.push(entry)
+      if (entry.index > this.#lineage.commit) this.#lineage.commit = entry.index
+    }
     if (ready.reads.length + ready.droppedReads.length + ready.snapshotsWanted.length === 0) return
     for (const { token, index } of ready.reads) this.#reads.confirm(token, index, this.#applied)
     for (const token of ready.droppedReads) this.#reads.drop(token)
@@ -631,6 +622,9 @@ class Replica implements ReplicaApi {
     } else if (entry.kind === entryKinds.config) {
       this.#membership = decodeMembership(entry.data)
       this.#raft.applied(entry.index, this.#membership)
+    } else if (beginsBranch(entry)) {
+      this.#lineage.apply(entry, this.#rows)
+      this.#guard.review()
     }
     this.#applied = entry.index
     this.#proposals.applied(entry, results, this.#options.clock)
@@ -639,7 +633,7 @@ class Replica implements ReplicaApi {
 
   #writeRows(): void {
     // Rows must not change while the disk switches to a snapshot.
-    if (this.#receiver.finishing) return
+    if (this.#replacesLog) return
     // A callback of an entry may ask for rows. They are written after the slice, when the core
     // knows the applied index.
     if (this.#isApplying) return

@@ -136,6 +136,11 @@ export interface GroupWrite {
   readonly hardState?: HardState | undefined
   /** Drop all entries from this index on before `entries` are added. */
   readonly truncateFrom?: number | undefined
+  /**
+   * Drop the whole log before `entries` are added, and continue it after this higher index. The
+   * rows stay as they are, and count as applied up to it.
+   */
+  readonly skipTo?: { readonly index: number; readonly term: number }
   /** New entries. They are contiguous, and follow the last remaining entry. */
   readonly entries?: readonly LogEntry[]
   /**

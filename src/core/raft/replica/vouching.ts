@@ -73,6 +73,7 @@ export class Vouching {
   #standing: Standing
   #incarnation: number
   #member: boolean
+  #rivals: readonly ReplicaId[]
   /** The record that this replica was present at the founding is being written to the disk. */
   #joining = false
   #now: DurableMark
@@ -101,6 +102,7 @@ export class Vouching {
     this.#token = random.id48()
     this.#incarnation = standing?.incarnation ?? random.id48()
     for (const peer of standing?.peers ?? []) this.#peers.set(peer.id, peer)
+    this.#rivals = standing?.rivals ?? []
     const lastIndex = store.lastIndex()
     // A log without a record was written by a version that stored none.
     this.#member = standing?.member ?? lastIndex > 0
@@ -180,6 +182,28 @@ export class Vouching {
     return this.#record()
   }
 
+  /** Stores the rivals that `LineageGuard` has found, as a part of this replica's record. */
+  storeRivals(rivals: readonly ReplicaId[]): void {
+    this.#rivals = rivals
+    this.#write(true, () => {})
+  }
+
+  /** Forgets what is known about the peers, because a refounding has abandoned their logs. */
+  forgetPeers(): void {
+    this.#peers.clear()
+    this.#rivals = []
+  }
+
+  /** Keeps this replica from taking part until a leader has healed it, also after a restart. */
+  awaitHealing(): void {
+    this.#member = false
+    this.#standing = 'waiting'
+    // The founding is no longer evidence for this replica.
+    this.#incarnation = this.#ports.random.id48()
+    this.#write(true, () => {})
+    this.#ports.distrust()
+  }
+
   step(message: Claim | ClaimAnswer): void {
     if (message.type === 'claim') this.#onClaim(message)
     else this.#onAnswer(message)
@@ -190,7 +214,7 @@ export class Vouching {
   }
 
   #claimAll(): void {
-    const asked = new Set([...this.#others(), ...(this.#mayFound() ? this.#witnesses() : [])])
+    const asked = new Set([...this.others(), ...(this.#mayFound() ? this.#witnesses() : [])])
     for (const id of asked) this.#claim(id, this.#token, this.#start)
   }
 
@@ -236,24 +260,14 @@ export class Vouching {
     // has recovered all that it had lost.
     const obsolete = this.#standing === 'member' && !isBehind(this.#now, evidence)
     if (verdict === 'lost' && !obsolete) {
-      this.#forgetAll(from)
+      this.#ports.log.error('replica_behind_itself', { witness: from, ...this.#start })
+      this.awaitHealing()
       return
     }
     this.#sound.set(from, true)
     if (this.#standing !== 'returning' || !this.#vouchedFor(this.#ports.members())) return
     this.#standing = 'member'
     this.#ports.trust()
-  }
-
-  /** Late evidence counts too. */
-  #forgetAll(witness: ReplicaId): void {
-    this.#ports.log.error('replica_behind_itself', { witness, ...this.#start })
-    this.#member = false
-    this.#standing = 'waiting'
-    // The founding is no longer evidence for this replica.
-    this.#incarnation = this.#ports.random.id48()
-    this.#write(true, () => {})
-    this.#ports.distrust()
   }
 
   #vouchedFor({ voters, outgoing }: Membership): boolean {
@@ -346,7 +360,7 @@ export class Vouching {
     if (this.#standing !== 'member') return
     const reported = this.#reported
     this.#reported = this.#now
-    for (const id of this.#others()) {
+    for (const id of this.others()) {
       const unconfirmed = this.#startMatters && !this.#sound.has(id)
       if (unconfirmed) this.#claim(id, this.#token, this.#start)
       else if (isBehind(reported, this.#now)) this.#claim(id, 0, this.#now)
@@ -365,7 +379,8 @@ export class Vouching {
     })
   }
 
-  #others(): ReplicaId[] {
+  /** The other members of the group. */
+  others(): ReplicaId[] {
     const { voters, outgoing, learners } = this.#ports.members()
     const all = new Set([...voters, ...outgoing, ...learners])
     all.delete(this.#ports.id)
@@ -376,7 +391,8 @@ export class Vouching {
     return {
       incarnation: this.#incarnation,
       member: this.#member || this.#joining,
-      peers: [...this.#peers.values()]
+      peers: [...this.#peers.values()],
+      ...(this.#rivals.length > 0 && { rivals: this.#rivals })
     }
   }
 

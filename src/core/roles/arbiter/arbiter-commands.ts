@@ -14,11 +14,13 @@ import {
   variant
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from '#protocol/table/api-keys.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import { stableChanges } from '#protocol/table/handlers/stable-changes.ts'
 import { tableLimits } from '#protocol/table/table-rules.ts'
 import { setMark } from '#protocol/witnesses/set-marks.ts'
 import { orderField } from './orders.ts'
 import { settingsRevision } from './settings.ts'
+import { resumeOrder } from './witness/resumptions.ts'
 import { zoneChange } from './zones/zone-drains.ts'
 
 const { idBytes, nodeIdBytes, addressBytes, versionBytes, clientAddresses } = tableLimits
@@ -108,7 +110,8 @@ const layouts = {
   /** Like `endMove`, for each of these moves. */
   endMoves: struct({ moves: list(struct({ slot: uint(), epoch: uint() })), done: bool() }),
   /** Like `takeOver`, with the wall clock of the leader: see `withAncestorsReplaced`. */
-  takeOverAt: struct({ atMs: uint() })
+  takeOverAt: struct({ atMs: uint() }),
+  resume: struct({ order: resumeOrder })
 }
 const numbers = {
   settings: 40,
@@ -122,14 +125,17 @@ const numbers = {
   stable: 80,
   moves: 81,
   endMoves: 82,
-  takeOverAt: 83
+  takeOverAt: 83,
+  resume: 90
 }
 const commands = list(variant(layouts, numbers))
 export const commandTypes = Object.keys(layouts)
 export type ArbiterCommand = ValueOf<typeof commands>[number]
 
 /** The feature levels of the commands that version 2.2.0 does not know. */
-export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {}
+export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
+  resume: featureLevels.lineage
+}
 
 /** First byte of every entry. */
 const formatVersion = 1

@@ -27,6 +27,7 @@ import { recoveredTable } from './recovery.ts'
 import { arbiterGroupId, highestReplica, type PlaceRefusal, withPlaced } from './replicas.ts'
 import { applySet, restoreNotes, type SetRefusal } from './sets.ts'
 import { applySettings, type SettingsRefusal } from './settings.ts'
+import { withResumed } from './witness/resumptions.ts'
 import { applyMark } from './witness/witnessed-sets.ts'
 import { withZoneChange } from './zones/zone-drains.ts'
 
@@ -178,6 +179,7 @@ function applyCommand(
     return withAncestorsReplaced(withTakeover(table, epoch), command.atMs)
   }
   if (command.type === 'replaced') return withReplacement(table, command.knownEpoch)
+  if (command.type === 'resume') return withResumed(table, command.order, epoch)
   if (command.type === 'mark') {
     applyMark(table, command.setId, command.mark, rows)
     return table

@@ -11,11 +11,13 @@ import {
 } from '#protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '#protocol/role.ts'
 import { hasLevel, highestLevel, oldestLevel } from '#protocol/table/feature-level.ts'
+import { resumptionOf } from '#protocol/table/lineage.ts'
 import type { ReplicaEntry, RoutingTable } from '#protocol/table/table.ts'
 import { encodeTable } from '#protocol/table/table-codec.ts'
 import type { TableKeeper } from '#protocol/table/table-keeper.ts'
 import { covers } from '#protocol/witnesses/set-marks.ts'
 import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '#raft/codec.ts'
+import { refoundingIndex } from '#raft/lineage/lineage.ts'
 import type { ProposeOutcome, ReplicaApi } from '#raft/replica/replica-api.ts'
 import type { StateMachine } from '#raft/replica/state-machine.ts'
 import type { RaftMessage } from '#raft/types.ts'
@@ -42,7 +44,7 @@ import { Liveness } from './liveness.ts'
 import { LostState } from './lost-state.ts'
 import { OperatorChanges } from './operator-changes.ts'
 import { endpointOf, knownProcesses } from './processes.ts'
-import { hasLeader, judgeRecovery, type Recovery } from './recovery.ts'
+import { chosenTable, decisionsHash, hasLeader, judgeRecovery, type Recovery } from './recovery.ts'
 import { marksOfSet } from './witness/witnessed-sets.ts'
 
 /**
@@ -290,6 +292,18 @@ export class Arbiter implements Role {
     return storedTable(this.#getRow)
   }
 
+  /** What an operator needs to choose between histories: see `ArbiterStatus` in control.proto. */
+  history(): { decisionsHash: number; witnessed: { set: string; messages: number }[] } {
+    const table = this.#table()
+    const witnessed = (table?.sets ?? []).map(({ id }) => {
+      const from = resumptionOf(table, id)?.index ?? 0
+      const marks = marksOfSet(table!, id, this.#getRow).filter(({ index }) => index > from)
+      return { set: id, messages: Math.max(0, ...marks.map(({ messages }) => messages)) }
+    })
+    const isHalted = table !== undefined && this.#replica.lineage().rivals.length > 0
+    return { decisionsHash: isHalted ? decisionsHash(table) : 0, witnessed }
+  }
+
   /** Whether the routing table lists this arbiter; true while no table is known. */
   listed(): boolean {
     return this.#lists(this.#options.replicaId)
@@ -316,8 +330,13 @@ export class Arbiter implements Role {
     }
     const own = { replicaId, nodeId: identity.nodeId, address: identity.address }
     const { newest, arbiters } = judgeRecovery(recovery, own, keeper.view().table)
-    const data = encodeCommands([{ type: 'recover', table: encodeTable(newest), arbiters }])
-    if (!this.#replica.refound({ learners: recovery.kept, term: recovery.term, data }, done)) {
+    const { rivals, lastIndex } = this.#replica.lineage()
+    const table = rivals.length > 0 ? chosenTable(this.#table() ?? newest, newest) : newest
+    const data = encodeCommands([{ type: 'recover', table: encodeTable(table), arbiters }])
+    const index = refoundingIndex(Math.max(lastIndex, recovery.lastIndex))
+    // An uncommitted entry could give an epoch a second content.
+    const order = { learners: recovery.kept, term: recovery.term, index, keepsTail: false, data }
+    if (!this.#replica.refound(order, done)) {
       throw new RingsetError('CHANGE_PENDING', 'the arbiter is replacing its log')
     }
     this.#env.log.warn('arbiter.recovering', { epoch: newest.epoch, kept: recovery.kept.join(' ') })
@@ -462,6 +481,8 @@ export class Arbiter implements Role {
   #propose(): void {
     const table = this.#table()
     if (this.#inFlight || this.#waiting.size === 0 || table === undefined) return
+    // The next epoch exists already, so this leader is deposed, or its log has gone back in time.
+    if (this.#options.keeper.view().epoch > table.epoch) return
     const batch: Change[] = []
     for (const [endpoint, change] of this.#waiting) {
       if (batch.length === changesPerEntry) break

@@ -28,6 +28,7 @@ import { listedMoves, withMoves } from './moves.ts'
 import { type Order, subjectOf, withOrder } from './orders.ts'
 import { judgeSet } from './sets.ts'
 import { type SettingsRevision, settingsHistory, withSettings } from './settings.ts'
+import { type ResumeOrder, withResumed } from './witness/resumptions.ts'
 import { withZoneChange, type ZoneChange } from './zones/zone-drains.ts'
 
 interface ChangePorts {
@@ -175,6 +176,12 @@ export class OperatorChanges {
       const moves = table.moves.filter(({ slot }) => named.has(slot))
       return ended(moves, false, done)
     })
+  }
+
+  /** Continues sets with the histories that an operator has chosen. */
+  resume(order: ResumeOrder, done: Done): void {
+    const change = { endpoint: 'resume', command: { type: 'resume', order }, caller: done } as const
+    this.#apply(change, table => withResumed(table, order, table.epoch + 1))
   }
 
   /** Adds, drains or removes a set. */

@@ -90,8 +90,8 @@ describe('a recovery of the arbiters', () => {
     ['REPLICA_UNKNOWN', [4], first],
     ['REPLICA_USED', [], { ...first, epoch: 2, arbiters: peers.slice(1) }]
   ])('is refused with %s', (code, kept, known) => {
-    expect(() => judgeRecovery({ table: first, kept, term: 0 }, peers[0]!, known)).toThrow(
-      expect.objectContaining({ code })
-    )
+    expect(() =>
+      judgeRecovery({ table: first, kept, term: 0, lastIndex: 0 }, peers[0]!, known)
+    ).toThrow(expect.objectContaining({ code }))
   })
 })

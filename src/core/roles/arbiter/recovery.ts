@@ -1,6 +1,7 @@
 import { RingsetError } from '#base/errors.ts'
 import type { ReplicaEntry, RoutingTable } from '#protocol/table/table.ts'
-import { tableFault } from '#protocol/table/table-rules.ts'
+import { encodeTable, peekTable } from '#protocol/table/table-codec.ts'
+import { tableFault, tableLimits } from '#protocol/table/table-rules.ts'
 import type { RaftStatus } from '#raft/raft-api.ts'
 
 /**
@@ -17,6 +18,31 @@ export interface Recovery {
   readonly kept: readonly number[]
   /** The highest term of these arbiters. */
   readonly term: number
+  /** The highest index in the logs of these arbiters. */
+  readonly lastIndex: number
+}
+
+/**
+ * The table of one of two diverged histories, with the counters that must not go back.
+ * @param newest the table with the highest epoch, which may belong to the other history.
+ */
+export function chosenTable(own: RoutingTable, newest: RoutingTable): RoutingTable {
+  const hasLaterEra = (newest.recovery?.era ?? 0) > (own.recovery?.era ?? 0)
+  return {
+    ...own,
+    epoch: Math.max(own.epoch, newest.epoch),
+    level: Math.max(own.level, newest.level),
+    recovery: hasLaterEra ? newest.recovery : own.recovery
+  }
+}
+
+/** A hash of what operators have decided in a table. The start of a process does not change it. */
+export function decisionsHash(table: RoutingTable): number {
+  const sets = table.sets.map(set => {
+    const routers = set.routers.map(router => ({ ...router, bootId: 0, state: 'down' as const }))
+    return { ...set, transfers: [], logics: [], routers }
+  })
+  return peekTable(encodeTable({ ...table, epoch: tableLimits.epoch, sets })).contentHash
 }
 
 /** The first table after a recovery. */

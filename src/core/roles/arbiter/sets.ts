@@ -6,6 +6,7 @@ import { sharedSets } from '#protocol/table/tenants/placements.ts'
 import { type RowFormat, rowContent, storedRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { SetChange } from './arbiter-commands.ts'
+import { nextRecovery } from './witness/resumptions.ts'
 
 /** Why a set cannot be changed. */
 export type SetRefusal =
@@ -172,17 +173,9 @@ function lost(
   const entry: SetEntry = { ...set, state: 'lost', routers: [survivor] }
   const sets = table.sets.map(other => (other === set ? entry : other))
   const moves = table.moves.filter(({ to }) => to !== set.id)
+  const recovery = table.level >= tableLevels['2.2.0'] && { recovery: nextRecovery(table, epoch) }
   // Earlier reports of its routers are no longer valid.
-  return { table: { ...table, sets, moves, ...nextRecovery(table, epoch) }, note: null }
-}
-
-/** Sets that are lost at the same time share the epoch of the first one. */
-function nextRecovery(table: RoutingTable, epoch: number): Pick<RoutingTable, 'recovery'> {
-  if (table.level < tableLevels['2.2.0']) return {}
-  const { recovery, origin, sets } = table
-  const era = Math.max(recovery?.era ?? 0, origin?.era ?? 0) + 1
-  const isRunning = recovery !== undefined && sets.some(({ state }) => state === 'lost')
-  return { recovery: { era, epoch: isRunning ? recovery.epoch : epoch } }
+  return { table: { ...table, sets, moves, ...recovery }, note: null }
 }
 
 /** Why a set cannot be removed. */

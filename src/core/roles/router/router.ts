@@ -10,6 +10,8 @@ import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '#raft/codec.t
 import type { ReplicaApi } from '#raft/replica/replica-api.ts'
 import type { RaftMessage } from '#raft/types.ts'
 import { Admission, type RouterParts } from './leader/admission.ts'
+import type { Fence } from './leader/fence/fence.ts'
+import { historyReport } from './leader/fence/history-report.ts'
 import { WarmUp } from './leader/fence/warm-up.ts'
 import type { SinkStatus } from './leader/journal/event-source.ts'
 import { LeaderHints } from './leader/leader-hints.ts'
@@ -203,15 +205,17 @@ export class Router implements Role {
 
   tick(): void {
     this.tickRaft()
+    this.#leader.resumption.followTable()
     if (this.#ledTerm !== 0) this.#tickLeader(this.#env.nowMs())
     if (!this.#isQuiet) this.#announcer.tick()
   }
 
   /** A leader whose log may be outdated only asks its witnesses. */
   #tickLeader(nowMs: number): void {
-    const { fence, branchStart, calls } = this.#leader
+    const { fence, branchStart, calls, resumption } = this.#leader
     if (fence.state === 'open') this.#steps.ticks.tick(nowMs)
     else for (const part of [branchStart, calls, fence]) part.tick(nowMs)
+    if (fence.state === 'resuming') resumption.advance(nowMs)
   }
 
   tickRaft(): void {
@@ -257,8 +261,8 @@ export class Router implements Role {
       this.#warmUp.onPeer(peer, up)
     } else if (isFrom(peer, 'router')) {
       this.#leader.calls.onPeer(peer, up)
-      if (up) this.#leader.fence.onContact(peer.split('/')[1]!)
-    }
+      if (up) this.#leader.fence.onContact(peer)
+    } else if (up && isFrom(peer, 'arbiter')) this.#leader.fence.onContact(peer)
   }
 
   onTable(): void {
@@ -337,6 +341,10 @@ export class Router implements Role {
     const { runs = [] } = this.#env.table().table ?? {}
     const own = runs.filter(({ setId }) => setId === this.#options.setId)
     return this.#machine.ownership.missing({ get: key => this.#replica.getRow(key) }, own)
+  }
+
+  history(): ReturnType<typeof historyReport> {
+    return historyReport(this.#parts)
   }
 
   /** The state of the sinks; empty unless this replica leads. */
@@ -539,8 +547,9 @@ function needsOpenSet(received: Packet): boolean {
   return received.kind !== 'WITNESS' && received.kind !== 'RENEW' && !isAnswer(received)
 }
 
-function closedError({ setId }: RouterOptions, state: 'waiting' | 'fenced'): RingsetError {
+function closedError({ setId }: RouterOptions, state: Fence['state']): RingsetError {
   if (state === 'waiting') return new RingsetError('ROUTER_BEHIND', `set ${setId} is starting`)
+  if (state === 'resuming') return new RingsetError('SET_UNAVAILABLE', `set ${setId} is resuming`)
   return new RingsetError('SET_UNAVAILABLE', `set ${setId} is fenced, because its data is outdated`)
 }
 

@@ -13,6 +13,7 @@ import type { Device, EvictionReason, Route } from '#protocol/packets/layouts.ts
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import { isGroup } from '#protocol/session.ts'
+import { resumptionOf } from '#protocol/table/lineage.ts'
 import { isGuestOrigin } from '#protocol/token-claim.ts'
 import { RouteClient } from '../route/route-client.ts'
 import { announcementOf, loadOf, welcomeOf } from './announcement.ts'
@@ -99,6 +100,7 @@ export class Transfer implements TransferRole {
   readonly #instance: Instance
   readonly #announcer: Announcer
   readonly #wheel: TimerWheel<Connection>
+  #resumedEpoch: number
   readonly #connections = new ConnectionTable()
   readonly departure: Departure
   readonly traces: Traces
@@ -117,6 +119,7 @@ export class Transfer implements TransferRole {
     this.traces = new Traces(env, this.#connections)
     const links = this.traces.recording(clientLinks)
     this.#env = env
+    this.#resumedEpoch = resumptionOf(env.table().table, options.setId)?.epoch ?? 0
     this.#links = links
     this.#verifyToken = verifyToken
     this.#tokens = new TokenLifetimes(env, links, verifyToken)
@@ -254,6 +257,12 @@ export class Transfer implements TransferRole {
     this.#rooms.onTable()
     this.handlers.instances.onTable()
     const view = this.#env.table()
+    const resumedEpoch = resumptionOf(view.table, this.#options.setId)?.epoch ?? 0
+    // A resumed set knows no connection, and tells each device of the loss when it connects again.
+    if (resumedEpoch !== this.#resumedEpoch && this.#connections.size > 0) {
+      this.#instance.expired(this.#instance.bootId)
+    }
+    this.#resumedEpoch = resumedEpoch
     const splitCount = view.table?.splits?.length ?? 0
     const hasNewSplit = splitCount !== this.#splitCount
     this.#splitCount = splitCount

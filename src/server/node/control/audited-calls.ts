@@ -23,6 +23,8 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
     `${capital(change)} replica ${replica} of ${groupName(set)}`,
   eraseReplica: ({ set }) => `Delete the data of a former replica of ${groupName(set)}`,
   recoverArbiters: () => 'Recover the arbiters',
+  resumeSets: ({ sets }) =>
+    `Resume ${sets.map(set => `set ${set.setId} from replica ${set.replicaId}`).join(', ')}`,
   drainTransfer: ({ transfer }) => `Drain gateway ${transfer}`,
   undrainTransfer: ({ transfer }) => `End the drain of ${transfer}`,
   drainZone: ({ zone }) => `Drain zone ${zone}`,

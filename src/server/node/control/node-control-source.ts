@@ -94,6 +94,7 @@ export function nodeControlSource(
       return {}
     },
     recoverArbiters: async order => ({ epoch: await changes.recover(order) }),
+    resumeSets: async order => ({ epoch: await changes.resumeSets(order) }),
     moveSlots: async order => ({ epoch: await changes.move(order) }),
     abortMoves: async ({ slots }) => ({ epoch: await changes.abort(slots) }),
     changeSet: async order => ({ epoch: await changes.changeSet(order) }),

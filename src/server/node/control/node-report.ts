@@ -60,7 +60,13 @@ export class NodeReport {
         const issued = role.issuedTable()
         const { epoch, contentHash } = issued === undefined ? noTable : peekTable(issued)
         const raft = replicaStatus(replica, role.listed())
-        return { raft, epoch, tableHash: contentHash, stateLost: role.stateLost }
+        return {
+          raft,
+          epoch,
+          tableHash: contentHash,
+          stateLost: role.stateLost,
+          history: role.history()
+        }
       }),
       transfers: this.#transfers(),
       logics: this.#logics(),
@@ -97,6 +103,7 @@ export class NodeReport {
         routeEpoch,
         fence,
         missingSlots: role.missingSlots(),
+        history: role.history(),
         ...role.deletions(),
         leases: role.gatewayLeases(),
         sinks: role.sinks().map(status => ({
@@ -189,13 +196,15 @@ function sightOf(set: string, api: ReplicaApi): NodeSight['replicas'][number] {
 }
 
 /** @param listed whether the replica is in the routing table. */
-function replicaStatus(
+export function replicaStatus(
   replica: ReplicaApi,
   listed: boolean
 ): NodeStatus['arbiters'][number]['raft'] {
   const status = replica.status()
+  const { branches, rivals, ...lineage } = replica.lineage()
   return {
     ...replica.stability(),
+    lineage: { ...lineage, rivals: [...rivals], branches: status.leader === 0 ? branches : [] },
     replica: status.id,
     role: status.role,
     term: status.term,

@@ -93,9 +93,9 @@ export class TableHandler {
   }
 
   /** Returns the epoch of the first table of the recovered group. */
-  async recover({ table: json, kept, term }: RequestOf<'recoverArbiters'>): Promise<number> {
+  async recover({ table: json, ...order }: RequestOf<'recoverArbiters'>): Promise<number> {
     const arbiter = this.#leading()
-    const recovery = { table: parseTable(json), kept: [...new Set(kept)], term }
+    const recovery = { ...order, table: parseTable(json), kept: [...new Set(order.kept)] }
     const known = Math.max(recovery.table.epoch, this.#parts.keeper.view().epoch)
     await this.#changed(
       recovery,
@@ -183,6 +183,17 @@ export class TableHandler {
 
   permitLevel(level: number): void {
     this.#leading().permitLevel(level)
+  }
+
+  /** Returns the epoch of a table with the choice. */
+  async resumeSets({ sets }: RequestOf<'resumeSets'>): Promise<number> {
+    const { changes } = this.#leading()
+    await this.#changed(
+      sets.map(set => ({ ...set, slots: [...set.slots] })),
+      (order, done) => changes.resume(order, done),
+      () => undefined
+    )
+    return this.#parts.keeper.view().epoch
   }
 
   /** Returns the epoch of a table with the key. */

@@ -157,7 +157,6 @@ export const metricHelp: Readonly<Record<string, string>> = {
   table_conflicts_total: 'Different routing tables with one epoch. Must be 0.',
   arbiter_state_lost: '1 while nodes have a newer table than the log of the leading arbiter.',
   router_misrouted_total: 'Requests for a slot that the set should own and does not. Must be 0.',
-  router_rolled_back_total: 'Signs that this set or another one runs on older data. Must be 0.',
 
   certificate_expiry_timestamp_seconds: 'Expiry of the certificate of the node, since 1970.',
   secret_differences_total: 'Links to nodes that have another cluster secret.',

@@ -106,7 +106,12 @@ function addRoles(out: Exposition, roles: NodeRoles, table: RoutingTable | undef
     const labels = { group: routerGroup(set), set }
     const { users, sessions, messages, outboxes, leading, fence } = role.status()
     addReplica(out, replica, labels)
-    out.gauge('set_fenced', fence !== undefined, labels)
+    const isHalted = replica.lineage().rivals.length > 0
+    out.gauge(
+      'set_fenced',
+      fence !== undefined || isHalted || role.history().contradictsTable,
+      labels
+    )
     out.gauge('set_users', users, labels)
     out.gauge('set_sessions', sessions, labels)
     out.counter('set_messages_total', messages, labels)

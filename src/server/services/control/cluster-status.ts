@@ -18,6 +18,7 @@ import type {
   RouterStatus
 } from './control-source.ts'
 import { handlerFigureViews, handlerViews } from './handler-views.ts'
+import { type StoppedGroup, stoppedGroups, stoppedText } from './histories.ts'
 import type { HandlerFigureView, HandlerView, RelayView, SinkView } from './service-views.ts'
 
 export interface GroupView {
@@ -28,6 +29,8 @@ export interface GroupView {
   /** Whether a change of the members is in progress (joint consensus). */
   readonly joint: boolean
   readonly replicas: readonly ReplicaView[]
+  /** Present if replicas have gone back in time, and the group does not continue by itself. */
+  readonly stopped?: { readonly cause: StoppedGroup['cause']; readonly text: string }
 }
 
 export interface ReplicaView {
@@ -35,7 +38,8 @@ export interface ReplicaView {
   readonly node: string
   /**
    * Role in Raft, or `learner` (no vote yet), `quarantined` (may have lost data and does not vote),
-   * `waiting` (not added yet), `removed`, `unreachable`.
+   * `halted` (another replica has another history), `waiting` (not added yet), `removed`,
+   * `unreachable`.
    */
   readonly role: string
   /**
@@ -94,9 +98,9 @@ export type SetFence = NonNullable<RouterStatus['fence']>
 export interface SetView {
   readonly id: string
   /**
-   * The state of the set: `active`, `draining`, `lost`, `fenced`, `unavailable` while its router
-   * group has no leader, or `unlisted` if nodes have its roles although it was removed or is not
-   * added yet.
+   * The state of the set: `active`, `draining`, `lost`, `fenced`, `resuming`, `unavailable` while
+   * its router group has no leader, or `unlisted` if nodes have its roles although it was removed
+   * or is not added yet.
    */
   readonly state: string
   /** The fence of a set that has gone back in time, and refuses all requests. */
@@ -211,6 +215,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
   const handlers = handlerViews(sample)
   const handlerFigures = handlerFigureViews(sample)
   const mode = modeOf(table ?? {})
+  const stopped = new Map(stoppedGroups(answered, table).map(group => [group.set, group]))
   const listed = table && withoutRetired(table, sample)
   const setIds = new Set<string>(table?.sets.map(set => set.id))
   for (const status of answered) {
@@ -225,9 +230,10 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
     level: table?.level ?? 0,
     arbiter: groupView(
       answered.flatMap(status => status.arbiters.map(own => ({ status, own }))),
-      table?.arbiters ?? []
+      table?.arbiters ?? [],
+      stopped.get('')
     ),
-    sets: [...setIds].sort().map(id => setView(id, answered, listed, zones)),
+    sets: [...setIds].sort().map(id => setView(id, answered, listed, zones, stopped.get(id))),
     moves: table === undefined ? [] : moveViews(table),
     ...(table?.drainedZones && { drainedZones: table.drainedZones.map(({ zone }) => zone) }),
     archive: archiveView(answered),
@@ -352,7 +358,8 @@ function setView(
   id: string,
   answered: readonly NodeStatus[],
   table: RoutingTable | undefined,
-  zones: ReadonlyMap<string, string>
+  zones: ReadonlyMap<string, string>,
+  stopped: StoppedGroup | undefined
 ): SetView {
   const entry = table?.sets.find(set => set.id === id)
   const ofSet = <T extends { set: string }>(
@@ -364,12 +371,12 @@ function setView(
         .map(own => ({ status, own }))
     )
   const replicas = ofSet(status => status.routers)
-  const router = groupView(replicas, entry?.routers ?? [])
+  const router = groupView(replicas, entry?.routers ?? [], stopped)
   const leading = leaderOf(replicas)
   const runs = table?.runs.filter(run => run.setId === id) ?? []
   const home = (leading ?? replicas[0])?.own.home
   const fence = leading ? leading.own.fence : replicas.find(({ own }) => own.fence)?.own.fence
-  const state = stateOf(entry, router, fence)
+  const state = stateOf(entry, router, fence, leading?.own.history?.isResuming)
   const isAway = router.leader !== null && zones.get(router.leader) !== home
   return {
     id,
@@ -396,9 +403,15 @@ function setView(
   }
 }
 
-function stateOf(entry: SetEntry | undefined, { leader }: GroupView, fence?: SetFence): string {
+function stateOf(
+  entry: SetEntry | undefined,
+  { leader, stopped }: GroupView,
+  fence: SetFence | undefined,
+  isResuming = false
+): string {
   if (entry?.state === 'lost') return entry.state
-  if (fence !== undefined) return 'fenced'
+  if (fence !== undefined || (stopped && stopped.cause !== 'minority')) return 'fenced'
+  if (isResuming) return 'resuming'
   return leader === null ? 'unavailable' : (entry?.state ?? 'active')
 }
 
@@ -454,7 +467,11 @@ const byId = (a: { id: string }, b: { id: string }): number => (a.id < b.id ? -1
 
 type GroupMember = Placed<RouterStatus | ArbiterStatus>
 
-function groupView(members: readonly GroupMember[], known: readonly ReplicaEntry[]): GroupView {
+function groupView(
+  members: readonly GroupMember[],
+  known: readonly ReplicaEntry[],
+  stopped: StoppedGroup | undefined
+): GroupView {
   const leading = leaderOf(members)
   const raft = leading?.own.raft
   const matchOf = (own: ReplicaStatus): number => {
@@ -485,12 +502,14 @@ function groupView(members: readonly GroupMember[], known: readonly ReplicaEntry
     term: raft?.term ?? Math.max(0, ...members.map(({ own }) => own.raft?.term ?? 0)),
     commit: raft?.commit ?? 0,
     joint: (raft?.outgoing.length ?? 0) > 0,
-    replicas: replicas.sort((a, b) => a.id - b.id)
+    replicas: replicas.sort((a, b) => a.id - b.id),
+    ...(stopped && { stopped: { cause: stopped.cause, text: stoppedText(stopped) } })
   }
 }
 
-function roleOf({ role, membership, quarantined }: ReplicaStatus): string {
+function roleOf({ role, membership, quarantined, lineage }: ReplicaStatus): string {
   if (membership === 'waiting' || membership === 'removed') return membership
+  if (lineage?.rivals.length) return 'halted'
   if (quarantined) return 'quarantined'
   return membership === 'learner' ? 'learner' : role
 }

@@ -37,6 +37,7 @@ const tableChanges: ReadonlySet<CallName> = new Set([
   'changeReplica',
   'placeReplica',
   'recoverArbiters',
+  'resumeSets',
   'moveSlots',
   'abortMoves',
   'changeSet',

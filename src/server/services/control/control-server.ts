@@ -121,7 +121,15 @@ const checks: { readonly [Name in CallName]?: (request: RequestOf<Name>) => void
   table: ({ waitMs }) => mustBe(waitMs <= maxWaitMs, `a wait is at most ${maxWaitMs} ms`),
   changeReplica: mustBeReplica,
   placeReplica: mustBeReplica,
-  recoverArbiters: ({ term }) => mustBe(term < 2 ** 31, 'the term is too high'),
+  recoverArbiters: ({ term, lastIndex }) =>
+    mustBe(term < 2 ** 31 && lastIndex < 2 ** 46, 'the term or the index is too high'),
+  resumeSets: ({ sets }) => {
+    const isValid = sets.every(
+      ({ setId, replicaId, bootId, index }) =>
+        setId.length <= 64 && replicaId < 256 && bootId < 2 ** 48 && index < 2 ** 46
+    )
+    mustBe(isValid, 'an id or an index is too high')
+  },
   drainTransfer: ({ overMs = 0 }) => {
     mustBe(overMs <= maxDrainMs, `a drain takes at most ${maxDrainMs} ms`)
   },

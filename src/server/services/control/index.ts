@@ -55,10 +55,21 @@ export {
   handlerRoutes,
   handlerViews
 } from './handler-views.ts'
+export {
+  type Copy,
+  contains,
+  messagesLacking,
+  messagesOf,
+  type NodeHistories,
+  nodesWith,
+  type StoppedGroup,
+  stoppedGroups,
+  stoppedText
+} from './histories.ts'
 export { ackQuantileMs, ClusterHistory, type ClusterPoint, historyStepMs } from './history.ts'
 export { foreignTables, type IssuedTable, issuedTable } from './issued-tables.ts'
 export { atLeader } from './leader-calls.ts'
-export { behindEntriesMax, fencedSets, problemsOf } from './problems.ts'
+export { behindEntriesMax, fencedGroups, problemsOf } from './problems.ts'
 export { proxyLockout } from './proxy-lockout.ts'
 export type { HandlerFigureView, HandlerView, RelayView, SinkView } from './service-views.ts'
 export { ownSlowdown } from './slowdown.ts'

@@ -1,4 +1,5 @@
 import { type ClusterStatus, type GroupView, listedSets, type SetView } from './cluster-status.ts'
+import { fenceText } from './histories.ts'
 
 /** A replica that lacks more entries than this is behind. */
 export const behindEntriesMax = 1_000
@@ -13,10 +14,10 @@ export function problemsOf({ arbiter, sets, nodes }: ClusterStatus): string[] {
   const groups = [
     { name: 'the arbiters', view: arbiter },
     ...living.map(({ id, router }) => ({ name: `set ${id}`, view: router }))
-  ]
+  ].filter(({ view }) => view.stopped === undefined)
   return [
     ...sets.flatMap(({ id, state }) => (state === 'lost' ? `set ${id} is lost` : [])),
-    ...fencedSets({ sets }).map(({ text, remedy }) => `${text}; ${remedy}`),
+    ...fencedGroups({ arbiter, sets }).map(({ text, remedy }) => `${text}; ${remedy}`),
     ...groups.flatMap(({ name, view }) => (view.leader === null ? `${name}: no leader` : [])),
     ...(nodes.every(({ epoch }) => epoch === 0) ? ['no node has a routing table yet'] : []),
     ...living.flatMap(missingRoles),
@@ -27,14 +28,21 @@ export function problemsOf({ arbiter, sets, nodes }: ClusterStatus): string[] {
   ]
 }
 
-/** The sets that have gone back in time, each with a description and its remedy (ADR 320). */
-export function fencedSets({ sets }: Pick<ClusterStatus, 'sets'>) {
-  return sets.flatMap(({ id, state, fence }) => {
-    if (state !== 'fenced' || fence === undefined) return []
-    const witness = fence.witness === '' ? 'the arbiters know' : `set ${fence.witness} knows`
-    const text = `set ${id} is fenced: it runs on older copies of its folders, and ${witness} a later state`
-    const remedy = `put its newest folders back, or run: ringset set recover ${id}`
-    return { id, text, remedy }
+/**
+ * The groups that do not serve because replicas have gone back in time, each with a description and
+ * its remedy. The `id` of the arbiters is empty.
+ */
+export function fencedGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter' | 'sets'>) {
+  const arbiters = { id: '', state: '', router: arbiter, fence: undefined }
+  return [arbiters, ...sets].flatMap(({ id, state, router, fence }) => {
+    if (state === 'resuming') {
+      const remedy =
+        'it needs a majority of its nodes and all other sets; to wait for it, run: ringset resume'
+      return { id, text: `set ${id} is resuming`, remedy }
+    }
+    const text = router.stopped?.text ?? (fence && state === 'fenced' && fenceText(id, fence))
+    if (!text) return []
+    return { id, text, remedy: 'put the newest folders back, or run: ringset resume' }
   })
 }
 

@@ -57,6 +57,11 @@ export class GroupImage {
 
   write(write: GroupWrite): void {
     if (write.truncateFrom !== undefined) this.#truncate(write.truncateFrom)
+    if (write.skipTo !== undefined) {
+      this.applied = this.startIndex = write.skipTo.index
+      this.startTerm = write.skipTo.term
+      this.entries = []
+    }
     for (const entry of write.entries ?? []) this.#append(entry)
     for (const [key, value] of write.added ?? []) this.rows.set(key, value)
     if (write.rows !== undefined) {

@@ -164,6 +164,16 @@ export const operationErrors = {
     'Another reachable replica has newer data than the given one, so avoidable data loss would follow.',
     'Omit `--from`. If the other replica must not be used, stop its node first.'
   ),
+  HISTORIES_DIVERGED: refusal(
+    990,
+    'Replicas of a group have different histories, because some were started from older folders.',
+    'Run `ringset resume` to see which node has what, and choose a history with `--from`.'
+  ),
+  PLAN_UNCONFIRMED: refusal(
+    991,
+    'The command cannot be undone and needs a confirmation.',
+    'Read the plan, and rerun the command with `--yes`.'
+  ),
   LOSS_NOT_ACCEPTED: refusal(
     165,
     'The command may lose acknowledged messages and needs explicit consent.',

@@ -2,6 +2,7 @@ import { TickList } from '#base/collections/tick-list.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import type { RouterLimits } from '../limits.ts'
 import { Relisting } from '../moves/recovery/relisting.ts'
+import { SetResumption } from '../moves/recovery/set-resumption.ts'
 import { SlotDivider } from '../moves/slot-divider.ts'
 import { type MoverPorts, SlotMover } from '../moves/slot-mover.ts'
 import type { EventOptions } from '../router-options.ts'
@@ -179,7 +180,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     erasureRequests: new ErasureRequests({ ...shared, groups, eraser }),
     initialOwnership: new InitialOwnership(parts, proposals),
     balancer: new LeaderBalancer(parts, ports.balance),
-    ...createMoves({ ...shared, survives, arbiterReachable }, puller, ports.arbiters)
+    ...createMoves({ ...shared, ...fencing, survives, arbiterReachable }, puller, ports.arbiters)
   } satisfies Record<string, LeaderPart>
 }
 
@@ -210,7 +211,8 @@ function createChannels(
 
 function createMoves(ports: MoverPorts, puller: GapPuller, arbiters: LeaderPorts['arbiters']) {
   const mover = new SlotMover(ports, puller, arbiters)
-  return { divider: new SlotDivider(ports), relisting: new Relisting(ports), mover }
+  const resumption = new SetResumption(ports)
+  return { divider: new SlotDivider(ports), relisting: new Relisting(ports), resumption, mover }
 }
 
 /** For each step of a turn or tick, the parts that have it. */

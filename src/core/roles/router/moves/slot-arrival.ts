@@ -281,7 +281,7 @@ export class SlotArrival {
       const found = answer.messages.map(({ message }) => message)
       const kept = found.filter(canBeStoredAgain)
       const messages = kept.slice(skipped).map(encodeMessage)
-      const targetSets = this.#targetSets(session)
+      const targetSets = targetSetsOf(this.#ports, session)
       const command = { ...this.head, session, forkMsgid, targetSets, messages }
       const next = (found.at(-1)?.msgid ?? to) + 1
       const rest = (): void => this.#storeFork(task, fork, next, Math.max(0, skipped - kept.length))
@@ -433,22 +433,11 @@ export class SlotArrival {
     const write: Change = (writer, keys) => {
       const sessions = keys.map(key => {
         const session = slotRowName(key).id
-        return { session, targetSets: this.#targetSets(session) }
+        return { session, targetSets: targetSetsOf(this.#ports, session) }
       })
       writeCommand(writer, 'breakSessions', { ...this.head, era: this.#era, sessions })
     }
     this.#change(task, 'session', write, () => this.#nextFork(task))
-  }
-
-  /** The other sets of the members of a session of the slot. */
-  #targetSets(session: string): readonly string[] {
-    const { parts, routes } = this.#ports
-    if (!isGroup(session)) return routes.route(session).targetSets
-    const { slots } = parts.machine.groups.info(parts.rows, { ...this.head, session })
-    const view = parts.env.table()
-    const all = slots.flatMap(slot => slotFamily(slot, view.table!))
-    const sets = new Set(all.map(slot => view.owner(slot)!.setId))
-    return [...sets].filter(setId => setId !== parts.setId)
   }
 
   /** Changes the slot's existing rows of one kind, a page at a time. */
@@ -602,4 +591,20 @@ export class SlotArrival {
     })
     nextStep()
   }
+}
+
+/** The other sets of the members of a session whose slot arrives. */
+export function targetSetsOf(
+  { parts, routes }: Pick<ArrivalPorts, 'parts' | 'routes'>,
+  session: string
+): readonly string[] {
+  if (!isGroup(session)) return routes.route(session).targetSets
+  const { slots } = parts.machine.groups.info(parts.rows, {
+    slot: routes.homeSlot(session),
+    session
+  })
+  const view = parts.env.table()
+  const all = slots.flatMap(slot => slotFamily(slot, view.table!))
+  const sets = new Set(all.map(slot => view.owner(slot)!.setId))
+  return [...sets].filter(setId => setId !== parts.setId)
 }

@@ -2,24 +2,21 @@ import { restMs } from '#base/collections/tick-list.ts'
 import { parseSession } from '#protocol/session.ts'
 import { slotOfKey, slotTotal } from '#protocol/table/slot-of.ts'
 import type { SharedPorts } from '../leader/shared-ports.ts'
-import { type CommandOf, writeCommand } from '../state/commands.ts'
+import type { CommandOf } from '../state/commands.ts'
 import { listingRows, slotGroupRows } from '../state/groups/group-copies.ts'
 import { slotRowKey } from '../state/rows/row-keys.ts'
 import { mayEndDivision } from '../state/splits/division-commands.ts'
 import { divisionPrefix } from '../state/splits/divisions.ts'
-import { mayHaveRows, type SlotContents, scanSlots } from './batches/slot-scan.ts'
+import { type PrefixPage, propose, readPage, type Steps, slotsWithRows } from './steps.ts'
 
 /** Divisions in progress at once. Each has one read or one command in progress. */
 const runsMax = 8
-const pageBytes = 16 * 1024
 const needsPerEntry = 200
 /** This many families are scanned together. One command divides those without groups. */
 const familiesPerEntry = 1_024
 /** The pause after a pass over the divisions, in which some had to wait. */
 const passPauseMs = 200
 
-/** A step calls `resume` when it has ended. */
-type Steps<T = void> = Generator<(resume: () => void) => void, T>
 type Need = CommandOf<'divideGroups'>['needs'][number]
 
 /** The work of one term. */
@@ -80,7 +77,7 @@ export class SlotDivider {
     const total = slotTotal(machine.ownership.space(rows))
     if (total < slotTotal(machine.ownership.newestSpace(rows))) {
       // Any log entry carries the splits. An idle set writes no entries, so it proposes this one.
-      yield* this.#propose('routeEpoch', { epoch: 0 })
+      yield* propose(this.#ports, 'routeEpoch', { epoch: 0 })
       return
     }
     const originals = [...(yield* this.#ids(divisionPrefix, id => id))].map(Number)
@@ -112,28 +109,15 @@ export class SlotDivider {
       if (slots === undefined || (hasGroups && !mayEndDivision(machine, rows, original))) return []
       return { original, changedIndex, slots: hasGroups ? [] : slots }
     })
-    const withGroups = yield* this.#mayHaveGroups(due.flatMap(({ slots }) => slots))
+    const withGroups = yield* slotsWithRows(
+      this.#ports,
+      due.flatMap(({ slots }) => slots),
+      [slotGroupRows.name]
+    )
     const families = due.filter(({ slots }) => !slots.some(slot => withGroups.has(slot)))
-    if (families.length > 0) yield* this.#propose('endDivisions', { families })
+    if (families.length > 0) yield* propose(this.#ports, 'endDivisions', { families })
     const divided = new Set(families)
     return due.flatMap(family => (divided.has(family) ? [] : family.original))
-  }
-
-  *#mayHaveGroups(slots: readonly number[]): Steps<Set<number>> {
-    const unread = new Set(slots)
-    const found = new Set<number>()
-    const take = (contents: SlotContents): void => {
-      unread.delete(contents.slot)
-      if (mayHaveRows(contents, [slotGroupRows.name])) found.add(contents.slot)
-    }
-    while (unread.size > 0) {
-      yield resume =>
-        scanSlots(this.#ports.parts, [...unread], scanned => {
-          scanned.forEach(take)
-          resume()
-        })
-    }
-    return found
   }
 
   *#divide(original: number): Steps {
@@ -146,9 +130,10 @@ export class SlotDivider {
       const some = needs.splice(0, needsPerEntry)
       isLast = needs.length === 0
       const command = { original, changedIndex, needs: some, isLast }
-      if (!(yield* this.#propose('divideGroups', command))) return
+      if (!(yield* propose(this.#ports, 'divideGroups', command))) return
     }
-    if (mayEndDivision(machine, rows, original)) yield* this.#propose('endDivision', { original })
+    if (mayEndDivision(machine, rows, original))
+      yield* propose(this.#ports, 'endDivision', { original })
   }
 
   /**
@@ -181,36 +166,11 @@ export class SlotDivider {
   /** The distinct results of `convert` for the ids of all rows with a prefix. */
   *#ids(prefix: string, convert: (id: string) => string): Steps<Set<string>> {
     const found = new Set<string>()
-    const before = `${prefix.slice(0, -1)}0`
     for (let after: string | undefined = prefix; after !== undefined; ) {
-      const range = { after, before, maxBytes: pageBytes }
-      yield resume =>
-        this.#ports.parts.readRows(range, ({ rows, more }) => {
-          for (const [key] of rows) found.add(convert(key.slice(prefix.length)))
-          after = more ? rows.at(-1)![0] : undefined
-          resume()
-        })
+      const page: PrefixPage = yield* readPage(this.#ports, prefix, after)
+      for (const [key] of page.rows) found.add(convert(key.slice(prefix.length)))
+      after = page.next
     }
     return found
-  }
-
-  /** Proposes a command, and waits for its result. @returns whether the command had its effect. */
-  *#propose<K extends 'routeEpoch' | 'divideGroups' | 'endDivision' | 'endDivisions'>(
-    name: K,
-    command: CommandOf<K>
-  ): Steps<boolean> {
-    const { parts, proposals } = this.#ports
-    const writer = proposals.open()
-    if (writer === undefined) return false
-    writeCommand(writer, name, command)
-    let isDone = false
-    yield resume => {
-      proposals.own(result => {
-        isDone = (result as { done?: boolean }).done === true
-        resume()
-      })
-      parts.env.flushIn(0)
-    }
-    return isDone
   }
 }

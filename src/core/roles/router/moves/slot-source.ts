@@ -7,10 +7,12 @@ import { nextOrBreak } from '#protocol/eras.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { hardLimits, type Message } from '#protocol/packets/layouts.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
+import { resumptionOf } from '#protocol/table/lineage.ts'
 import { parentSlot, slotTotal } from '#protocol/table/slot-of.ts'
 import { lacksMajority } from '#protocol/table/table.ts'
 import type { RowPage } from '#raft/replica/store.ts'
 import { holdExpiry, readBase } from '../leader/channels/base-pieces.ts'
+import { type Fence, isAbandoned } from '../leader/fence/fence.ts'
 import { headerOf } from '../leader/replies.ts'
 import type { SharedPorts } from '../leader/shared-ports.ts'
 import { forkedLog } from '../state/branches.ts'
@@ -33,6 +35,7 @@ export interface SourcePorts extends SharedPorts {
    * Whether the set is lost, and this replica provides its remaining data, which no longer changes.
    */
   survives(): boolean
+  readonly fence: Pick<Fence, 'state' | 'maySendTo'>
 }
 
 /**
@@ -144,6 +147,11 @@ export class SlotSource {
     const { env, machine, rows } = this.#ports.parts
     const view = env.table()
     const { part } = payload
+    const [role, callerSet = ''] = from.split('/')
+    const isResuming =
+      role === 'router' && resumptionOf(view.table, callerSet)?.epoch === payload.epoch
+    if (payload.ofCopies && part !== 'sessions' && part !== 'messages') return 'BAD_PACKET'
+    if (payload.ofCopies && isResuming) return this.#mergeRefusal(callerSet, slot)
     const move = view.move(slot)
     if (move === undefined || move.epoch < payload.epoch) {
       return epoch > view.epoch ? 'ROUTER_BEHIND' : 'MOVED'
@@ -151,8 +159,7 @@ export class SlotSource {
     if (move.epoch > payload.epoch) return 'MOVED'
     if (!from.startsWith(`router/${move.to}/`)) return 'FORBIDDEN'
     if (payload.ofCopies) {
-      if (view.set(view.owner(slot)!.setId)?.state !== 'lost') return 'MOVED'
-      return part === 'sessions' || part === 'messages' ? undefined : 'BAD_PACKET'
+      return view.set(view.owner(slot)!.setId)?.state === 'lost' ? undefined : 'MOVED'
     }
     // The state of the slot in the log does not matter: this is the only replica with data.
     if (this.#ports.survives()) return undefined
@@ -163,6 +170,20 @@ export class SlotSource {
     const isLogged = slotTotal(machine.ownership.space(rows)) >= slotTotal(view.table!)
     if (!isLogged || machine.divisions.holds(rows, slot)) return 'OVERLOADED'
     return part === 'rows' || part === 'plain' ? 'BAD_PACKET' : undefined
+  }
+
+  /** A resumed set reads the copies of its own slots, and compares its copies with their homes. */
+  #mergeRefusal(callerSet: string, slot: number): ErrorCode | undefined {
+    const { parts, fence, survives } = this.#ports
+    const { env, machine, rows } = parts
+    if (!survives() && isAbandoned(parts)) return 'NO_LEADER'
+    if (env.table().owner(slot)?.setId === callerSet) return undefined
+    // The caller drops what this answer lacks, so the sessions must be complete.
+    const state = machine.ownership.state(rows, slot)
+    const isServed = (state === 'owned' || state === 'sealed') && fence.maySendTo(callerSet)
+    return isServed || (state === 'imported' && fence.state === 'resuming')
+      ? undefined
+      : 'ROUTER_BEHIND'
   }
 
   #refuse(from: EndpointId, request: SlotRead, code: ErrorCode): void {

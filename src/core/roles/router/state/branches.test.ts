@@ -1,6 +1,7 @@
 import { MapRows } from '@ringset/test/support/map-rows.ts'
 import { expect, it } from 'vitest'
-import { Branches, branchesKept, FormerLogs } from './branches.ts'
+import { branchesKept } from '#raft/lineage/lineage.ts'
+import { Branches, FormerLogs } from './branches.ts'
 import { RowCatalog } from './rows/row-kind.ts'
 
 function logWith(...firstIndexes: number[]) {

@@ -1,12 +1,10 @@
 import { id48, list, struct, uint, type ValueOf } from '#base/fields.ts'
 import type { LogMark, Position } from '#protocol/packets/layouts.ts'
+import { branchesKept } from '#raft/lineage/lineage.ts'
 import { encodeRow } from '#raft/replica/row-format.ts'
 import { slotRowKey } from './rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
 import { GroupTable, type RowReader, SlotTable } from './rows/row-table.ts'
-
-/** Number of branches that a set remembers. It is part of the storage format. */
-export const branchesKept = 256
 
 /** A slot remembers this many of its former sets, and this many branches of each. */
 const formerKept = { logs: 3, branches: 16 }
@@ -20,11 +18,9 @@ interface BranchesRow extends Row {
 }
 
 /**
- * Names the sections of the Raft log, as the timeline history of PostgreSQL does (ADR 246).
- *
- * If all replicas of a set are started from older copies of their folders, the set uses the same
- * terms, indexes and msgids again for other entries. So each leader begins a *branch* with a random
- * id. A branch and an index together identify an entry among all histories of the set.
+ * The branches of the set's log (docs/internals/lineage.md), as the state machine knows them.
+ * Devices, witnesses and events name an entry by its branch and its index. Unlike the lineage that
+ * replicas compare, this list also covers the time before `featureLevels.lineage`.
  */
 export class Branches extends GroupTable<BranchesRow> {
   constructor(catalog: RowCatalog) {
@@ -152,6 +148,19 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
   ): { key: string; value: Buffer } {
     const logs = added.reduce(withLog, this.ofSlot(rows, source, `${source}`).logs)
     return { key: slotRowKey(slot, format.name, `${slot}`), value: encodeRow(format, { logs }) }
+  }
+
+  /** Voids all marks from before this epoch of the slot. A log without branches stands for that. */
+  resumed(rows: RowReader, slot: number, slotEpoch: number): void {
+    const row = this.ofSlot(rows, slot, `${slot}`)
+    row.logs = [{ slotEpoch: slotEpoch - 1, sealIndex: 0, branches: [] }]
+    this.touch(row)
+  }
+
+  /** Whether a set of the slot was resumed after the slot had this epoch. */
+  wasResumedAfter(rows: RowReader, slot: number, slotEpoch: number): boolean {
+    const { logs } = this.ofSlot(rows, slot, `${slot}`)
+    return logs.some(log => log.branches.length === 0 && slotEpoch <= log.slotEpoch)
   }
 
   /** Whether a former set of the slot has other entries at the place of the mark. */

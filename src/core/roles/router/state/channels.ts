@@ -55,6 +55,8 @@ const blockRows = {
 export class Channels implements RowCache {
   readonly #outboxes: GroupTable<OutboxRow>
   readonly #inboxes: GroupTable<InboxRow>
+  /** Source set → the `channelEpoch` to which the position in its inbox belongs. */
+  readonly #inboxEpochs: GroupTable<Row & { epoch: number }>
   readonly #targets: GroupTable<NamesRow>
   /** Items that the current entry adds, per target set. */
   readonly #adding = new SmallMap<string, { targetSet: string; items: OutboxItem[] }>()
@@ -79,6 +81,12 @@ export class Channels implements RowCache {
       version: 1,
       blank: key => ({ key, dirty: false, applied: 0 }),
       ...storedAs(struct({ applied: uint() }))
+    })
+    this.#inboxEpochs = new GroupTable<Row & { epoch: number }>(catalog, {
+      name: 'inbox-epoch',
+      version: 1,
+      blank: key => ({ key, dirty: false, epoch: 0 }),
+      ...storedAs(struct({ epoch: uint() }))
     })
     this.#targets = new GroupTable<NamesRow>(catalog, {
       name: 'targets',
@@ -150,6 +158,18 @@ export class Channels implements RowCache {
     const inbox = this.#inboxes.ofGroup(rows, sourceSet)
     inbox.applied = position
     this.#inboxes.touch(inbox)
+  }
+
+  inboxEpoch(rows: RowReader, sourceSet: string): number {
+    return this.#inboxEpochs.ofGroup(rows, sourceSet).epoch
+  }
+
+  /** Continues the channel from a set after a position, once for each epoch. */
+  restartInbox(rows: RowReader, sourceSet: string, epoch: number, position: number): void {
+    const row = this.#inboxEpochs.ofGroup(rows, sourceSet)
+    if (row.epoch === epoch) return
+    this.#inboxEpochs.touch(Object.assign(row, { epoch }))
+    this.setApplied(rows, sourceSet, position)
   }
 
   flush(rows: Rows): void {

@@ -14,6 +14,7 @@ import { slotCommands } from './commands/slot-commands.ts'
 import { userCommands } from './commands/user-commands.ts'
 import { erasureCommands } from './erasure/erasure-commands.ts'
 import { fenceCommands } from './fence/fence-commands.ts'
+import { resumeCommands } from './fence/resume-commands.ts'
 import { journalCommands } from './journal/journal-commands.ts'
 import { setAsideCommands } from './journal/set-aside-commands.ts'
 import { splitList, tenantSlots } from './ownership.ts'
@@ -42,6 +43,7 @@ export const commands = {
   ...slotCommands,
   ...divisionCommands,
   ...fenceCommands,
+  ...resumeCommands,
   ...recoveryCommands
 } satisfies Record<string, Handler>
 
@@ -68,7 +70,7 @@ export function handlerOf(number: number): Handler {
 
 type Commands = typeof commands
 /** The commands that have a layout. `writeAppend` and `writeImport` write the others. */
-type CommandName = {
+export type CommandName = {
   [K in keyof Commands]: Commands[K] extends { layout: unknown } ? K : never
 }[keyof Commands]
 

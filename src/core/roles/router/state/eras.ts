@@ -29,6 +29,12 @@ export class Eras extends SlotTable<EraRow> {
   get(rows: RowReader, slot: number): number {
     return this.ofSlot(rows, slot, `${slot}`).era
   }
+
+  /** Begins the next era of a slot, or the era `least` if that is higher. */
+  raise(rows: RowReader, slot: number, least: number): void {
+    const row = this.ofSlot(rows, slot, `${slot}`)
+    this.touch(Object.assign(row, { era: Math.max(row.era + 1, least) }))
+  }
 }
 
 export const isEraKey = (key: string): boolean => key.startsWith(`/${format.name}/`, 4)

@@ -1,8 +1,9 @@
 /** The interface of the stored state of a router, for backups and the checks of the simulation. */
 
+export { canBeStoredAgain } from './commands/recovery-commands.ts'
 export { erasedBy, voided } from './conversations/amendments.ts'
 export { decodeEra, encodeEra, eraKey, isEraKey } from './eras.ts'
-export { latestFor, type Member } from './groups/member.ts'
+export { isPresent, latestFor, type Member } from './groups/member.ts'
 export type { SlotState } from './ownership.ts'
 export { PairParticipant } from './participants/pair-participant.ts'
 export { readStateOf } from './participants/participant.ts'

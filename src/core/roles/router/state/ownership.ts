@@ -297,6 +297,19 @@ export class Ownership implements RowCache {
     }
   }
 
+  /**
+   * Makes the slots agree with the table of a resumption. Those of the set arrive again, as in a
+   * move of this epoch, but keep their rows. All others leave.
+   */
+  resume(rows: RowReader, slotCount: number, slots: ReadonlySet<number>, epoch: number): void {
+    this.#begin(rows, slotCount)
+    for (let slot = 0; slot < this.#states.length; slot++) {
+      if (slots.has(slot)) this.#set(slot, 'importing', epoch, epoch)
+      else this.#set(slot, this.#states[slot] === stateNumbers.none ? 'none' : 'gone', epoch, 0)
+    }
+    this.#routeEpoch = epoch
+  }
+
   /** How many slots are in `state`. */
   count(rows: RowReader, state: SlotState): number {
     if (!this.#loaded) this.#load(rows)

@@ -10,6 +10,7 @@ import { UserSettings } from './conversations/user-settings.ts'
 import { CountersTable } from './counters.ts'
 import { Eras } from './eras.ts'
 import { Erasures } from './erasure/erasures.ts'
+import { ResumptionState } from './fence/resumption-state.ts'
 import { SetHistory } from './fence/set-history.ts'
 import { GroupCopies } from './groups/group-copies.ts'
 import { Groups } from './groups/groups.ts'
@@ -94,6 +95,7 @@ export class RouterState {
   readonly branches: Branches
   readonly formerLogs: FormerLogs
   readonly history: SetHistory
+  readonly resumption: ResumptionState
   readonly dailyCounts: DailyCounts
   readonly transfers: Transfers
   readonly presence: Presence
@@ -137,6 +139,7 @@ export class RouterState {
     this.branches = new Branches(catalog)
     this.formerLogs = new FormerLogs(catalog)
     this.history = new SetHistory(catalog)
+    this.resumption = new ResumptionState(catalog)
     this.dailyCounts = new DailyCounts(catalog, this.history)
     this.transfers = new Transfers(catalog)
     this.presence = new Presence(catalog, this.transfers, (slot, uid) =>

@@ -3,9 +3,11 @@ import { RingsetError } from '#base/errors.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { type Packet, type PacketHeader, packet } from '#protocol/packets/packet.ts'
 import { isGroup } from '#protocol/session.ts'
+import { channelEpoch } from '#protocol/table/lineage.ts'
 import type { ImportResult } from '../../state/commands/channel-commands.ts'
 import { type ImportItem, plannedItem, writeImport } from '../../state/commands/channel-commands.ts'
 import { isCommandError } from '../../state/commands/command.ts'
+import { writeCommand } from '../../state/commands.ts'
 import { isState } from '../../state/sessions/session-state.ts'
 import { isBehind } from '../admission.ts'
 import type { Fence } from '../fence/fence.ts'
@@ -90,6 +92,10 @@ export class ChannelReceiver {
       this.#ports.replies.error(from, request, 'OVERLOADED')
       return
     }
+    if (!this.#isOfPresentHistories(channel, request)) {
+      this.#ports.replies.error(from, request, 'ROUTER_BEHIND')
+      return
+    }
     const applied = this.#applied(sourceSet)
     channel.proposed = Math.max(channel.proposed, applied)
     const last = firstPosition + items.length - 1
@@ -103,6 +109,26 @@ export class ChannelReceiver {
       return
     }
     this.#propose(channel, from, request)
+  }
+
+  /**
+   * Whether the positions of a batch mean the same in both sets. The first batch after a resumption
+   * restarts the inbox, and the sender then retries it.
+   */
+  #isOfPresentHistories(channel: IncomingChannel, { payload }: ChannelPacket): boolean {
+    const { parts, proposals } = this.#ports
+    const { sourceSet, restart } = payload
+    const epoch = channelEpoch(parts.env.table().table, sourceSet, parts.setId)
+    if ((restart?.epoch ?? 0) !== epoch || !this.#fence.mayReceiveFrom(sourceSet)) return false
+    if (restart === undefined) return true
+    if (parts.machine.channels.inboxEpoch(parts.rows, sourceSet) === epoch) return true
+    const writer = proposals.open()
+    if (writer === undefined) return false
+    writeCommand(writer, 'restartInbox', { sourceSet, ...restart })
+    proposals.own(() => {
+      channel.proposed = 0
+    })
+    return false
   }
 
   /** Whether the batch has items without a member in this set. */

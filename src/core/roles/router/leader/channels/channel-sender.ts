@@ -3,6 +3,7 @@ import { decodeMessage } from '#protocol/content/stored-message.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { priorities } from '#protocol/packets/packet.ts'
 import { isGroup } from '#protocol/session.ts'
+import { channelEpoch } from '#protocol/table/lineage.ts'
 import { commandError, isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
 import { isState } from '../../state/sessions/session-state.ts'
@@ -16,8 +17,6 @@ import { OutgoingChannel } from './outgoing-channel.ts'
 /** The outbox is trimmed after this many acknowledged items, or after this time. */
 const trimItems = 4_096
 const trimMs = 1_000
-/** This time is longer than a leader that has lost its majority can answer. */
-const behindMaxMs = 15_000
 
 type Batch = Pick<PayloadOf<'CHANNEL'>, 'firstPosition' | 'items'>
 
@@ -25,8 +24,6 @@ interface TargetSet {
   readonly channel: OutgoingChannel
   trimmedAtMs: number
   trimming: boolean
-  /** Since this time the target lacks items that it has acknowledged before. */
-  behindSinceMs?: number | undefined
 }
 
 /** The leader's senders of the channels to all other sets. */
@@ -99,7 +96,10 @@ export class ChannelSender {
         this.#settle(channel, batch, nowMs)
         continue
       }
-      const payload = { sourceSet, targetSet, routeEpoch, ...batch, mark: this.#fence.mark() }
+      const epoch = channelEpoch(env.table().table, sourceSet, targetSet)
+      const restart = epoch === 0 ? undefined : { epoch, acked: channel.acked }
+      const mark = this.#fence.mark()
+      const payload = { sourceSet, targetSet, routeEpoch, ...batch, mark, restart }
       const priority = channel.needsAnswer ? priorities.normal : priorities.unhurried
       const call = calls.send(targetSet, 'CHANNEL', payload, { priority }, (result, call) =>
         this.#answered(channel, call, result)
@@ -181,7 +181,6 @@ export class ChannelSender {
     else if (result === 'failed') channel.failed(nowMs)
     else if (this.#isInOutbox(channel, result.position)) {
       this.#witness.note(channel.targetSet, result.mark)
-      this.#checkTarget(channel, result.position, nowMs)
       channel.answered(call, result.position, nowMs)
     } else {
       this.#ports.parts.calls.avoid(call)
@@ -200,32 +199,10 @@ export class ChannelSender {
    * leader has sent them, so it is an error only if a majority confirms this leader.
    */
   #reportPosition(channel: OutgoingChannel, position: number): void {
-    const { replica, setId } = this.#ports.parts
-    replica.read(confirmed => {
+    this.#ports.parts.replica.read(confirmed => {
       if (!confirmed || this.#isInOutbox(channel, position)) return
-      this.#reportRollback(setId, channel, position)
       this.#fence.onLostItems(channel.targetSet)
     })
-  }
-
-  /** A former leader of the target may state an old position, but only for a short time. */
-  #checkTarget(channel: OutgoingChannel, position: number, nowMs: number): void {
-    const target = this.#targets.get(channel.targetSet)
-    if (target === undefined) return
-    target.behindSinceMs = position < channel.acked ? (target.behindSinceMs ?? nowMs) : undefined
-    if (nowMs - (target.behindSinceMs ?? nowMs) < behindMaxMs) return
-    target.behindSinceMs = nowMs
-    this.#reportRollback(channel.targetSet, channel, position)
-  }
-
-  /**
-   * Reports that one end of a channel has lost committed entries, because all its replicas were
-   * started from older folders.
-   */
-  #reportRollback(olderSet: string, { targetSet }: OutgoingChannel, position: number): void {
-    const { env } = this.#ports.parts
-    env.metrics.count('router_rolled_back_total')
-    env.log.error('set_rolled_back', { olderSet, targetSet, position })
   }
 
   #trim(target: TargetSet, nowMs: number): void {

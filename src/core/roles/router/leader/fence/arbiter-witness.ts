@@ -40,6 +40,10 @@ export class ArbiterWitness {
     for (const to of targets) env.send(to, packet('WITNESS', { mark }, header))
   }
 
+  askAgain(): void {
+    this.#held = undefined
+  }
+
   onAnswer(from: EndpointId, { payload }: Packet<'WITNESS_OK'>): void {
     this.#leader = from
     this.#held = payload.marks

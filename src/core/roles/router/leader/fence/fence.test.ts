@@ -136,6 +136,43 @@ describe('a set that has gone back in time', () => {
     restoreNewest()
     expect(world.send(guest)).toBe(2)
   })
+
+  it.each(['arbiter/1', 's2'])('does so after it has served unchecked and met %s first', first => {
+    const world = new World()
+    world.pass(1_200)
+    const restoreOlder = world.snapshot('s1')
+    // Only s2 learns of this message if the arbiters are met first.
+    if (first !== 's2') world.cut.add('arbiter/1')
+    world.send(guest)
+    world.pass(1_200)
+    const restoreNewest = world.snapshot('s1')
+    world.isolate(() => {
+      restoreOlder()
+      world.pass(2 * waitMs)
+      world.cut.delete(first)
+      world.pass(waitMs)
+    })
+    expect(world.fence).toBeDefined()
+    restoreNewest()
+    expect(world.send(guest)).toBe(2)
+  })
+
+  it('does so when its witnesses get their newest disks afterwards', () => {
+    const world = new World()
+    const restoreOlder = world.snapshot('s1')
+    world.send(bob)
+    world.pass(1_200)
+    const [restoreNewest, newestMarks] = [world.snapshot('s1'), world.marks.get('s1')!]
+    world.marks.clear()
+    restoreOlder()
+    world.pass(2_000)
+    restoreNewest()
+    expect(world.send(bob)).toBe('SET_UNAVAILABLE')
+    world.marks.set('s1', newestMarks)
+    world.leader('s1').router.onPeer('arbiter/1', true, false)
+    world.pass(2_000)
+    expect(world.send(bob)).toBe(2)
+  })
 })
 
 describe('the recovery of a fenced set', () => {

@@ -2,9 +2,12 @@ import { restMs } from '#base/collections/tick-list.ts'
 import { backoffMs } from '#base/retry/backoff.ts'
 import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
+import { resumptionOf } from '#protocol/table/lineage.ts'
 import type { SetMark } from '#protocol/witnesses/set-marks.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
+import type { RouterParts } from '../admission.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import type { BranchStart } from '../sync/branch-start.ts'
 import { ArbiterWitness, markReportMs } from './arbiter-witness.ts'
@@ -22,19 +25,27 @@ interface Question {
   dueAtMs: number
 }
 
+/** Whether the table has resumed this set with another history than that of this replica. */
+export function isAbandoned({ env, machine, rows, setId }: RouterParts): boolean {
+  const order = resumptionOf(env.table().table, setId)
+  return order !== undefined && order.index > machine.resumption.ofGroup(rows).index
+}
+
 /**
- * Stops a set that has gone back in time (ADR 320). In each term the leader asks its *witnesses*,
- * the arbiters and the other sets, for the marks that they have of its log. If the log lacks one,
- * all replicas have lost committed entries, and the leader fences the set permanently.
+ * Stops a set that has gone back in time (docs/internals/lineage.md). In each term, and at each new
+ * contact, the leader asks its *witnesses*, the arbiters and the other sets, for the marks that
+ * they have of its log. If the log lacks one, all replicas have lost committed entries, and the
+ * leader fences the set.
  */
 export class Fence {
   /**
    * A leader that is not `open` refuses requests and does no background work.
    * - `waiting`: it is the first one after a start, and a witness has not answered yet. Or it has
    *   a proof that is not committed, and may only be deposed.
-   * - `fenced`: the log has a proof.
+   * - `fenced`: the log has a proof, or belongs to an abandoned history.
+   * - `resuming`: an operator has chosen this history, and `SetResumption` has not ended.
    */
-  state: 'open' | 'waiting' | 'fenced' = 'open'
+  state: 'open' | 'waiting' | 'fenced' | 'resuming' = 'open'
   readonly #ports: SharedPorts
   readonly #branchStart: BranchStart
   readonly #warmUp: WarmUp
@@ -43,8 +54,14 @@ export class Fence {
   readonly #questions = new Map<string, Question>()
   /** Witness → its proof, until that is proposed. */
   readonly #proofs = new Map<string, CommandOf<'fence'>>()
+  /** The witnesses whose last answer had a mark that this log lacks. */
+  readonly #accusers = new Set<string>()
+  /** The era of the table's last recovery. A witness may have another history after a recovery. */
+  #era = 0
   #isLeading = false
+  /** The log has a proof, or will have one. */
   #hasProof = false
+  #isUnchecked = false
   #isReported = false
   /** The wait of this leader has ended without the answers of all witnesses. */
   #hasGivenUp = false
@@ -73,6 +90,7 @@ export class Fence {
     this.#hasGivenUp = false
     this.#questions.clear()
     this.#proofs.clear()
+    this.#accusers.clear()
     this.#ofArbiters = new ArbiterWitness(parts, this.#arbiters)
     const waits = leading && !this.#warmUp.isWarm
     this.#waitsUntilMs = waits ? parts.env.nowMs() + limits.witnessWaitMs : 0
@@ -80,14 +98,24 @@ export class Fence {
   }
 
   onTable(): void {
+    const era = this.#ports.parts.env.table().table?.recovery?.era ?? 0
+    if (era !== this.#era) this.#questions.clear()
+    this.#era = era
     this.#update()
   }
 
-  /** A link to a router of another set has opened: that set is asked without a pause. */
-  onContact(setId: string): void {
+  /**
+   * A link to a witness has opened. It may have started from a newer disk, so it is asked again.
+   */
+  onContact(peer: EndpointId): void {
+    if (isFrom(peer, 'arbiter')) {
+      this.#ofArbiters.askAgain()
+      return
+    }
+    const setId = peer.split('/')[1]!
     const question = this.#questions.get(setId)
     if (question === undefined || question.dueAtMs === Number.POSITIVE_INFINITY) return
-    question.dueAtMs = 0
+    Object.assign(question, { hasAnswer: false, failures: 0, dueAtMs: 0 })
     this.tick(this.#ports.parts.env.nowMs())
   }
 
@@ -97,14 +125,28 @@ export class Fence {
     if (!this.#branchStart.isWitnessed) return restMs
     this.#proposeProofs()
     this.#proposeCheck()
+    this.#proposeLift()
     for (const setId of this.#otherSets()) this.#ask(setId, nowMs)
-    this.#ofArbiters.ask(this.mark(), this.state === 'waiting' ? firstPauseMs : markReportMs)
+    this.#ofArbiters.ask(
+      this.#markForArbiters(),
+      this.state === 'waiting' ? firstPauseMs : markReportMs
+    )
     return this.state === 'waiting' ? 0 : restMs
   }
 
   /** Reports the newest mark to the arbiters at once, because the process is about to stop. */
   leave(): void {
-    if (this.#branchStart.isWitnessed) this.#ofArbiters.ask(this.mark(), 0)
+    if (this.#branchStart.isWitnessed) this.#ofArbiters.ask(this.#markForArbiters(), 0)
+  }
+
+  /**
+   * A mark of an outdated set would later fence its newest disks. So the arbiters get none before
+   * they have answered, and none of a set that is unchecked and has no new message to protect.
+   */
+  #markForArbiters(): SetMark | undefined {
+    const { machine, rows } = this.#ports.parts
+    const isIdle = this.#isUnchecked && !machine.history.hasAssigned(rows)
+    return isIdle || this.mayBeOutdated ? undefined : this.mark()
   }
 
   /**
@@ -129,11 +171,14 @@ export class Fence {
     return !this.#otherSets().includes(setId)
   }
 
+  /** Whether the channel from a set may carry items. Their acknowledgement has a mark. */
+  mayReceiveFrom(setId: string): boolean {
+    return !this.#isUnchecked || this.maySendTo(setId)
+  }
+
   /** Whether the set has served since a start, and the arbiters have not confirmed its log. */
   get mayBeOutdated(): boolean {
-    const { machine, rows } = this.#ports.parts
-    if (this.#ofArbiters.hasAnswered) return false
-    return this.#hasGivenUp || machine.history.isUnchecked(rows)
+    return this.#isUnchecked && !this.#ofArbiters.hasAnswered
   }
 
   /** Takes WITNESS_OK of an arbiter. Each answer is checked, not only the first one of a term. */
@@ -171,6 +216,7 @@ export class Fence {
         this.#ask(setId, env.nowMs())
       } else {
         question.hasAnswer = true
+        question.dueAtMs = 0
         this.#check(setId, result.marks)
       }
     })
@@ -179,7 +225,11 @@ export class Fence {
 
   #check(witness: string, marks: readonly SetMark[]): void {
     const { machine, rows } = this.#ports.parts
-    const lacking = marks.filter(mark => machine.branches.lacks(rows, mark, machine.index))
+    const abandonedTo = machine.resumption.ofGroup(rows).index
+    const lacking = marks.filter(
+      mark => mark.index > abandonedTo && machine.branches.lacks(rows, mark, machine.index)
+    )
+    this.#accusers.delete(witness)
     const lost = lacking.sort((a, b) => b.index - a.index)[0]
     if (lost !== undefined) this.#addProof({ witness, lost })
     else this.#update()
@@ -187,6 +237,7 @@ export class Fence {
 
   #addProof(proof: CommandOf<'fence'>): void {
     this.#hasProof = true
+    this.#accusers.add(proof.witness)
     this.#proofs.set(proof.witness, proof)
     this.#update()
     this.#proposeProofs()
@@ -224,6 +275,24 @@ export class Fence {
     })
   }
 
+  /** Lifts a fence when its witnesses have returned to the history of this set. */
+  #proposeLift(): void {
+    if (this.state !== 'fenced' || this.#isProposingCheck) return
+    const { proposals, parts } = this.#ports
+    const isCleared = this.#accusers.size + this.#proofs.size + this.#silent().length === 0
+    if (!isCleared || !parts.machine.history.mayLiftFence(parts.rows)) return
+    if (!hasLevel(parts.env.table().table, featureLevels.lineage)) return
+    const writer = proposals.open()
+    if (writer === undefined) return
+    this.#isProposingCheck = true
+    this.#hasProof = false
+    writeCommand(writer, 'liftFence', {})
+    proposals.own(() => {
+      this.#isProposingCheck = false
+      this.#update()
+    })
+  }
+
   /** The witnesses that have not answered in this term. */
   #silent(): string[] {
     const sets = this.#otherSets().filter(id => !this.#questions.get(id)?.hasAnswer)
@@ -233,12 +302,14 @@ export class Fence {
   #update(): void {
     const { env, machine, rows, setId } = this.#ports.parts
     const facts = this.#isLeading ? machine.history.fence(rows) : undefined
-    if (facts !== undefined && !this.#isReported) {
-      this.#isReported = true
-      env.log.error('set_fenced', { setId, ...facts })
-    }
-    if (facts !== undefined) this.state = 'fenced'
+    if (facts !== undefined && !this.#isReported) env.log.error('set_fenced', { setId, ...facts })
+    if (facts === undefined && this.#isReported) env.log.info('set_fence_lifted', { setId })
+    this.#isReported = facts !== undefined
+    if (!this.#isLeading) this.state = 'open'
+    else if (facts !== undefined || isAbandoned(this.#ports.parts)) this.state = 'fenced'
+    else if (machine.resumption.ofGroup(rows).isRunning) this.state = 'resuming'
     else this.state = this.#hasProof || this.#isWaiting() ? 'waiting' : 'open'
+    this.#isUnchecked = this.#isLeading && (this.#hasGivenUp || machine.history.isUnchecked(rows))
   }
 
   #isWaiting(): boolean {

@@ -4,6 +4,7 @@ import type { Packet } from '#protocol/packets/packet.ts'
 import { covers, type SetMark } from '#protocol/witnesses/set-marks.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { SharedPorts } from '../shared-ports.ts'
+import { isAbandoned } from './fence.ts'
 
 /**
  * Makes this set a witness of the sets with which it has channels (ADR 320). Their marks are logged
@@ -47,7 +48,9 @@ export class Witness {
   onQuestion(from: EndpointId, request: Packet<'WITNESS'>): void {
     if (!isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
     const { parts, admission, replies } = this.#ports
-    const code = admission.leadership() ?? (parts.env.table().table ? undefined : 'NO_TABLE')
+    // An abandoned history fences nothing.
+    const mayAnswer = parts.env.table().table !== undefined && !isAbandoned(parts)
+    const code = admission.leadership() ?? (mayAnswer ? undefined : 'NO_TABLE')
     if (code !== undefined) {
       replies.error(from, request, code, admission.hint(code, request.slot))
       return

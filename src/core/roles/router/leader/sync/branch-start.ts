@@ -1,5 +1,6 @@
 import { restMs } from '#base/collections/tick-list.ts'
 import type { Position } from '#protocol/packets/layouts.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
@@ -41,8 +42,14 @@ export class BranchStart {
     const writer = this.#proposals.open()
     if (writer === undefined) return 0
     term.isProposed = true
-    const id = env.random.id48()
-    writeCommand(writer, 'beginWitnessedBranch', { id, isStart: !this.#warmUp.isWarm })
+    const { replica } = this.#parts
+    const newest = replica.lineage().branches.at(-1)
+    const id = newest?.term === replica.term() ? newest.id : env.random.id48()
+    const isCounted = hasLevel(env.table().table, featureLevels.lineage)
+    writeCommand(writer, isCounted ? 'beginCountedBranch' : 'beginWitnessedBranch', {
+      id,
+      isStart: !this.#warmUp.isWarm
+    })
     this.#proposals.own(result => {
       if (isCommandError(result)) term.isProposed = false
       else if (term === this.#term) {
@@ -72,6 +79,7 @@ export function isRolledBack(
   if (slotEpoch > position.slotEpoch) return true
   const isOwn = machine.branches.contains(rows, { branch, index }, position.index)
   if (slotEpoch === position.slotEpoch) return !isOwn
+  if (machine.formerLogs.wasResumedAfter(rows, slot, slotEpoch)) return true
   // After a move, the mark belongs to the log of another set.
   return !isOwn && machine.formerLogs.refutes(rows, slot, highWaterMark)
 }

@@ -1,6 +1,7 @@
 import { decodeMessage } from '#protocol/content/stored-message.ts'
-import { isBreak, isGap, lastBefore } from '#protocol/eras.ts'
+import { isBreak, lastBefore } from '#protocol/eras.ts'
 import type { Message, SessionRange } from '#protocol/packets/layouts.ts'
+import { differ } from '../../state/commands/recovery-commands.ts'
 import type { RowReader } from '../../state/rows/row-table.ts'
 import { firstMessage, readMessage, type SessionRef } from '../../state/sessions/timelines.ts'
 
@@ -64,11 +65,4 @@ export class ForkSearch {
     const own = readMessage(this.#rows, at, msgid)
     if (own !== undefined) this.#open.set(at.session, { at, own })
   }
-}
-
-/** A recall or a timer erases the body of a message, but keeps its time. */
-function differ(a: Message, b: Message): boolean {
-  if (isGap(a) || isGap(b)) return false
-  const haveBodies = a.body.length > 0 && b.body.length > 0
-  return a.atMs !== b.atMs || (haveBodies && !a.body.equals(b.body))
 }

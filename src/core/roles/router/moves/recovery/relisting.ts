@@ -103,9 +103,12 @@ export class Relisting {
     })
   }
 
-  *#redirections(sessions: readonly string[], { epoch }: LastRecovery) {
+  *#redirections(sessions: readonly string[], recovery: LastRecovery) {
     const { parts, routes } = this.#ports
     const { env, machine, rows } = parts
+    // The table has only the epoch of the last recovery, and this set may have missed an earlier
+    // one.
+    const epoch = recovery.era > machine.history.relistedEra(rows) + 1 ? 0 : recovery.epoch
     const hasMoved = (uid: string): boolean =>
       env.table().owner(env.table().slotOf(uid))!.slotEpoch > epoch
     const to = (session: string, msgid: number): Redirection => {
@@ -115,12 +118,16 @@ export class Relisting {
     for (const session of sessions) {
       const { slot, members } = routes.route(session)
       const row = machine.sessions.get(rows, slot, session)
+      // A recovered home has lost its outbox, and may have taken the session from a copy.
+      const isRecovered = env.table().owner(slot)!.slotEpoch > epoch
       if (!isGroup(session)) {
-        yield row.latest > 0 && members.some(hasMoved) ? to(session, row.latest) : undefined
+        yield row.latest > 0 && (isRecovered || members.some(hasMoved))
+          ? to(session, row.latest)
+          : undefined
         continue
       }
       for (const member of [...machine.groups.members(rows, row)]) {
-        const isDue = isPresent(member) && hasMoved(member.uid)
+        const isDue = isPresent(member) && (isRecovered || hasMoved(member.uid))
         yield isDue ? to(introductionId({ uid: member.uid, session }), 0) : undefined
       }
     }

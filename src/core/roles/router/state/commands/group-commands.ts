@@ -170,16 +170,7 @@ export const groupCommands = {
     names: namesIn.session,
     layout: struct({ ...owned, session, targetSets: list(name) }),
     apply(state, { slot, session, targetSets }, entry) {
-      const { groups, sessions } = state
-      const { rows } = entry
-      const row = sessions.get(rows, slot, session)
-      beginEra(state, entry, row, targetSets)
-      for (let i = 0; i < restatedPerEntry; i++) {
-        const next = groups.restatements.next(rows, row)
-        if (next === undefined) break
-        const body = restatedPart({ groups, rows, group: row }, next)
-        appendRosterPart(state, entry, row, body, targetSets)
-      }
+      restateSome(state, entry, state.sessions.get(entry.rows, slot, session), targetSets)
       return { done: true }
     }
   }),
@@ -414,4 +405,26 @@ function introduce(
     else state.queue(rows, { slot: row.slot, session }, 0, emptyState, [setId])
   }
   return true
+}
+
+/**
+ * Begins the era of a session, and appends the next parts of its roster if it is a large group.
+ * @returns whether the session accepts messages now.
+ */
+export function restateSome(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  targetSets: readonly string[]
+): boolean {
+  const { groups } = state
+  const { rows } = entry
+  beginEra(state, entry, row, targetSets)
+  for (let i = 0; i < restatedPerEntry; i++) {
+    const next = groups.restatements.next(rows, row)
+    if (next === undefined) break
+    const body = restatedPart({ groups, rows, group: row }, next)
+    appendRosterPart(state, entry, row, body, targetSets)
+  }
+  return groups.restatements.next(rows, row) === undefined
 }

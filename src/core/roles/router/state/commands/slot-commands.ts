@@ -14,7 +14,7 @@ import { noteImportedCopy } from '../sessions/imported-copies.ts'
 import { membersIn } from '../sessions/members.ts'
 import { takeCounts, takeMembers } from '../sessions/session-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
-import { getMessage, kindOf, readMessage, timelineRow } from '../sessions/timelines.ts'
+import { getMessage, kindOf, readMessage, timelineKey, timelineRow } from '../sessions/timelines.ts'
 import { mayHaveReplies } from '../threads/pair-threads.ts'
 import { dropFromPairThreads, forgetPairThreads } from '../threads/thread-rules.ts'
 import { appendBreak } from './append.ts'
@@ -387,14 +387,7 @@ function dropRow(state: RouterState, entry: AppliedEntry, slot: number, name: Sl
     case 'message': {
       const slash = name.id.lastIndexOf('/')
       const row = state.sessions.get(entry.rows, name.slot, name.id.slice(0, slash))
-      if (row.latest > 0) break
-      state.retention.timers.putStubs(entry.rows, row, [])
-      const msgid = numberOf(name.id.slice(slash + 1))
-      const message = readMessage(entry.rows, row, msgid)
-      if (isGroup(row.session)) state.groups.threads.remove(entry.rows, row, message)
-      else dropFromPairThreads({ groups: state.groups, rows: entry.rows, group: row }, message)
-      state.amendments.drop(entry.rows, row, msgid)
-      replaceRow(state, entry, name, undefined)
+      if (row.latest === 0) dropMessage(state, entry, row, numberOf(name.id.slice(slash + 1)))
       break
     }
     default:
@@ -402,12 +395,25 @@ function dropRow(state: RouterState, entry: AppliedEntry, slot: number, name: Sl
   }
 }
 
-function dropSession(
+/**
+ * Deletes a message of a session that `clearSession` has emptied, with all that follows from it.
+ */
+export function dropMessage(
   state: RouterState,
-  { rows, space }: AppliedEntry,
-  slot: number,
-  row: SessionRow
+  { rows }: AppliedEntry,
+  row: SessionRow,
+  msgid: number
 ): void {
+  state.retention.timers.putStubs(rows, row, [])
+  const message = readMessage(rows, row, msgid)
+  if (isGroup(row.session)) state.groups.threads.remove(rows, row, message)
+  else dropFromPairThreads({ groups: state.groups, rows, group: row }, message)
+  state.amendments.drop(rows, row, msgid)
+  rows.delete(timelineKey(row.slot, row.session, msgid))
+}
+
+function dropSession(state: RouterState, entry: AppliedEntry, slot: number, row: SessionRow): void {
+  const { rows, space } = entry
   const home = state.ownership.state(rows, row.slot)
   if (isGroup(row.session)) state.copies.dropSlots(rows, row)
   else {
@@ -418,10 +424,12 @@ function dropSession(
     }
   }
   if (row.slot === slot) row.senders = ''
-  if (row.localMembers !== 0 || home === 'owned' || home === 'sealed') {
-    state.sessions.touch(row)
-    return
-  }
+  if (row.localMembers !== 0 || home === 'owned' || home === 'sealed') state.sessions.touch(row)
+  else clearSession(state, entry, row)
+}
+
+/** Empties a session. Its messages stay until `dropMessage` deletes them. */
+export function clearSession(state: RouterState, { rows }: AppliedEntry, row: SessionRow): void {
   if (row.latest > 0) state.counters.add(rows, 'sessions', -1)
   state.gaps.close(rows, row.session)
   dropBase(state, rows, row)

@@ -1,5 +1,6 @@
 import { bool, id48, optional, struct, text } from '#base/fields.ts'
 import { name } from '#protocol/packets/layouts.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import { setMark } from '#protocol/witnesses/set-marks.ts'
 import { command } from '../commands/command.ts'
 
@@ -12,6 +13,30 @@ export const fenceCommands = {
     apply({ branches, history, index }, { id, isStart }, { rows }) {
       branches.begin(rows, id, index)
       history.begin(rows, id, index, isStart)
+      return {}
+    }
+  }),
+
+  /** Like `beginWitnessedBranch`. It also notes how many messages precede the branch. */
+  beginCountedBranch: command({
+    number: 228,
+    level: featureLevels.lineage,
+    layout: struct({ id: id48(), isStart: bool() }),
+    apply({ branches, history, index }, { id, isStart }, { rows }) {
+      branches.begin(rows, id, index)
+      history.begin(rows, id, index, isStart)
+      history.countBranch(rows, index)
+      return {}
+    }
+  }),
+
+  /** Lifts a fence whose proofs came from a history that no witness has any more. */
+  liftFence: command({
+    number: 229,
+    level: featureLevels.lineage,
+    layout: struct({}),
+    apply({ history }, _, { rows }) {
+      if (history.mayLiftFence(rows)) history.liftFence(rows)
       return {}
     }
   }),

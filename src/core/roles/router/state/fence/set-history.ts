@@ -1,4 +1,4 @@
-import { bool, id48, optional, struct, uint, type ValueOf } from '#base/fields.ts'
+import { bool, id48, list, optional, struct, uint, type ValueOf } from '#base/fields.ts'
 import { name } from '#protocol/packets/layouts.ts'
 import {
   marksIn,
@@ -7,6 +7,7 @@ import {
   withMark,
   witnessedMarks
 } from '#protocol/witnesses/set-marks.ts'
+import { branchesKept } from '#raft/lineage/lineage.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { GroupTable, type RowReader } from '../rows/row-table.ts'
 
@@ -57,9 +58,14 @@ const historyFields = struct({
 })
 type HistoryRow = Row & ValueOf<typeof historyFields>
 
+/** The number of messages that the set had accepted when each of its last branches began. */
+const branchCounts = struct({ counts: list(struct({ index: uint(), messages: uint() })) })
+type CountsRow = Row & ValueOf<typeof branchCounts>
+
 /** How far this set has got, and how far it has seen the other sets get: see ADR 320. */
 export class SetHistory {
   readonly #own: GroupTable<HistoryRow>
+  readonly #counts: GroupTable<CountsRow>
   readonly #others: GroupTable<Row & WitnessedMarks>
 
   constructor(catalog: RowCatalog) {
@@ -78,6 +84,13 @@ export class SetHistory {
         fence: undefined
       }),
       ...storedAs(historyFields)
+    })
+    this.#counts = new GroupTable<CountsRow>(catalog, {
+      name: 'branch-counts',
+      version: 1,
+      extraBytes: row => 64 * row.counts.length,
+      blank: key => ({ key, dirty: false, counts: [] }),
+      ...storedAs(branchCounts)
     })
     this.#others = new GroupTable<Row & WitnessedMarks>(catalog, {
       name: 'witnessed',
@@ -99,6 +112,38 @@ export class SetHistory {
       row.suspectStart = { index, messages: row.messages, hasAssigned: false }
     }
     this.#own.touch(row)
+  }
+
+  countBranch(rows: RowReader, index: number): void {
+    const row = this.#counts.ofGroup(rows)
+    const { messages } = this.#own.ofGroup(rows)
+    row.counts = [...row.counts, { index, messages }].slice(-branchesKept)
+    this.#counts.touch(row)
+  }
+
+  /** From these counts, an operator learns how many messages follow the fork of two histories. */
+  branchCounts(rows: RowReader): CountsRow['counts'] {
+    return this.#counts.ofGroup(rows).counts
+  }
+
+  /** Whether the set has assigned a msgid since the start at which it may have gone back. */
+  hasAssigned(rows: RowReader): boolean {
+    return this.#own.ofGroup(rows).suspectStart.hasAssigned
+  }
+
+  /**
+   * Whether the witnesses, and not this set, may have been in the wrong history: their proofs have
+   * no more messages than this log. Any other fence stays until an operator decides.
+   */
+  mayLiftFence(rows: RowReader): boolean {
+    const { fence } = this.#own.ofGroup(rows)
+    return fence !== undefined && fence.index > 0 && fence.messages + fence.accepted === 0
+  }
+
+  liftFence(rows: RowReader): void {
+    this.#own.touch(
+      Object.assign(this.#own.ofGroup(rows), { fence: undefined, isUnchecked: false })
+    )
   }
 
   /** Whether the set has served after a start, and not all witnesses have answered since. */
@@ -150,7 +195,7 @@ export class SetHistory {
     return { branch, index, messages, uncopied }
   }
 
-  /** Why the set is fenced; undefined if it is not. A fence is permanent. */
+  /** Why the set is fenced; undefined if it is not. */
   fence(rows: RowReader): Readonly<FenceFacts> | undefined {
     return this.#own.ofGroup(rows).fence
   }

@@ -1,0 +1,157 @@
+import type { Log } from '#base/ports.ts'
+import { isFromLeader, type RaftMessage, type ReplicaId } from '../types.ts'
+import { commonIndex, type LogLineage, relationOf } from './lineage.ts'
+import type { OwnLineage } from './own-lineage.ts'
+
+export interface GuardPorts {
+  readonly id: ReplicaId
+  readonly own: OwnLineage
+  readonly log: Log
+  /** The rivals that the replica had when it last stopped. */
+  readonly rivals: readonly ReplicaId[]
+  /** The other members of the group. */
+  peers(): readonly ReplicaId[]
+  term(): number
+  send(message: RaftMessage): void
+  /** The rivals have changed. The replica must store them, and neither lead nor follow with any. */
+  onRivals(rivals: readonly ReplicaId[]): void
+  /** The log belongs to an abandoned history. The replica must wait for a leader to replace it. */
+  onSuperseded(): void
+}
+
+/** A halted replica asks its peers for their lineages at this interval. */
+const askEveryMs = 500
+
+/**
+ * Keeps the messages of other histories away from the Raft core.
+ *
+ * Each message names the last branch of its sender. If the receiver's log ends in the same branch,
+ * one log is a prefix of the other, and that comparison is the whole cost. Otherwise the message
+ * must carry the sender's lineage; if it does not, it is dropped and the two exchange lineages.
+ *
+ * A peer whose log has diverged is a *rival*. A replica with a rival *halts*: it keeps its log,
+ * and takes part in nothing, also after a restart. It continues when each rival has shown a
+ * compatible log, or when the group is refounded.
+ */
+export class LineageGuard {
+  rivals: readonly ReplicaId[]
+  readonly #ports: GuardPorts
+  /** The last branch of each peer, by replica id. */
+  readonly #peerBranches: (number | undefined)[] = []
+  /** The lineages of the peers whose logs ended in another branch at their last message. */
+  readonly #differing = new Map<ReplicaId, LogLineage>()
+  #askAtMs = 0
+
+  constructor(ports: GuardPorts) {
+    this.#ports = ports
+    this.rivals = ports.rivals
+    if (this.rivals.length > 0) ports.log.error('replica_halted', { rivals: this.rivals.join(' ') })
+  }
+
+  /** Sends a message with as much of the lineage as its receiver needs. */
+  readonly send = (message: RaftMessage): void => {
+    const { own, send } = this.#ports
+    const peerBranch = this.#peerBranches[message.to]
+    if (own.branch !== 0) message.branch = own.branch
+    // Followers rarely hear from each other, and a dropped message would delay an election.
+    const isUnsure = message.type === 'preVote' || message.type === 'vote'
+    if (peerBranch !== own.branch || isUnsure || message.type === 'lineage') {
+      message.lineage = own.copy()
+    }
+    send(message)
+  }
+
+  /** Compares the sender's log with this one. @returns whether Raft may process the message. */
+  admits(message: RaftMessage): boolean {
+    const { own } = this.#ports
+    const { from, branch = 0 } = message
+    this.#peerBranches[from] = branch
+    const isRoutine = this.rivals.length === 0 && this.#differing.size === 0
+    if (isRoutine && branch === own.branch && message.type !== 'lineage') return true
+    const other = branch === own.branch ? own : message.lineage
+    if (other === undefined) {
+      this.#tell(from, true)
+      return false
+    }
+    this.#judge(from, other)
+    if (message.type === 'lineage') {
+      if (message.wantsAnswer) this.#tell(from, false)
+      return false
+    }
+    const isSafe = this.rivals.length === 0 && this.#isSafe(message, other)
+    if (!isSafe) this.#tell(from, false)
+    return isSafe
+  }
+
+  /**
+   * Compares the known lineages again, because a branch was committed here. A leader that was
+   * elected without the entries of a known peer thus halts before it serves.
+   */
+  review(): void {
+    for (const [peer, lineage] of [...this.#differing]) this.#judge(peer, lineage)
+  }
+
+  /** Forgets all peers, because this replica has refounded the group. */
+  reset(): void {
+    this.rivals = []
+    this.#differing.clear()
+  }
+
+  /** Called in each tick of a halted replica, which sends no other messages. */
+  tick(nowMs: number): void {
+    if (nowMs < this.#askAtMs) return
+    this.#askAtMs = nowMs + askEveryMs
+    for (const peer of new Set([...this.rivals, ...this.#ports.peers()])) this.#tell(peer, true)
+  }
+
+  #judge(peer: ReplicaId, other: LogLineage): void {
+    const { own, log } = this.#ports
+    const wasSuperseded = this.#newestRefounding() > own.refoundedAt
+    if (other === own) this.#differing.delete(peer)
+    else this.#differing.set(peer, other)
+    if (this.#newestRefounding() > own.refoundedAt) {
+      if (wasSuperseded) return
+      if (own.lastIndex > 0) log.warn('history_abandoned', { peer, lastIndex: own.lastIndex })
+      this.rivals = []
+      this.#ports.onSuperseded()
+      return
+    }
+    const isRival = other !== own && relationOf(own, other) === 'diverged'
+    if (isRival === this.rivals.includes(peer)) return
+    this.rivals = isRival
+      ? [...this.rivals, peer].sort((a, b) => a - b)
+      : this.rivals.filter(id => id !== peer)
+    const facts = { peer, commit: own.commit, peerCommit: other.commit }
+    if (isRival) log.error('histories_diverged', { ...facts, common: commonIndex(own, other) })
+    else log.info('histories_agree', facts)
+    this.#ports.onRivals(this.rivals)
+  }
+
+  /** Whether a message of a peer that is not a rival can do no harm. */
+  #isSafe(message: RaftMessage, other: LogLineage): boolean {
+    const { own, term } = this.#ports
+    if (other.refoundedAt < this.#newestRefounding()) return isRequestForHealing(message)
+    if (other === own || other.refoundedAt > own.refoundedAt) return true
+    if (!isFromLeader(message) || message.term < term()) return true
+    // A leader with other entries in the place of committed ones is a rival once it commits them.
+    return Math.min(own.commit, other.lastIndex) <= commonIndex(own, other)
+  }
+
+  #newestRefounding(): number {
+    let newest = this.#ports.own.refoundedAt
+    for (const { refoundedAt } of this.#differing.values()) newest = Math.max(newest, refoundedAt)
+    return newest
+  }
+
+  #tell(to: ReplicaId, wantsAnswer: boolean): void {
+    const { id: from, term } = this.#ports
+    this.send({ type: 'lineage', from, to, term: term(), wantsAnswer })
+  }
+}
+
+/** Whether a message only helps a leader to replace the log of its sender. */
+function isRequestForHealing(message: RaftMessage): boolean {
+  if (message.type === 'appendAnswer') return message.quarantined && message.rejected
+  if (message.type === 'heartbeatAnswer') return message.quarantined
+  return message.type === 'snapshotAnswer' || message.type === 'readIndex'
+}

@@ -1,0 +1,121 @@
+import { ReplicaGroup } from '@ringset/test/support/replica-group.ts'
+import { describe, expect, it } from 'vitest'
+import { branchesKept, type LogLineage, refoundingIndex, relationOf } from './lineage.ts'
+
+const all = [1, 2, 3]
+
+class Group extends ReplicaGroup {
+  /** Stops all replicas. @returns a function that starts some from their present disks. */
+  coldCopy(): (...ids: number[]) => void {
+    this.pass(2_000)
+    for (const id of all) this.crash(id, Number.POSITIVE_INFINITY)
+    const disks = this.nodes.map(({ disk }) => disk.copy())
+    return (...ids) => {
+      for (const id of ids) {
+        this.replaceDisk(id, disks[id - 1]!.copy())
+        this.start(id)
+      }
+      this.pass(1_500)
+    }
+  }
+
+  get hasLeader(): boolean {
+    return this.nodes.some(({ replica }) => replica?.leading())
+  }
+
+  sum(id: number): string {
+    return this.rows(id, 0)[0]!
+  }
+}
+
+/** Replica 3 has one history and is off. The others run another one, with the same terms. */
+function forked(newestEntries: number, olderEntries: number) {
+  const group = new Group()
+  group.write(['common'])
+  const startOlder = group.coldCopy()
+  startOlder(...all)
+  group.write(Array(newestEntries).fill('newest'))
+  const newestSum = group.sum(group.leader().id)
+  const startNewest = group.coldCopy()
+  startOlder(1, 2)
+  group.write(Array(olderEntries).fill('older'))
+  group.pass(2_000)
+  return { group, startNewest, newestSum, olderSum: group.sum(1) }
+}
+
+describe('replicas with two histories', () => {
+  it.each([
+    [5, 12],
+    [12, 5],
+    [5, 5],
+    [5, 0]
+  ])('halt, and keep %i and %i entries', (newest, older) => {
+    const { group, startNewest, newestSum, olderSum } = forked(newest, older)
+    startNewest(3)
+    expect(group.hasLeader).toBe(false)
+    expect(all.map(id => group.replica(id).lineage().rivals)).toEqual([[3], [3], [1, 2]])
+    expect(all.map(id => group.sum(id))).toEqual([olderSum, olderSum, newestSum])
+  })
+
+  it('stay halted after a restart without the rival', () => {
+    const { group, startNewest } = forked(5, 12)
+    startNewest(3)
+    group.coldCopy()(1, 2)
+    expect(group.hasLeader).toBe(false)
+  })
+
+  it('continue when the newest disks are put back', () => {
+    const { group, startNewest, newestSum } = forked(5, 12)
+    startNewest(3)
+    startNewest(1, 2)
+    expect(group.sum(group.leader().id)).toBe(newestSum)
+    expect(group.replica(3).lineage().rivals).toEqual([])
+  })
+
+  it.each([1, 3])('all get the history of replica %i, which no copy halts again', chosen => {
+    const { group, startNewest } = forked(5, 12)
+    startNewest(3)
+    const startHalted = group.coldCopy()
+    startHalted(...all)
+    const learners = all.filter(id => id !== chosen)
+    const order = { learners, term: 0, index: refoundingIndex(20), keepsTail: true }
+    group.replica(chosen).refound({ ...order, data: Buffer.from('again') }, () => {})
+    group.pass(1_500)
+    group.replica(chosen).changeMembers({ voters: all, learners: [] })
+    group.pass(500)
+    startHalted(4 - chosen)
+    group.write(['after'])
+    group.pass(1_500)
+    const texts = all.map(id => group.replica(id).getRow('entry/6')?.toString())
+    expect(texts).toEqual(Array(3).fill(chosen === 3 ? 'newest' : 'older'))
+    expect(new Set(all.map(id => group.sum(id))).size).toBe(1)
+    expect(all.some(id => group.replica(id).status().quarantined)).toBe(false)
+  })
+})
+
+describe('the relation of two logs', () => {
+  /** Each branch has ten entries, and its position as its term. */
+  const log = (ids: number[], commit = 10 * ids.length): LogLineage => {
+    const branches = ids.map((id, at) => ({ id, term: at + 1, firstIndex: 10 * at + 1 }))
+    return {
+      branches: branches.slice(-branchesKept),
+      commit,
+      lastIndex: 10 * ids.length,
+      refoundedAt: 0
+    }
+  }
+  const many = Array.from({ length: 2 * branchesKept }, (_, at) => at + 1)
+
+  it.each([
+    ['a prefix', log([1]), log([1, 2]), 'compatible'],
+    ['an empty log', log([]), log([1, 2]), 'compatible'],
+    ['an uncommitted tail', { ...log([1]), lastIndex: 15 }, log([1, 2]), 'compatible'],
+    ['a committed tail', { ...log([1], 11), lastIndex: 15 }, log([1, 2]), 'diverged'],
+    ['an uncommitted branch of the same term', log([1, 3], 10), log([1, 2]), 'diverged'],
+    ['a group that was founded again', log([3]), log([1, 2]), 'diverged'],
+    ['a log before the remembered branches', log([1, 2]), log(many), 'compatible'],
+    ['a fork after many branches', log([...many, 998]), log([...many, 999]), 'diverged']
+  ])('with %s', (_, a, b, relation) => {
+    expect([relationOf(a, b), relationOf(b, a)]).toEqual([relation, relation])
+  })
+})

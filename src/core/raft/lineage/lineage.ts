@@ -1,0 +1,86 @@
+/*
+ * Raft assumes that a disk never forgets. If a majority of replicas starts from older copies of
+ * their disks, the group uses the same terms and indexes again for other entries, and log matching
+ * takes two different histories for one.
+ *
+ * So each leader begins a *branch* of the log, by putting a random id into the first entry of its
+ * term. The list of its branches is the *lineage* of a log. Two lineages show exactly where their
+ * logs part, even after both logs were compacted. PostgreSQL's timeline history is the model.
+ *
+ * This file compares lineages, and `LineageGuard` acts on the result. docs/internals/lineage.md
+ * describes the whole design.
+ */
+import { id48, list, struct, uint, type ValueOf } from '#base/fields.ts'
+
+/** A log remembers this many applied branches. It is part of the storage format. */
+export const branchesKept = 256
+
+/** A refounding skips at least this many indexes: more than an unreachable copy can be ahead. */
+const skippedIndexes = 1_000_000_000
+
+/** The branches of a log, oldest first. Each ends where the next one begins. */
+export const branchList = list(struct({ id: id48(), term: uint(), firstIndex: uint() }))
+
+/**
+ * What one replica tells another about its log.
+ * - `commit`: the replica knows that the entries up to this index are committed.
+ * - `refoundedAt`: the index at which an operator last refounded the group; 0 if none has.
+ */
+export const lineageField = struct({
+  branches: branchList,
+  commit: uint(),
+  lastIndex: uint(),
+  refoundedAt: uint()
+})
+export type LogLineage = ValueOf<typeof lineageField>
+
+/**
+ * How another log is related to this one.
+ * - `compatible`: one of them has all committed entries of the other. Raft handles the rest.
+ * - `diverged`: they belong to two histories, between which an operator must choose.
+ * - `abandoned`: the other log lacks a refounding that this one has.
+ * - `supersedes`: the other log has a refounding that this one lacks.
+ */
+export type Relation = 'compatible' | 'diverged' | 'abandoned' | 'supersedes'
+
+/** Compares two logs. Unless a majority has gone back in time, they are never `diverged`. */
+export function relationOf(own: LogLineage, other: LogLineage): Relation {
+  if (other.refoundedAt < own.refoundedAt) return 'abandoned'
+  if (other.refoundedAt > own.refoundedAt) return 'supersedes'
+  const common = commonIndex(own, other)
+  if (own.commit > common && other.commit > common) return 'diverged'
+  // Log matching cannot tell two branches of one term apart, even if they are not committed.
+  const idsByTerm = new Map(own.branches.map(({ term, id }) => [term, id]))
+  const reusesTerm = other.branches.some(({ term, id }) => (idsByTerm.get(term) ?? id) !== id)
+  return reusesTerm ? 'diverged' : 'compatible'
+}
+
+/**
+ * The last index up to which two logs have the same entries. Entries that precede the remembered
+ * branches cannot be compared, and count as equal.
+ */
+export function commonIndex(a: LogLineage, b: LogLineage): number {
+  const positionsInB = new Map(b.branches.map(({ id }, at) => [id, at]))
+  const inA = a.branches.findLastIndex(({ id }) => positionsInB.has(id))
+  const inB = inA < 0 ? -1 : positionsInB.get(a.branches[inA]!.id)!
+  return Math.max(Math.min(endOf(a, inA), endOf(b, inB)), forgottenTo(a), forgottenTo(b))
+}
+
+/** The last index of the branch at a position; for −1, the index before the first branch. */
+function endOf({ branches, lastIndex }: LogLineage, at: number): number {
+  const next = branches[at + 1]
+  return next === undefined ? lastIndex : next.firstIndex - 1
+}
+
+function forgottenTo(lineage: LogLineage): number {
+  return lineage.branches.length < branchesKept ? 0 : endOf(lineage, -1)
+}
+
+/**
+ * The index at which a refounded group continues. All copies of its earlier histories are then
+ * simply behind, and a snapshot replaces them.
+ * @param knownIndex the highest index that any copy is known to have reached.
+ */
+export function refoundingIndex(knownIndex: number): number {
+  return (Math.floor(knownIndex / skippedIndexes) + 2) * skippedIndexes
+}

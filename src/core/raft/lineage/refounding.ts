@@ -1,0 +1,32 @@
+import type { RaftStatus } from '../raft-api.ts'
+import { entryKinds, type LogEntry, type ReplicaId } from '../types.ts'
+
+/** An operator's order to continue a group from the log of one replica, and abandon all others. */
+export interface Refounding {
+  /** The replicas that stay in the group. A snapshot replaces their logs. */
+  readonly learners: readonly ReplicaId[]
+  /** The highest term of these replicas, as far as it is known. */
+  readonly term: number
+  /** The log continues after this index: see `refoundingIndex`. */
+  readonly index: number
+  /** Whether entries that are not known to be committed are applied. Otherwise they are dropped. */
+  readonly keepsTail: boolean
+  /** The first entry for the state machine. */
+  readonly data: Buffer
+}
+
+/**
+ * The write that makes a replica the only voter of its group. Its entries count as committed.
+ * @param branch the data of the entry that begins the new branch.
+ */
+export function refoundingWrite(order: Refounding, status: RaftStatus, branch: Buffer) {
+  const { learners, index, data } = order
+  const term = Math.max(status.term, order.term) + 1
+  const membership = { voters: [status.id], outgoing: [], learners }
+  const entries: LogEntry[] = [
+    { index: index + 1, term, kind: entryKinds.noop, data: branch },
+    { index: index + 2, term, kind: entryKinds.normal, data }
+  ]
+  const hardState = { term, vote: status.id, commit: index + entries.length }
+  return { skipTo: { index, term }, membership, entries, hardState, healed: true, sync: true }
+}

@@ -1,0 +1,51 @@
+import { resumptionOf } from '#protocol/table/lineage.ts'
+import { isBehind, type RouterParts } from '../admission.ts'
+import { isAbandoned } from './fence.ts'
+
+/**
+ * What an operator needs to choose between the histories of a set: see `RouterHistory` in
+ * control.proto.
+ */
+export function historyReport(parts: RouterParts) {
+  const { machine, rows, replica } = parts
+  const { history, ownership, resumption } = machine
+  const { isRunning: isResuming } = resumption.ofGroup(rows)
+  const contradictsTable = !isBehind(parts) && (isAbandoned(parts) || hasOtherSlots(parts))
+  const isHealthy =
+    replica.leader() !== 0 && !contradictsTable && !isResuming && !history.fence(rows)
+  const states = [
+    'owned',
+    'sealed',
+    'imported',
+    ...(isResuming ? (['importing'] as const) : [])
+  ] as const
+  const slots = isHealthy ? [] : states.flatMap(state => ownership.slotsIn(rows, state))
+  return {
+    messages: history.mark(rows, 0).messages,
+    isResuming,
+    contradictsTable: contradictsTable && replica.leading(),
+    counts: isHealthy ? [] : history.branchCounts(rows),
+    slots: slots.map(slot => ({ slot, epoch: ownership.slotEpoch(rows, slot) }))
+  }
+}
+
+/** Whether the log has seen a move or a resumption that the table lacks, or the reverse. */
+function hasOtherSlots({ env, machine, rows, setId }: RouterParts): boolean {
+  const { table } = env.table()
+  const { ownership } = machine
+  const { epoch, isRunning } = machine.resumption.ofGroup(rows)
+  if (table === undefined) return false
+  if (epoch !== (resumptionOf(table, setId)?.epoch ?? 0)) return true
+  for (const run of isRunning ? [] : table.runs) {
+    const isOwn = run.setId === setId
+    for (let slot = run.first; slot < run.first + run.count; slot++) {
+      const state = ownership.state(rows, slot)
+      const slotEpoch = ownership.slotEpoch(rows, slot)
+      // A new set has not taken the slots of the first table yet.
+      if (state === 'sealed' || state === 'imported' || (slotEpoch === 0 && run.slotEpoch === 1))
+        continue
+      if (state === 'owned' ? !isOwn || slotEpoch !== run.slotEpoch : isOwn) return true
+    }
+  }
+  return false
+}

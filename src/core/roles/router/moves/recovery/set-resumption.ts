@@ -1,0 +1,118 @@
+/*
+ * A set that has gone back in time continues in place, with the history that an operator has
+ * chosen (docs/internals/lineage.md). The routing table carries that choice to the set:
+ *
+ * 1. The chosen replica refounds the group. Its first command closes the set, and begins a new era.
+ * 2. The other replicas get a snapshot, and then their votes.
+ * 3. The leader makes the sessions agree with those of the other sets: see `SessionMerge`.
+ * 4. It opens the set. As after any recovery, the slots are then settled and relisted.
+ *
+ * Each step follows from the log and may be repeated, so any later leader can continue.
+ */
+import { ByteWriter } from '#base/bytes.ts'
+import { resumptionOf } from '#protocol/table/lineage.ts'
+import { ownersOf } from '#protocol/table/runs.ts'
+import { declaredTenants } from '#protocol/table/slot-of.ts'
+import { isBehind } from '../../leader/admission.ts'
+import type { SharedPorts } from '../../leader/shared-ports.ts'
+import { beginEntry, finishEntry, writeCommand } from '../../state/commands.ts'
+import type { Steps } from '../steps.ts'
+import { SessionMerge } from './session-merge.ts'
+
+/** The pause before a failed step is retried. */
+const retryMs = 50
+
+export class SetResumption {
+  readonly #ports: SharedPorts
+  /** The table has changed since this replica has last looked for an order in it. */
+  #hasNewTable = true
+  #merge: Steps | undefined
+  #paused: { readonly untilMs: number; readonly resume: () => void } | undefined
+
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
+  }
+
+  onLeadership(): void {
+    this.#merge = undefined
+    this.#paused = undefined
+  }
+
+  onTable(): void {
+    this.#hasNewTable = true
+  }
+
+  /** A merge knows the former slots of sessions, so it begins again. */
+  onSplit(): void {
+    this.onLeadership()
+  }
+
+  /**
+   * Refounds the group if the table has chosen this replica. Each replica calls this in its tick.
+   */
+  followTable(): void {
+    if (!this.#hasNewTable) return
+    this.#hasNewTable = false
+    const { env, setId, replicaId, replica } = this.#ports.parts
+    const { table } = env.table()
+    const order = resumptionOf(table, setId)
+    if (table === undefined || order?.replicaId !== replicaId || order.bootId !== env.bootId) return
+    const { index, epoch } = order
+    if (replica.status().lastIndex >= index) return
+    const slots = ownersOf(table.runs).flatMap((owner, slot) => (owner === setId ? slot : []))
+    const writer = new ByteWriter(4_096)
+    beginEntry(writer, table.slotCount, declaredTenants(table), table.splits)
+    writeCommand(writer, 'resume', { index, epoch, era: table.recovery!.era, slots })
+    const data = finishEntry(writer, 1, env.wallMs())
+    const learners = this.#members().all.filter(id => id !== replicaId)
+    const done = (): void => env.log.warn('set_resuming', { setId, replicaId, index })
+    this.#hasNewTable = !replica.refound({ learners, term: 0, index, keepsTail: true, data }, done)
+  }
+
+  /** Takes the next steps. The leader calls this in each tick while the set is `resuming`. */
+  advance(nowMs: number): void {
+    const paused = this.#paused
+    if (paused !== undefined && nowMs >= paused.untilMs) {
+      this.#paused = undefined
+      paused.resume()
+    }
+    if (this.#merge !== undefined || isBehind(this.#ports.parts) || !this.#restoreVoters()) return
+    const merge = new SessionMerge(this.#ports, resume => {
+      this.#paused = { untilMs: this.#ports.parts.env.nowMs() + retryMs, resume }
+    }).run()
+    const resume = (): void => {
+      if (merge === this.#merge) merge.next().value?.(resume)
+    }
+    this.#merge = merge
+    resume()
+  }
+
+  /**
+   * Gives the voters of the table their votes, once a majority of them has the chosen history.
+   * @returns true when that is complete, so that the set never serves from one disk.
+   */
+  #restoreVoters(): boolean {
+    const { replica, replicaId } = this.#ports.parts
+    const { membership, progress, changing, commit } = replica.status()
+    const { all, voters } = this.#members()
+    if (changing) return false
+    if (membership.voters.length > 1 || voters.every(id => id === replicaId)) return true
+    const healed = progress.filter(
+      ({ id, match, quarantined, reachable }) =>
+        voters.includes(id) && reachable && !quarantined && match >= commit
+    )
+    if (2 * healed.length > voters.length) {
+      replica.changeMembers({ voters, learners: all.filter(id => !voters.includes(id)) })
+    }
+    return false
+  }
+
+  #members(): { all: number[]; voters: number[] } {
+    const { env, setId } = this.#ports.parts
+    const { routers = [] } = env.table().set(setId) ?? {}
+    return {
+      all: routers.map(({ replicaId }) => replicaId),
+      voters: routers.flatMap(({ replicaId, role }) => (role === 'voter' ? replicaId : []))
+    }
+  }
+}

@@ -1,0 +1,54 @@
+import { bool, optional, struct, u16, uint, type ValueOf } from '#base/fields.ts'
+import { type Message, message, session } from '#protocol/packets/layouts.ts'
+import { groupPrefix, sortable } from '../rows/row-keys.ts'
+import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { GroupTable } from '../rows/row-table.ts'
+
+/**
+ * The last resumption of this set, according to its log. All numbers are 0 if it has had none.
+ * - `index`, `epoch`: see `Resumption`.
+ * - `isRunning`: the set is still comparing its sessions with those of the other sets.
+ * - `dropping`: the session whose messages from `next` to `last` are being deleted. Those from
+ *   `forkMsgid` on are set aside.
+ */
+const fields = struct({
+  index: uint(),
+  epoch: uint(),
+  isRunning: bool(),
+  dropping: optional(
+    struct({ slot: u16(), session, forkMsgid: uint(), next: uint(), last: uint() })
+  )
+})
+
+/** A message whose msgid another history has used too. It waits to be stored after the break. */
+export const setAsideRows = {
+  name: 'diverged',
+  version: 1,
+  codec: struct({ slot: u16(), session, forkMsgid: uint(), message })
+} as const
+
+export const setAsidePrefix = `${groupPrefix}/${setAsideRows.name}`
+
+/** The keys of one session sort by msgid. The time tells the messages of two histories apart. */
+export function setAsideKey(session: string, { msgid, atMs }: Message): string {
+  return `${setAsidePrefix}/${session}/${sortable(msgid)}/${atMs}`
+}
+
+export class ResumptionState extends GroupTable<Row & ValueOf<typeof fields>> {
+  constructor(catalog: RowCatalog) {
+    super(catalog, {
+      name: 'resumption',
+      version: 1,
+      blank: key => ({
+        key,
+        dirty: false,
+        index: 0,
+        epoch: 0,
+        isRunning: false,
+        dropping: undefined
+      }),
+      ...storedAs(fields)
+    })
+    catalog.addGroupRows(setAsideRows)
+  }
+}

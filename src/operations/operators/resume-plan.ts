@@ -1,0 +1,181 @@
+import { RingsetError } from '@ringset/core/base'
+import { ownersOf, type RoutingTable, resumptionOf } from '@ringset/core/protocol/table'
+import { refoundingIndex } from '@ringset/core/raft'
+import type { ResumeOrder } from '@ringset/core/roles/arbiter'
+import {
+  type Copy,
+  contains,
+  messagesLacking,
+  messagesOf,
+  type NodeHistories,
+  type StoppedGroup,
+  stoppedGroups
+} from '@ringset/server/services/control'
+
+/** What `ringset resume` does with a stopped group. */
+export interface GroupPlan {
+  readonly group: StoppedGroup
+  /** The copy whose history continues; undefined if the operator must choose one. */
+  readonly chosen: Copy | undefined
+  /** The nodes of the replicas that do not respond. */
+  readonly silent: readonly string[]
+  /** The chosen history lacks at least this many messages that the set has acknowledged. */
+  readonly lackingMessages: number
+  /** Slots of the set whose data no chosen history has. */
+  readonly missingSlots: readonly number[]
+  /** Slots that return to the set, because its history has their newest data. */
+  readonly returningSlots: readonly number[]
+  /** Whether the chosen copy contains all others, and all that any witness knows. */
+  readonly isComplete: boolean
+}
+
+/**
+ * Chooses a history for each stopped group, and finds what it lacks. Throws NODE_UNKNOWN.
+ * @param from nodes whose histories continue. A node also stands for the others of its machine.
+ * `SET=NODE` and `arbiters=NODE` choose for one group.
+ */
+export function planResume(
+  nodes: readonly NodeHistories[],
+  table: RoutingTable,
+  from: readonly string[] = []
+): GroupPlan[] {
+  const named = from.map(choice => {
+    const [id, set] = choice.split('=').reverse()
+    const node = nodes.find(({ nodeId }) => nodeId === id)
+    if (node === undefined) throw new RingsetError('NODE_UNKNOWN', `no node ${id} responds`)
+    return { node, set }
+  })
+  const namedFor = (set: string | undefined) => named.flatMap(it => (it.set === set ? it.node : []))
+  const groups = stoppedGroups(nodes, table)
+  const decided = groups.map(
+    group =>
+      headOn(group, namedFor(group.set || 'arbiters')) ??
+      headOn(group, namedFor(undefined)) ??
+      only(completeHeads(group))
+  )
+  // Where it costs no message, the other groups follow the machines of these choices.
+  const followed = decided.flatMap((copy, at) =>
+    copy && groups[at]!.heads.length > 1 ? copy.node : []
+  )
+  const chosen = groups.map((group, at) => decided[at] ?? breakTie(group, followed))
+  const holders = slotHolders(chosen)
+  const owners = ownersOf(table.runs)
+  const slots = [...owners.keys()].filter(slot => groups.some(({ set }) => set === owners[slot]))
+  return groups.map((group, at) => {
+    const { set, copies } = group
+    const copy = chosen[at]
+    const replicas = table.sets.find(({ id }) => id === set)?.routers ?? table.arbiters
+    const silent = replicas.flatMap(({ replicaId, nodeId }) =>
+      copies.some(({ raft }) => raft.replica === replicaId) ? [] : nodeId
+    )
+    const missingSlots = slots.filter(slot => owners[slot] === set && !holders.has(slot))
+    const returningSlots = slots.filter(
+      slot => owners[slot] !== set && holders.get(slot)?.set === set
+    )
+    const lackingMessages = copy === undefined ? 0 : lackedBy(copy, group, nodes)
+    const isComplete =
+      copy !== undefined &&
+      silent.length + missingSlots.length + lackingMessages === 0 &&
+      copy.router?.fence === undefined &&
+      (set === '' || group.cause !== 'outdated') &&
+      copies.every(other => other === copy || contains(copy, other) || addsNothing(other, copy))
+    return {
+      group,
+      chosen: copy,
+      silent,
+      lackingMessages,
+      missingSlots,
+      returningSlots,
+      isComplete
+    }
+  })
+}
+
+/** The order for the arbiters. Each set of the plans must have a chosen copy. */
+export function resumeOrderOf(plans: readonly GroupPlan[], table: RoutingTable): ResumeOrder {
+  return plans.flatMap(({ group: { set: setId, copies }, chosen, returningSlots }) => {
+    if (setId === '') return []
+    const known = copies.flatMap(({ raft, router }) => [raft.lastIndex, router?.fence?.index ?? 0])
+    const index = refoundingIndex(Math.max(...known, resumptionOf(table, setId)?.index ?? 0))
+    const { raft, node } = chosen!
+    return {
+      setId,
+      replicaId: raft.replica,
+      bootId: node.bootId,
+      index,
+      slots: [...returningSlots]
+    }
+  })
+}
+
+/** The order for the chosen arbiter. Arbiters that do not respond stay, as learners. */
+export function arbiterOrderOf({ group, chosen }: GroupPlan, table: RoutingTable) {
+  return {
+    table,
+    kept: table.arbiters.flatMap(({ replicaId: id }) => (id === chosen!.raft.replica ? [] : id)),
+    term: Math.max(...group.copies.map(({ raft }) => raft.term)),
+    lastIndex: Math.max(...group.copies.map(({ raft }) => raft.lastIndex))
+  }
+}
+
+const only = <T>(items: readonly T[]): T | undefined => (items.length === 1 ? items[0] : undefined)
+
+const hostOf = ({ peerAddress }: NodeHistories): string => peerAddress.replace(/:\d+$/, '')
+
+/** The one history that these nodes have, or else their machines. */
+function headOn(
+  { copies, heads }: StoppedGroup,
+  nodes: readonly NodeHistories[]
+): Copy | undefined {
+  const own = copies.filter(({ node }) => nodes.includes(node))
+  const near = copies.filter(({ node }) => nodes.some(other => hostOf(other) === hostOf(node)))
+  const asked = own.length > 0 ? own : near
+  if (asked.length === 0) return undefined
+  const found = heads.filter(head => asked.every(copy => copy === head || contains(head, copy)))
+  // A history that an earlier resumption has abandoned can be chosen only by the name of its node.
+  return found.length === 0 ? only(own.filter(({ raft }) => !raft.damaged)) : only(found)
+}
+
+/** The histories that lack no message of another one. One that was fenced is known to be old. */
+function completeHeads({ heads }: StoppedGroup): Copy[] {
+  const complete = heads.filter(head => heads.every(other => messagesLacking(head, other) === 0))
+  const unfenced = complete.filter(({ router }) => router?.fence === undefined)
+  return unfenced.length > 0 ? unfenced : complete
+}
+
+function breakTie(group: StoppedGroup, followed: readonly NodeHistories[]): Copy | undefined {
+  const complete = completeHeads(group)
+  const near = headOn(group, followed)
+  if (near !== undefined && complete.includes(near)) return near
+  return complete.find(head => group.heads.every(other => addsNothing(other, head)))
+}
+
+/** Whether a copy of another history has nothing of users or operators that `chosen` lacks. */
+function addsNothing(copy: Copy, chosen: Copy): boolean {
+  if (copy.router !== undefined) return copy.router.fence?.accepted === 0
+  const hash = copy.arbiter?.history?.decisionsHash
+  return !!hash && hash === chosen.arbiter?.history?.decisionsHash
+}
+
+function lackedBy(
+  chosen: Copy,
+  { set, heads }: StoppedGroup,
+  nodes: readonly NodeHistories[]
+): number {
+  const witnessed = nodes
+    .flatMap(({ arbiters }) => arbiters.flatMap(({ history }) => history?.witnessed ?? []))
+    .flatMap(known => (known.set === set ? known.messages - messagesOf(chosen) : []))
+  const ofOthers = heads.map(head => messagesLacking(chosen, head))
+  return Math.max(chosen.router?.fence?.messages ?? 0, ...witnessed, ...ofOthers)
+}
+
+/** For each slot, the set whose chosen history has owned it last. */
+function slotHolders(chosen: readonly (Copy | undefined)[]) {
+  const holders = new Map<number, { readonly set: string; readonly epoch: number }>()
+  for (const { set, history } of chosen.flatMap(copy => copy?.router ?? [])) {
+    for (const { slot, epoch } of history?.slots ?? []) {
+      if (epoch > (holders.get(slot)?.epoch ?? 0)) holders.set(slot, { set, epoch })
+    }
+  }
+  return holders
+}

@@ -1,0 +1,180 @@
+/*
+ * Finds the groups that have stopped because replicas went back in time, and says which copy has
+ * what. `status`, `doctor`, the console and `ringset resume` all use this one analysis.
+ */
+import { counted } from '@ringset/core/base'
+import { type RoutingTable, resumptionOf } from '@ringset/core/protocol/table'
+import { commonIndex, type LogLineage, relationOf } from '@ringset/core/raft'
+import type { ArbiterStatus, NodeStatus, ReplicaStatus, RouterStatus } from './control-source.ts'
+
+type RouterFacts = Pick<RouterStatus, 'set' | 'raft' | 'fence' | 'history'>
+type ArbiterFacts = Pick<ArbiterStatus, 'raft' | 'stateLost' | 'history'>
+
+/** The part of a node's status that describes its histories. */
+export interface NodeHistories extends Pick<NodeStatus, 'nodeId' | 'bootId' | 'peerAddress'> {
+  readonly routers: readonly RouterFacts[]
+  readonly arbiters: readonly ArbiterFacts[]
+}
+
+/** The data of one replica that responds. */
+export interface Copy {
+  readonly node: NodeHistories
+  readonly raft: ReplicaStatus
+  readonly lineage: LogLineage & NonNullable<ReplicaStatus['lineage']>
+  readonly router?: RouterFacts
+  readonly arbiter?: ArbiterFacts
+}
+
+/** A group that does not continue by itself. */
+export interface StoppedGroup {
+  /** Empty for the arbiters. */
+  readonly set: string
+  /**
+   * - `diverged`: its replicas have different histories.
+   * - `outdated`: another group, or the routing table, knows a state that all replicas lack.
+   * - `minority`: too few replicas have kept their data to elect a leader.
+   */
+  readonly cause: 'diverged' | 'outdated' | 'minority'
+  readonly copies: readonly Copy[]
+  /** The most complete copy of each history that is not abandoned. */
+  readonly heads: readonly Copy[]
+}
+
+/** The stopped groups, beginning with the arbiters. */
+export function stoppedGroups(
+  nodes: readonly NodeHistories[],
+  table: RoutingTable | undefined
+): StoppedGroup[] {
+  if (table === undefined) return []
+  const sets = table.sets.filter(({ state }) => state !== 'lost')
+  return [{ id: '', routers: table.arbiters }, ...sets].flatMap(({ id: set, routers }) => {
+    const listed = routers.map(({ replicaId }) => replicaId)
+    const copies = copiesOf(nodes, set).filter(({ raft }) => listed.includes(raft.replica))
+    const refoundedAt = Math.max(...copies.map(({ lineage }) => lineage.refoundedAt))
+    const current = copies.filter(({ lineage }) => lineage.refoundedAt === refoundedAt)
+    const order = resumptionOf(table, set)
+    const isChosen =
+      order !== undefined &&
+      order.index > refoundedAt &&
+      copies.some(({ node }) => node.bootId === order.bootId)
+    const cause = isChosen ? undefined : causeOf(copies, current, listed)
+    if (cause === undefined) return []
+    const intact = current.filter(({ raft }) => !raft.damaged)
+    const heads = intact.filter(copy => !intact.some(other => contains(other, copy)))
+    return { set, cause, copies, heads }
+  })
+}
+
+function copiesOf(nodes: readonly NodeHistories[], set: string): Copy[] {
+  return nodes.flatMap(node => {
+    const roles =
+      set === ''
+        ? node.arbiters.map(arbiter => ({ raft: arbiter.raft, arbiter }))
+        : node.routers.flatMap(router => (router.set === set ? { raft: router.raft, router } : []))
+    return roles.flatMap(({ raft, ...role }) => {
+      if (raft?.lineage === undefined) return []
+      return {
+        node,
+        raft,
+        lineage: { ...raft.lineage, branches: [...raft.lineage.branches] },
+        ...role
+      }
+    })
+  })
+}
+
+/**
+ * Why a group has stopped; undefined if it has not.
+ * @param current the copies that have the last refounding.
+ * @param listed the replicas of the table. An older log may have voters that were removed since.
+ */
+function causeOf(
+  copies: readonly Copy[],
+  current: readonly Copy[],
+  listed: readonly number[]
+): StoppedGroup['cause'] | undefined {
+  if (current.some(({ lineage }) => lineage.rivals.length > 0)) return 'diverged'
+  const [leader] = current
+    .filter(({ raft }) => raft.role === 'leader')
+    .sort((a, b) => b.raft.term - a.raft.term)
+  if (leader !== undefined) {
+    const { router, arbiter } = leader
+    return router?.fence || router?.history?.contradictsTable || arbiter?.stateLost
+      ? 'outdated'
+      : undefined
+  }
+  const [furthest] = current.toSorted((a, b) => b.raft.commit - a.raft.commit)
+  if (furthest === undefined || furthest.raft.lastIndex === 0) return undefined
+  const lost = copies.flatMap(({ raft, lineage }) => (lineage.needsHealing ? raft.replica : []))
+  const lacksMajority = (voters: readonly number[]): boolean =>
+    voters.length > 0 &&
+    2 * voters.filter(id => lost.includes(id) || !listed.includes(id)).length >= voters.length
+  return [furthest.raft.voters, furthest.raft.outgoing].some(lacksMajority) ? 'minority' : undefined
+}
+
+/** Whether `a` is a better copy of the history of `b`. Of two equal ones, exactly one is better. */
+export function contains(a: Copy, b: Copy): boolean {
+  if (a === b || relationOf(a.lineage, b.lineage) !== 'compatible') return false
+  const common = commonIndex(a.lineage, b.lineage)
+  const order =
+    Number(a.lineage.commit > common) - Number(b.lineage.commit > common) ||
+    a.raft.lastTerm - b.raft.lastTerm ||
+    a.raft.lastIndex - b.raft.lastIndex ||
+    Number(a.raft.role === 'leader') - Number(b.raft.role === 'leader') ||
+    a.raft.applied - b.raft.applied ||
+    b.raft.replica - a.raft.replica
+  return order > 0
+}
+
+/** The number of messages that the set has accepted in the history of `other`, and `copy` lacks. */
+export function messagesLacking(copy: Copy, other: Copy): number {
+  if (relationOf(copy.lineage, other.lineage) !== 'diverged') return 0
+  // In at least one of the two logs, a branch begins at the fork.
+  const common = commonIndex(copy.lineage, other.lineage)
+  const afterFork = (of: Copy): number =>
+    of.router?.history?.counts.find(({ index }) => index > common)?.messages ?? messagesOf(of)
+  return messagesOf(other) - Math.min(afterFork(copy), afterFork(other))
+}
+
+/** The number of messages that the set has accepted in the history of a copy. */
+export function messagesOf({ router }: Copy): number {
+  return router?.history?.messages ?? 0
+}
+
+/** The nodes that have the history of a head. A copy from before the fork has several. */
+export function nodesWith({ copies }: StoppedGroup, head: Copy): string {
+  return copies
+    .flatMap(copy => (copy === head || contains(head, copy) ? copy.node.nodeId : []))
+    .join(', ')
+}
+
+/** Says why a group has stopped, and which copy has what. */
+export function stoppedText(group: StoppedGroup): string {
+  const { set, cause, copies, heads } = group
+  const name = set === '' ? 'the arbiters have stopped' : `set ${set} is fenced`
+  if (cause === 'minority') {
+    const lost = copies.flatMap(({ node, lineage }) => (lineage.needsHealing ? node.nodeId : []))
+    const best = heads[0] === undefined ? '' : `, and ${heads[0].node.nodeId} has the most`
+    return `${set === '' ? 'the arbiters' : `set ${set}`} cannot elect a leader: ${lost.join(', ') || 'its replicas'} lost data${best}`
+  }
+  if (cause === 'outdated') {
+    if (set === '') return `${name}: nodes have a newer routing table than their log`
+    const fence = copies.find(({ router }) => router?.fence)?.router?.fence
+    if (fence !== undefined) return fenceText(set, fence)
+    return `${name}: its log and the routing table are from different histories`
+  }
+  if (heads.length < 2) return `${name}: a replica with another history does not respond`
+  const texts = heads.map(head => {
+    const own = Math.max(...heads.map(other => messagesLacking(other, head)))
+    const has =
+      set === '' ? `up to entry ${head.raft.commit}` : `with ${counted(own, 'message')} of its own`
+    return `one on ${nodesWith(group, head)} ${has}`
+  })
+  return `${name}: the replicas have ${heads.length} histories, ${texts.join(', and ')}`
+}
+
+/** Describes a set that a witness has fenced. */
+export function fenceText(set: string, { witness }: { readonly witness: string }): string {
+  const knows = witness === '' ? 'the arbiters know' : `set ${witness} knows`
+  return `set ${set} is fenced: it runs on older copies of its folders, and ${knows} a later state`
+}
