@@ -1,5 +1,6 @@
+import type { Packet } from '@ringset/core/protocol'
 import { RouterMachine, slotPrefix } from '@ringset/core/roles/router/state'
-import { withRollback } from '../../src/verify/sim/swarm.ts'
+import { withRollback, withTimeTravel } from '../../src/verify/sim/swarm.ts'
 import type { Mutant } from './mutant.ts'
 
 const rollback = {
@@ -12,7 +13,30 @@ const rollback = {
   faults: []
 } as const
 
+const timeTravel = { ...rollback, ...withTimeTravel, sets: 2, routers: 3, rollback: 'any' } as const
+
 export const rollbackMutants: readonly Mutant[] = [
+  {
+    name: 'lineages-uncompared',
+    breaks: 'A replica takes each message for one of its own history, and compares only terms.',
+    noticedBy: ['lineage', 'rows', 'followers acknowledge only entries that were sent'],
+    world: { ...timeTravel, shared: true, arbiters: 1 },
+    tamper: () => ({
+      replica: replica => {
+        const step = replica.step.bind(replica)
+        replica.step = message =>
+          step({ ...message, branch: replica.lineage().branches.at(-1)?.id ?? 0 })
+        return replica
+      }
+    })
+  },
+  {
+    name: 'forks-unmerged',
+    breaks: 'A resumed set does not see the copies of its sessions in the other sets.',
+    noticedBy: ['copies', 'recovery'],
+    world: timeTravel,
+    tamper: () => ({ packet: withoutCopies })
+  },
   {
     name: 'witness-forgets',
     breaks: 'Witnesses answer without their marks, so an outdated set is not fenced in time.',
@@ -43,13 +67,7 @@ export const rollbackMutants: readonly Mutant[] = [
     breaks: 'A recovery ignores the copies that the other sets have.',
     noticedBy: ['copies'],
     world: rollback,
-    tamper: () => ({
-      packet: sent => {
-        if (sent.kind !== 'SLOT_READ' || !sent.payload.ofCopies) return sent
-        const after = `${slotPrefix(sent.payload.slot)}/session/~`
-        return { ...sent, payload: { ...sent.payload, after } }
-      }
-    })
+    tamper: () => ({ packet: withoutCopies })
   },
   {
     name: 'event-ids-repeat',
@@ -64,3 +82,9 @@ export const rollbackMutants: readonly Mutant[] = [
     })
   }
 ]
+
+function withoutCopies(sent: Packet): Packet {
+  if (sent.kind !== 'SLOT_READ' || !sent.payload.ofCopies) return sent
+  const after = `${slotPrefix(sent.payload.slot)}/session/~`
+  return { ...sent, payload: { ...sent.payload, after } }
+}

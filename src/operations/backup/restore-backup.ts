@@ -180,7 +180,7 @@ async function install({ backup, table }: Restore, database: Database, set: stri
 }
 
 /** The only rows that differ from the backup: the table, and the eras of the slots. */
-function replacedRows(table: RoutingTable, set: string): Map<string, Buffer> {
+export function replacedRows(table: RoutingTable, set: string): Map<string, Buffer> {
   if (set === '') return new Map([[tableRow, storedRow(tableFormat, encodeTable(table))]])
   const owned = ownersOf(table.runs).flatMap((owner, slot) => (owner === set ? [slot] : []))
   const arriving = table.moves.filter(({ to }) => to === set).map(({ slot }) => slot)

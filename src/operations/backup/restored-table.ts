@@ -34,8 +34,7 @@ export function restoredTable(
     const text = `the last four digits of the new cluster id must differ from ${table.clusterId}`
     throw new RingsetError('USAGE', text)
   }
-  const ancestors = familyOf(table)
-  if (ancestors.includes(clusterId)) {
+  if (familyOf(table).includes(clusterId)) {
     throw new RingsetError('USAGE', `an earlier cluster had the id ${clusterId}: choose a new one`)
   }
   const setIds = (sets: readonly { id: string }[]): string =>
@@ -50,13 +49,26 @@ export function restoredTable(
     declaredTenants(of).map(({ id, prefix, count }) => ({ id, prefix, slots: count }))
   mustMatch('cluster.slotCount', fresh.slotCount, table.slotCount)
   mustMatch('cluster.tenants', tenantsOf(fresh), tenantsOf(table))
+  return withNodesOf(fresh, table, { era, backupAtMs: reader.manifest.atMs })
+}
+
+/**
+ * The table of a backup as the next member of its lineage, with the id and the nodes of a new one.
+ * @param backup `era`: the highest one of its slots.
+ */
+export function withNodesOf(
+  fresh: RoutingTable,
+  table: RoutingTable,
+  backup: { readonly era: number; readonly backupAtMs: number }
+): RoutingTable {
+  const { era, backupAtMs } = backup
   const lastEra = Math.max(era, table.recovery?.era ?? 0)
   return {
     ...table,
-    clusterId,
+    clusterId: fresh.clusterId,
     epoch: table.epoch + 1,
-    origin: { clusterId: table.clusterId, backupAtMs: reader.manifest.atMs, era: lastEra + 1 },
-    lineage: { mode: 'trial', ancestors },
+    origin: { clusterId: table.clusterId, backupAtMs, era: lastEra + 1 },
+    lineage: { mode: 'trial', ancestors: familyOf(table) },
     drainedZones: undefined,
     arbiters: fresh.arbiters,
     sets: fresh.sets.map((set, i) => {

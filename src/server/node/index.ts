@@ -1,6 +1,7 @@
 /** The interface of a node: the process that runs roles and services. */
 
 export { refuseDeletion } from './control/deleting-settings.ts'
+export { replicaStatus } from './control/node-report.ts'
 export type { RouteHandler } from './control/route-handler.ts'
 export { arbiterFounders, bootstrapPlan } from './founders.ts'
 export type { NodeParts } from './node-parts.ts'

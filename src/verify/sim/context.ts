@@ -9,7 +9,8 @@ import type { SendingOrder } from './users/sending-order.ts'
 
 /** What the checks need to know about the rollback of a set: see `SetRollback`. */
 export interface Rollback {
-  readonly setId: string
+  /** Undefined if any group may go back: see `TimeTravel`. */
+  readonly setId: string | undefined
   readonly hasHappened: boolean
   acknowledged(session: string, msgid: number, message: number): boolean
   /** A device has received the message with this number. */

@@ -18,6 +18,7 @@ import { presenceProblem } from './invariants/presence-check.ts'
 import { freshState, rowsOf } from './invariants/router-rows.ts'
 import { compareRows } from './invariants/row-comparison.ts'
 import { checkService, unserved } from './invariants/service-check.ts'
+import { TimeTravel } from './lineage/time-travel.ts'
 import type { Mark } from './marks.ts'
 import { bodyOf } from './message-body.ts'
 import type { Swarm } from './swarm.ts'
@@ -156,7 +157,8 @@ class Run {
     const world = new World(seed, this.#trace, variant, swarm)
     this.#world = world
     this.#options.script?.(world)
-    const rollback = world.swarm.rollback === 'none' ? undefined : new SetRollback(world, faultMs)
+    const Kind = world.swarm.rollback === 'any' ? TimeTravel : SetRollback
+    const rollback = world.swarm.rollback === 'none' ? undefined : new Kind(world, faultMs)
     world.rollback = rollback
     if (rollback !== undefined) for (const device of world.devices) device.onlyMessages = true
     const nemesis = new Nemesis(world, this.#options.faults)
@@ -164,6 +166,7 @@ class Run {
     world.kernel.runUntil(faultMs)
     nemesis.stop()
     rollback?.run()
+    if (rollback instanceof TimeTravel) return
     for (const device of world.devices) device.sending = false
     for (const backend of world.backends) backend.working = false
     world.groups?.stop()

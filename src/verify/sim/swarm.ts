@@ -133,9 +133,10 @@ export interface Swarm extends ClusterShape {
   readonly keptMessages: number
   /**
    * After the faults, all replicas of one set start from older disks: see `SetRollback`. With
-   * `isolated` they first reach no other node. It needs a world for which `mayRollBack` holds.
+   * `isolated` they first reach no other node. With `any`, any nodes do: see `TimeTravel`. It needs
+   * a world for which `mayRollBack` holds.
    */
-  readonly rollback: 'none' | 'connected' | 'isolated'
+  readonly rollback: 'none' | 'connected' | 'isolated' | 'any'
   /** Lifetime of a token; 0: unlimited. */
   readonly tokenMs: number
   /** Never random: share of the pushes and notices that devices lose until the faults end. */
@@ -182,16 +183,31 @@ export const withRollback = {
   retention: false
 } as const
 
+/** The properties of each world in which any nodes go back. It has checks of its own. */
+export const withTimeTravel = {
+  lasting: false,
+  mixed: false,
+  backends: 0,
+  rooms: false,
+  handlers: false,
+  permits: false,
+  journal: false,
+  guests: false,
+  amendments: false,
+  retention: false
+} as const
+
 /** What an isolated set accepts for a slot that has left it is lost: see ADR 321. */
 function isExcluded(kind: FaultKind, rollback: Swarm['rollback']): boolean {
+  if (rollback === 'any') return kind === 'lateRepeat' || kind === usersKind
   return notWithRollback.includes(kind) || (rollback === 'isolated' && kind === 'moveSlots')
 }
 
 function mayRollBack(swarm: Swarm): boolean {
-  const names = Object.keys(withRollback) as (keyof typeof withRollback)[]
+  const needed = swarm.rollback === 'any' ? withTimeTravel : withRollback
   return (
-    swarm.sets > 1 &&
-    names.every(name => swarm[name] === withRollback[name]) &&
+    (swarm.sets > 1 || swarm.rollback === 'any') &&
+    Object.entries(needed).every(([name, value]) => swarm[name as keyof Swarm] === value) &&
     swarm.faults.every(({ kind }) => !isExcluded(kind, swarm.rollback))
   )
 }
@@ -201,11 +217,18 @@ export function checkedSwarm(swarm: Swarm): Swarm {
   return mayRollBack(swarm) ? swarm : { ...swarm, rollback: 'none' }
 }
 
-/** The world of a seed. An eighth of the worlds have a rollback. */
+/**
+ * The world of a seed. In an eighth of the worlds a set goes back, and in another one any nodes.
+ */
 export function drawSwarm(seed: number): Swarm {
   const swarm = drawWithoutRollback(seed)
   const random = new Prng(seed, 'rollbacks')
-  if (random.below(8) > 0) return swarm
+  const eighth = random.below(8)
+  if (eighth === 1) {
+    const faults = swarm.faults.filter(({ kind }) => !isExcluded(kind, 'any'))
+    return { ...swarm, ...withTimeTravel, rollback: 'any', faults }
+  }
+  if (eighth > 0) return swarm
   const rollback = pick(random, ['connected', 'isolated'] as const)
   return {
     ...swarm,

@@ -50,7 +50,7 @@ export class World {
   readonly slotWatch: SlotWatch = new SlotWatch(this)
   readonly accessWatch: AccessWatch
   readonly transferWatch: TransferWatch | undefined
-  readonly sendingOrder = new SendingOrder()
+  readonly sendingOrder = new SendingOrder(this.invariants)
   readonly roomWatch = new RoomWatch()
   readonly contactWatch = new ContactWatch()
   readonly stepKiller: StepKiller | undefined
@@ -256,6 +256,12 @@ export class World {
   /** The messages of a session after `msgid` are lost, unless it has begun a new era. */
   rewind(session: string, msgid: number): void {
     if (this.latestOf(session) < eraMessages) this.#latest.set(session, msgid)
+  }
+
+  /** Forgets the messages so far, because their msgids may belong to several histories. */
+  forgetMessages(): void {
+    this.acks.clear()
+    this.#latest.clear()
   }
 
   latestOf(session: string): number {

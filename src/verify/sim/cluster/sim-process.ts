@@ -177,6 +177,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     const keeper = createTableKeeper({
       work: this.world.tables,
       onConflict: ({ epoch }) => {
+        if (this.world.invariants.mayFork) return
         throw new SimFailure('epochs', `${this.nodeId} received another table of epoch ${epoch}`)
       }
     })
@@ -221,9 +222,9 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   }
 
   /** Replaces the disk with an empty one. The process must be down. */
-  replaceDisk(): void {
+  replaceDisk(tableFile?: Buffer): void {
     this.drive.replace()
-    this.#tableFile = undefined
+    this.#tableFile = tableFile
   }
 
   /**
@@ -234,7 +235,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     const disk = this.disk.copy()
     const tableFile = this.#tableFile
     return () => {
-      this.drive.restore(disk)
+      this.drive.restore(disk.copy())
       this.#tableFile = tableFile
     }
   }

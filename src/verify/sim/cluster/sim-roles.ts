@@ -7,7 +7,7 @@ import {
   observerEndpoint,
   type RoleEnv
 } from '@ringset/core/protocol'
-import { isDrainedReplica } from '@ringset/core/protocol/table'
+import { featureLevels, hasLevel, isDrainedReplica } from '@ringset/core/protocol/table'
 import {
   createReplica,
   type RaftConfig,
@@ -290,6 +290,7 @@ function replica(
       metrics: world.metrics,
       trim: { trailingEntries: world.swarm.trailingEntries, trailingBytes },
       snapshotChunkBytes: world.swarm.snapshotChunkBytes,
+      mayBranch: () => hasLevel(process.keeper.view().table, featureLevels.lineage),
       isDrained: id =>
         isDrainedReplica(
           process.keeper.view().table,

@@ -246,9 +246,15 @@ export class GroupDevice implements ClientEnd {
   #actLater(run: number): void {
     this.#world.kernel.schedule(exponential(this.#random, 250), () => {
       if (this.#run !== run || !this.#plan.isActive()) return
-      if (this.unfinished < unfinishedMax) this.#act(pick(this.#random, this.#plan.sessions))
+      this.act()
       this.#actLater(run)
     })
+  }
+
+  /** Makes one random request, unless the device is off or busy. */
+  act(): void {
+    if (this.#core === undefined || this.unfinished >= unfinishedMax) return
+    this.#act(pick(this.#random, this.#plan.sessions))
   }
 
   #act(session: string): void {

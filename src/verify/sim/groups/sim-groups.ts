@@ -101,6 +101,11 @@ export class SimGroups implements GroupPlan {
     device.start()
   }
 
+  /** Lets each device make a few requests, also after `stop`. */
+  burst(): void {
+    for (const device of this.#devices) for (let left = 4; left > 0; left--) device.act()
+  }
+
   stop(): void {
     this.#isActive = false
   }

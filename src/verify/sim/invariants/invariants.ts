@@ -73,9 +73,18 @@ export class Invariants {
   readonly #tables = new Map<number, { hash: number; by: string }>()
   /** Number of comparisons so far. */
   judged = 0
+  /** Any group may use its terms, indexes and epochs again: see `allowForks`. */
+  mayFork = false
+
+  /** Ends the checks that assume one history. `TimeTravel` has checks of its own. */
+  allowForks(): void {
+    this.mayFork = true
+    this.#order.clear()
+  }
 
   /** Raft election safety: at most one leader per term. */
   leads(group: string, term: number, replica: string): void {
+    if (this.mayFork) return
     const key = `${group} ${term}`
     const known = this.#leaders.get(key)
     if (known === undefined) this.#leaders.set(key, replica)
@@ -87,6 +96,7 @@ export class Invariants {
 
   /** Raft: one vote per term, also across restarts. */
   votes(group: string, term: number, voter: number, candidate: number): void {
+    if (this.mayFork) return
     const key = `${group}/${voter} ${term}`
     const known = this.#votes.get(key)
     if (known === undefined) this.#votes.set(key, candidate)
@@ -158,6 +168,7 @@ export class Invariants {
    * @returns whether this is the first application.
    */
   applied(group: string, index: number, entry: Omit<AppliedEntry, 'index'>): boolean {
+    if (this.mayFork) return false
     let entries = this.#applied.get(group)
     if (entries === undefined) {
       entries = new Map()
@@ -206,6 +217,7 @@ export class Invariants {
       throw new SimFailure('epochs', `${process} adopts epoch ${epoch} after ${life.epoch}`)
     }
     life.epoch = epoch
+    if (this.mayFork) return
     const known = this.#tables.get(epoch)
     if (known === undefined) {
       this.#tables.set(epoch, { hash: contentHash, by: process })

@@ -74,6 +74,9 @@ export class ReplicaWatch {
     if (event === 'replica_healed') marks.hit('quarantined replica healed')
     else if (event === 'replica_behind_itself') marks.hit('older copy of a replica noticed')
     else if (event === 'set_fenced') this.#judgeFence(facts)
+    else if (event === 'histories_diverged') this.#judgeFence(facts)
+    else if (event === 'set_resumed') marks.hit('set resumed')
+    else if (event === 'session_diverged') marks.hit('diverged session replaced')
     else if (event === 'transfer_cut_off') marks.hit('gateway left as it was cut off')
     else if (event === 'transfer_instance_expired') marks.hit('transfer expired while it ran')
     else if (event === 'snapshot_receive_started') {
@@ -90,7 +93,7 @@ export class ReplicaWatch {
 
   #judgeFence(facts: { setId?: string }): void {
     const { rollback } = this.#world
-    if (rollback?.hasHappened && rollback.setId === facts.setId) return
+    if (rollback?.hasHappened && (rollback.setId ?? facts.setId) === facts.setId) return
     throw new SimFailure('fence', `a healthy set is fenced: ${JSON.stringify(facts)}`)
   }
 
@@ -141,7 +144,8 @@ export class ReplicaWatch {
       if (written.compactTo !== undefined && open > 0) {
         marks.hit('snapshot sent while the log is trimmed')
       }
-      if (written.entries !== undefined) memberWatch.written(written.entries, store, api(), site)
+      if (written.entries !== undefined && !this.#world.invariants.mayFork)
+        memberWatch.written(written.entries, store, api(), site)
       write(written, done)
     }
     store.openSnapshot = () => {

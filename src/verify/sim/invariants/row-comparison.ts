@@ -9,7 +9,7 @@ import { checkRowOwners } from './router-rows.ts'
 type Node = World['nodes'][number]
 
 /** The rows of one replica, as its snapshot contains them. */
-interface StoredRows {
+export interface StoredRows {
   readonly nodeId: string
   readonly index: number
   readonly rows: ReadonlyMap<string, Buffer>
@@ -47,7 +47,7 @@ export function compareRows(world: World, group: string): boolean {
   return true
 }
 
-function storedRows({ nodeId, disk }: Node, group: string, api: ReplicaApi): StoredRows {
+export function storedRows({ nodeId, disk }: Node, group: string, api: ReplicaApi): StoredRows {
   disk.completeAll()
   // A snapshot makes the replica write the rows that it holds in memory.
   api.openSnapshot(opened => opened?.close())

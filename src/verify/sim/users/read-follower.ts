@@ -165,7 +165,11 @@ export class ReadFollower {
     const held = this.#heldByPeer(session)
     // A device also acknowledges the expired messages that it skips.
     const { retention, keptMessages } = this.#world.swarm
-    if (peerDeliveredTo > held && !(retention && keptMessages > 0)) {
+    if (
+      peerDeliveredTo > held &&
+      !this.#world.invariants.mayFork &&
+      !(retention && keptMessages > 0)
+    ) {
       const text = `${session} counts as delivered up to ${peerDeliveredTo} instead of ${held}`
       throw new SimFailure('receipts', `${this.#name}: ${text}`)
     }

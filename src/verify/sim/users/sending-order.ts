@@ -1,5 +1,5 @@
 import { eraMessages } from '@ringset/core/protocol'
-import { SimFailure } from '../invariants/invariants.ts'
+import { type Invariants, SimFailure } from '../invariants/invariants.ts'
 
 interface Stored {
   /** Ascending in the order of the calls. */
@@ -17,9 +17,15 @@ export class SendingOrder {
   /** An outdated set has assigned msgids of the first era again, so they show no order. */
   hasForked = false
 
+  readonly #invariants: Invariants | undefined
+
+  constructor(invariants?: Invariants) {
+    this.#invariants = invariants
+  }
+
   /** A message was acknowledged or received. */
   stored(sender: string, session: string, number: number, msgid: number): void {
-    if (this.hasForked && msgid < eraMessages) return
+    if (this.#invariants?.mayFork || (this.hasForked && msgid < eraMessages)) return
     // A message that was lost with its set may be stored again in the next era.
     const key = `${sender} ${session} ${Math.floor(msgid / eraMessages)}`
     const known = this.#stored.get(key) ?? []

@@ -242,7 +242,8 @@ export class SimDevice implements ClientEnd {
     this.rooms.receive(received)
     if (this.reader.takes(received)) return
     this.#judge(received)
-    this.#heartbeats.receive(received, this.#inbox, handle)
+    if (this.#world.invariants.mayFork) handle()
+    else this.#heartbeats.receive(received, this.#inbox, handle)
   }
 
   #loses({ kind }: Packet): boolean {
@@ -255,6 +256,7 @@ export class SimDevice implements ClientEnd {
     const { accessWatch } = this.#world
     if (received.kind === 'CONNECTED' && received.payload.isRolledBack) {
       this.#world.rollback?.reset(this.name)
+      if (this.#world.invariants.mayFork) this.#world.kernel.schedule(0, () => this.#reload())
       if (this.#world.rollback?.hasHappened) return
       throw new SimFailure('rollback', `${this.name} got the report of a rollback without one`)
     }
@@ -263,6 +265,15 @@ export class SimDevice implements ClientEnd {
     else if (received.kind === 'KICK' && received.payload.reason === 'kicked') {
       accessWatch.kicked(this.uid, this.name)
     }
+  }
+
+  /** After a reset, the application loads all conversations again. */
+  #reload(): void {
+    this.#cursors.clear()
+    this.held.clear()
+    this.#position = undefined
+    this.#inbox = new Inbox(() => 'done')
+    this.restart(0)
   }
 
   /** A device must not receive messages of other users' sessions. */
@@ -274,6 +285,7 @@ export class SimDevice implements ClientEnd {
 
   /** A device gets each message, or a report that it has missed it. */
   #judgeSequence(session: string, message: Message): void {
+    if (this.#world.invariants.mayFork) return
     const cursor = this.#cursors.get(session) ?? 0
     // The break of a session that begins in a later era follows no message.
     if (isNext(message, cursor) || (isBreak(message) && !isMissedRange(message))) return

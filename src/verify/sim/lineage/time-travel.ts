@@ -1,0 +1,362 @@
+import { Prng } from '@ringset/core/base'
+import type { Message } from '@ringset/core/protocol'
+import { isProduction } from '@ringset/core/protocol/table'
+import { type StoppedGroup, stoppedGroups, stoppedText } from '@ringset/server/services/control'
+import type { SimProcess } from '../cluster/sim-process.ts'
+import type { Rollback } from '../context.ts'
+import { atArbiter, moveSlots, slotsOnTheirWay } from '../faults/slot-operations.ts'
+import { SimFailure } from '../invariants/invariants.ts'
+import { compareRows } from '../invariants/row-comparison.ts'
+import { checkService, unserved } from '../invariants/service-check.ts'
+import { pick, shuffled } from '../swarm.ts'
+import { arbiterGroup } from '../topology.ts'
+import type { World } from '../world.ts'
+import {
+  allSessions,
+  homeOf,
+  newestView,
+  sendingKey,
+  sessionAt,
+  unequalCopy
+} from './history-check.ts'
+import { backUp, restore } from './sim-restore.ts'
+import {
+  decidedPlan,
+  promoteArbiters,
+  reportsOf,
+  resumeArbiters,
+  resumeSets
+} from './sim-resume.ts'
+
+const pollMs = 200
+/** The timeout of each step. */
+const stepMs = 120_000
+/** Within this time, groups have elected leaders, and have given up waiting for their witnesses. */
+const contactMs = 6_000
+/** Each plan may reveal a further stopped group, but not without end. */
+const plansMax = 8
+
+/** For each node, the function that puts a copy of its disk back. */
+type Snapshots = ReadonlyMap<SimProcess, () => void>
+
+/**
+ * After the faults, an operator starts any nodes from any earlier disks, restores backups, and
+ * applies the remedies of docs/operate/backup.md. These are the actions of test/models/lineage.pml.
+ *
+ * The usual checks assume one history, and end with the first rollback. These replace them:
+ * - `lineage`: no replica loses a message without an operator's choice, and a stopped set
+ *   acknowledges nothing.
+ * - `fence`: no group is stopped after a restore, or after the remedy.
+ * - `rows`, `copies`: when the cluster serves, replicas are equal, and copies equal their homes.
+ * - `recovery`: a resumption keeps the messages of the chosen histories and of all other sets.
+ * - `liveness`, `service`: the remedy leads to a cluster that serves.
+ */
+export class TimeTravel implements Rollback {
+  readonly setId = undefined
+  hasHappened = false
+  readonly #world: World
+  readonly #random: Prng
+  #snapshots: Snapshots[] = []
+  /** The sets that must acknowledge no message which was sent after `sinceMs`. */
+  #stopped = { sets: [] as string[], sinceMs: 0 }
+
+  /** Schedules snapshots during the faults. @param faultMs the duration of the faults. */
+  constructor(world: World, faultMs: number) {
+    this.#world = world
+    this.#random = new Prng(world.seed, 'time travel')
+    for (let left = 2; left > 0; left--) {
+      world.kernel.schedule(faultMs * this.#random.float(), () => {
+        // Disks from before the first branch of a group cannot be compared.
+        const hasBranches = world.topology.groups.every(
+          group =>
+            group === world.topology.spare ||
+            world.leadersOf(group).some(({ api }) => api.lineage().branches.length > 0)
+        )
+        if (hasBranches) this.#snapshots.push(this.#snapshot())
+      })
+    }
+  }
+
+  acknowledged(session: string, msgid: number, message: number): boolean {
+    const { sets, sinceMs } = this.#stopped
+    const isLate = sets.length > 0 && this.#world.sentMs[message]! > sinceMs
+    if (isLate && sets.includes(homeOf(newestView(this.#world), session))) {
+      throw new SimFailure('lineage', `a stopped set has acknowledged ${msgid} of ${session}`)
+    }
+    return !this.hasHappened
+  }
+
+  received(): void {}
+
+  reset(): void {}
+
+  /** Call it after the end of the faults. */
+  run(): void {
+    const world = this.#world
+    const random = this.#random
+    for (const { drive } of world.nodes) drive.mayStall = false
+    for (const device of world.devices) device.sending = false
+    this.#untilEqual()
+    for (let left = 1 + random.below(3); left > 0; left--) {
+      const backup = random.below(5) === 0 ? backUp(world, newestView(world).table!) : undefined
+      this.#snapshots.push(this.#snapshot())
+      if (random.below(3) === 0) moveSlots(world, random)
+      // After a restart, both histories use the same terms.
+      if (random.below(3) === 0) this.#restart(world.nodes, () => {})
+      this.#write(2_000)
+      this.hasHappened = true
+      world.invariants.allowForks()
+      if (backup === undefined) this.#rollBack()
+      else this.#restore(() => restore(world, backup, random))
+      this.#untilEqual()
+    }
+    world.forgetMessages()
+    for (const session of world.sessions) {
+      world.received(session, this.#homeMessages(session).at(-1)?.msgid ?? 0)
+    }
+    this.#until('liveness', () => world.devices.map(it => unserved(world, it)).find(Boolean))
+    this.hasHappened = false
+    checkService(world)
+  }
+
+  #restore(writeDisks: () => void): void {
+    const world = this.#world
+    this.#restart(world.nodes, writeDisks)
+    // Nodes of two clusters refuse each other.
+    this.#snapshots = []
+    world.marks.hit('backup restored')
+    this.#write(2_000)
+    this.#until('liveness', () => {
+      atArbiter(world, ({ changes }) => changes.takeOver(() => {}))
+      return isProduction(newestView(world).table) ? undefined : 'the takeover does not end'
+    })
+    world.marks.hit('restored cluster took over')
+    this.#mustServe('after a restore')
+  }
+
+  #rollBack(): void {
+    const world = this.#world
+    const random = this.#random
+    const older = this.#subset()
+    const late = random.below(3) === 0 ? [] : world.nodes.filter(node => !older.includes(node))
+    const common = random.below(2) === 0 ? pick(random, this.#snapshots) : undefined
+    for (const node of [...older, ...late]) node.crash('killed', random.below(4))
+    const newest = this.#snapshot()
+    this.#restart(older, () => {
+      for (const node of older) (common ?? pick(random, this.#snapshots)).get(node)!()
+    })
+    world.marks.hit(
+      common ? 'nodes rolled back to one moment' : 'nodes rolled back to several moments'
+    )
+    this.#write(contactMs)
+    const held = this.#startLate(late)
+    const stopped = this.#settle()
+    this.#checkStopped(stopped, held)
+    if (stopped.length === 0) return
+    this.#snapshots.push(this.#snapshot())
+    if (late.length > 0 && random.below(3) === 0) {
+      this.#restart(older, () => {
+        for (const node of older) newest.get(node)!()
+      })
+      world.marks.hit(
+        this.#settle().length === 0 ? 'newest disks put back' : 'newest disks put back too late'
+      )
+    }
+    this.#resume()
+  }
+
+  /** Starts nodes. @returns the messages that all replicas have before the first contact. */
+  #startLate(late: readonly SimProcess[]): Set<string> {
+    const { kernel, network, nodes } = this.#world
+    const isolate = (isCut: boolean): void => {
+      for (const node of late) {
+        for (const other of nodes) {
+          network.setCut(node, other, isCut)
+          network.setCut(other, node, isCut)
+        }
+      }
+    }
+    isolate(true)
+    for (const node of late) if (!node.alive) node.start()
+    kernel.runUntil(kernel.nowMs() + pollMs)
+    isolate(false)
+    return this.#messagesAt(nodes)
+  }
+
+  /** A majority of a group, a whole group, or any nodes. */
+  #subset(): SimProcess[] {
+    const { nodes, topology } = this.#world
+    const random = this.#random
+    const kind = random.below(4)
+    if (kind === 0) return shuffled(nodes, random).slice(0, 1 + random.below(nodes.length))
+    const places = shuffled(topology.foundersOf(pick(random, topology.groups)), random)
+    const count = kind === 1 ? places.length : (places.length >> 1) + 1
+    return places.slice(0, count).map(({ nodeId }) => this.#world.node(nodeId))
+  }
+
+  /** @param held the messages that replicas had before their histories met. */
+  #checkStopped(stopped: readonly StoppedGroup[], held: ReadonlySet<string>): void {
+    const world = this.#world
+    const view = newestView(world)
+    const present = this.#messagesAt(world.nodes)
+    for (const entry of held) {
+      const [, setId, session] = entry.split(' ')
+      if (present.has(entry) || homeOf(view, session!) !== setId) continue
+      // An earlier choice of the operator also abandons what follows from older disks.
+      if (view.table!.resumptions?.some(resumed => resumed.setId === setId)) continue
+      throw new SimFailure('lineage', `a replica has lost a message: ${entry}`)
+    }
+    for (const { cause } of stopped) world.marks.hit(`group stopped: ${cause}`)
+    const refusing = stopped.filter(
+      ({ cause, copies }) => cause !== 'outdated' || copies.some(it => it.router?.fence)
+    )
+    this.#stopped = { sets: refusing.map(({ set }) => set), sinceMs: world.kernel.nowMs() }
+    this.#write(1_000)
+    this.#stopped.sets = []
+  }
+
+  /** Runs `ringset resume` until no group is stopped, while nodes crash. */
+  #resume(): void {
+    const world = this.#world
+    const kept = new Map<string, string[]>()
+    for (let left = plansMax; left > 0 && this.#stoppedGroups().length > 0; left--) {
+      const plans = decidedPlan(world, this.#random)
+      if (plans[0]!.group.set === '') {
+        resumeArbiters(world, plans[0]!)
+        world.kernel.runUntil(world.kernel.nowMs() + 2_000)
+        this.#until('liveness', () =>
+          promoteArbiters(world) ? undefined : 'an arbiter has no vote'
+        )
+      } else {
+        for (const entry of resumeSets(world, plans)) kept.set(...entry)
+        if (plans.some(it => it.returningSlots.length > 0))
+          world.marks.hit('slot returned to its data')
+        if (this.#random.below(2) === 0) this.#crashSoon()
+      }
+      this.#settle()
+    }
+    this.#mustServe('after the remedy')
+    this.#untilEqual()
+    for (const [session, keys] of kept) {
+      const found = new Set(this.#homeMessages(session).map(sendingKey))
+      const lost = keys.find(key => !found.has(key))
+      if (lost !== undefined) throw new SimFailure('recovery', `${session} has lost ${lost}`)
+    }
+  }
+
+  #homeMessages(session: string): Message[] {
+    const view = newestView(this.#world)
+    return sessionAt(this.#world.leadersOf(homeOf(view, session))[0]!.api, view, session).messages
+  }
+
+  #crashSoon(): void {
+    const { kernel, nodes } = this.#world
+    for (let left = 3; left > 0; left--) {
+      kernel.runUntil(kernel.nowMs() + 700 * this.#random.float())
+      const node = pick(this.#random, nodes)
+      node.crash('killed', 0)
+      node.start()
+    }
+  }
+
+  #mustServe(when: string): void {
+    const [stopped] = this.#stoppedGroups()
+    if (stopped !== undefined) throw new SimFailure('fence', `${when}, ${stoppedText(stopped)}`)
+  }
+
+  /** Waits until each group has a leader or has stopped. @returns the stopped ones. */
+  #settle(): StoppedGroup[] {
+    const world = this.#world
+    const undecided = (): string | undefined => {
+      const stopped = this.#stoppedGroups().map(({ set }) => set || arbiterGroup)
+      const group = this.#groups().find(
+        id => !stopped.includes(id) && world.leadersOf(id).length !== 1
+      )
+      return group && `${group} has no leader, and no report says why`
+    }
+    this.#until('liveness', undecided)
+    world.kernel.runUntil(world.kernel.nowMs() + contactMs)
+    this.#until('liveness', undecided)
+    return this.#stoppedGroups()
+  }
+
+  /** Waits until the cluster is idle, and compares all replicas and all copies. */
+  #untilEqual(): void {
+    const world = this.#world
+    const leaderless = (): string | undefined =>
+      this.#groups()
+        .find(id => world.leadersOf(id).length !== 1)
+        ?.concat(' has no leader')
+    world.groups?.stop()
+    this.#until('liveness', () => leaderless() ?? slotsOnTheirWay(world))
+    this.#until('copies', () => leaderless() ?? unequalCopy(world))
+    this.#until(
+      'rows',
+      () =>
+        leaderless() ??
+        this.#groups()
+          .find(id => !compareRows(world, id))
+          ?.concat(' has replicas that differ')
+    )
+  }
+
+  #groups(): string[] {
+    return [arbiterGroup, ...(newestView(this.#world).table?.sets ?? []).map(({ id }) => id)]
+  }
+
+  #stoppedGroups(): StoppedGroup[] {
+    return stoppedGroups(reportsOf(this.#world), newestView(this.#world).table)
+  }
+
+  /** The messages that the routers of these nodes have applied, each with its place. */
+  #messagesAt(nodes: readonly SimProcess[]): Set<string> {
+    const view = newestView(this.#world)
+    const found = new Set<string>()
+    for (const { nodeId, replicas } of view.table === undefined ? [] : nodes) {
+      for (const { group, api } of replicas.filter(it => it.group !== arbiterGroup)) {
+        for (const session of allSessions(this.#world)) {
+          for (const message of sessionAt(api, view, session).messages) {
+            found.add(`${nodeId} ${group} ${session} ${message.msgid} ${sendingKey(message)}`)
+          }
+        }
+      }
+    }
+    return found
+  }
+
+  #snapshot(): Snapshots {
+    return new Map(this.#world.nodes.map(node => [node, node.snapshot()]))
+  }
+
+  /** Stops nodes, lets their last packets arrive, and starts them after `change`. */
+  #restart(nodes: readonly SimProcess[], change: () => void): void {
+    const { kernel } = this.#world
+    for (const node of nodes) node.crash('killed', 0)
+    kernel.runUntil(kernel.nowMs() + 1_000)
+    // The restart after an earlier fault may have been due in the meantime.
+    for (const node of nodes) node.crash('killed', 0)
+    change()
+    for (const node of nodes) node.start()
+  }
+
+  /** Lets all users send, and then lets the time pass. */
+  #write(forMs: number): void {
+    const { devices, groups, kernel } = this.#world
+    for (const device of devices) device.burst(3, this.#random)
+    groups?.burst()
+    kernel.runUntil(kernel.nowMs() + forMs)
+  }
+
+  #until(check: string, problem: () => string | undefined): void {
+    const { kernel, devices } = this.#world
+    // With small pages, a device needs minutes to load all its conversations again.
+    const isLoading = (): boolean =>
+      devices.some(it => it.receivedMs > kernel.nowMs() - 2 * contactMs)
+    const byMs = kernel.nowMs() + stepMs
+    for (let found = problem(); found !== undefined; found = problem()) {
+      if (kernel.nowMs() >= byMs + (isLoading() ? 5 * stepMs : 0))
+        throw new SimFailure(check, found)
+      kernel.runUntil(kernel.nowMs() + pollMs)
+    }
+  }
+}
