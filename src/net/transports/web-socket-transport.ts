@@ -17,7 +17,7 @@ const queueBytes = 32 * 1024
  */
 const earlyEventsMax = 32
 /** Limit of the fragments of each of these messages. The library reports no event for them. */
-const earlyFragmentsMax = 8
+const earlyFragmentsMax = 3
 
 /** The private frame parser of `ws`. A test fails if a new version changes these members. */
 interface Receiver {

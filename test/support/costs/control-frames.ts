@@ -22,7 +22,7 @@ const units: Record<string, Buffer> = {
   ...Object.fromEntries(
     Object.entries(opcodes).map(([name, opcode]) => [name, webSocketFrame(opcode)])
   ),
-  'few fragments': inFragments(8),
+  'few fragments': inFragments(3),
   'many fragments': inFragments(64),
   LINK_PING: webSocketFrame(opcodes.binary, linkPing),
   'LINK_PING in one message': webSocketFrame(

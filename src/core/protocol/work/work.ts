@@ -10,7 +10,7 @@ export const prices = {
   /** A number, a text, a list or a structure that is decoded or encoded, without its bytes. */
   value: 32,
   /** A value in a request that is not a packet. It is also checked and converted. */
-  requestValue: 128,
+  requestValue: 176,
   /** A row that is read from the store, and each of its bytes. */
   storedRow: 96,
   storedByte: 1 / 32,
