@@ -3,6 +3,7 @@ import type { BasicClient } from '@ringset/sdk/client/core'
 import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'
+import { CommandLine } from '../support/command-line.ts'
 import { type Person, visit } from '../support/page-person.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
@@ -124,4 +125,23 @@ it('the notes show a reminder without recalled text, and why a message was not s
     await person.view.getByText('ferry').waitFor()
   }
   await check('list')
+})
+
+it('the page offers no timer and no upload while these features are off', async () => {
+  const { page } = desk
+  const offered = page
+    .getByRole('menuitem', { name: 'Disappearing messages' })
+    .or(page.getByLabel('Attach files'))
+  await desk.go('group/lake')
+  await desk.choose('Conversation menu')
+  await poll(() => offered.count()).toBe(2)
+
+  const cli = new CommandLine(cluster.directory, cluster.directory)
+  await cli.json('config', 'set', 'retention.usersMaySet', 'false', 'files.enabled', 'false')
+  await page.reload()
+  await desk.field.waitFor()
+  await poll(() => offered.count()).toBe(0)
+  await desk.choose('Conversation menu')
+  await page.getByRole('menuitem').first().waitFor()
+  expect(await offered.count()).toBe(0)
 })

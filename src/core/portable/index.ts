@@ -163,7 +163,13 @@ export type { PushPayload } from '../protocol/push/payload.ts'
 export { isQuiet, type QuietHours, type Weekday, weekdays } from '../protocol/push/quiet-hours.ts'
 export { userRoles } from '../protocol/records/account-records.ts'
 export type { Alert, AuditEntry } from '../protocol/records/operator-records.ts'
-export type { OpenGroup, OwnProfile, Profile, ProfileChange } from '../protocol/records/profile.ts'
+export type {
+  Feature,
+  OpenGroup,
+  OwnProfile,
+  Profile,
+  ProfileChange
+} from '../protocol/records/profile.ts'
 export { checkRoom, checkRoomMessage } from '../protocol/room.ts'
 export { compare, parsePlace, placeText } from '../protocol/search/position.ts'
 export {

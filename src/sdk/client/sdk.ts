@@ -2,6 +2,7 @@
 export {
   type ErrorCode,
   errorCodes,
+  type Feature,
   groupSession,
   isQuiet,
   levelInForce,

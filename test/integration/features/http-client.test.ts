@@ -519,6 +519,11 @@ describe('a call with a token', () => {
     expect(await new HttpUser('max').post('get-key', {})).toMatchObject({ name: 'max' })
   })
 
+  it('learns which features are on', async () => {
+    const features = expect.arrayContaining(['files', 'push'])
+    expect(await new HttpUser('max').post('get-key', {})).toMatchObject({ features })
+  })
+
   it('has few large requests parsed, also if they are malformed and arrive together', async () => {
     const ned = new HttpUser('ned')
     const junk = { x: 'x'.repeat(900_000) }

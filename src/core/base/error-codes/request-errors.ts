@@ -40,7 +40,7 @@ export const requestErrors = {
   ),
   FEATURE_DISABLED: refusal(
     19,
-    'The request needs a higher feature level than the cluster has.',
+    'This feature needs a newer cluster version.',
     'Upgrade all nodes, then run `ringset roll --finalize`. `ringset doctor` names the nodes that are missing.'
   ),
   FRAME_TOO_LARGE: refusal(

@@ -65,7 +65,7 @@ export { type ImportedConversation, importRecords } from './import-records.ts'
 export { indexRecords } from './index-records.ts'
 export { type Alert, type AuditEntry, operatorRecords, webhookOwner } from './operator-records.ts'
 export { personalRecords, quietHours, savedMessage, savedMessagesMax } from './personal-records.ts'
-export type { OpenGroup, OwnProfile, Profile, ProfileChange } from './profile.ts'
+export type { Feature, OpenGroup, OwnProfile, Profile, ProfileChange } from './profile.ts'
 export {
   joinParts,
   partsPrefix,

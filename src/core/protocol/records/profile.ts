@@ -16,6 +16,15 @@ export interface Profile {
   readonly isGuest?: boolean | undefined
 }
 
+/** What a cluster can have off, by its configuration or until an upgrade is finalized. */
+export type Feature =
+  | 'calls'
+  | 'directorySearch'
+  | 'disappearingMessages'
+  | 'files'
+  | 'linkPreviews'
+  | 'push'
+
 /** The user's own profile, and how the directory works for this user. */
 export interface OwnProfile extends Profile {
   /** Whether `search` finds this user. */
@@ -33,6 +42,8 @@ export interface OwnProfile extends Profile {
   readonly mayInvite?: boolean
   /** `directory.teamName`, if it is set. */
   readonly teamName?: string
+  /** The features that are on. Servers before 3.0.0 omit it, and later ones may add names. */
+  readonly features?: Feature[]
 }
 
 /** Missing fields stay as they are. */

@@ -6,7 +6,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "CANCELLED": (4, True, False, "The caller or the process stopped before a response arrived.", "Retry it if it is still needed. If it was a message, use the same key or id."),
     "OVERLOADED": (5, False, True, "A bounded queue is full.", "Send more slowly, and retry after the time that the response gives."),
     "UNSUPPORTED": (6, False, False, "This process does not support the request.", "Use a process with the right role or a newer version."),
-    "FEATURE_DISABLED": (19, False, False, "The request needs a higher feature level than the cluster has.", "Upgrade all nodes, then run `ringset roll --finalize`. `ringset doctor` names the nodes that are missing."),
+    "FEATURE_DISABLED": (19, False, False, "This feature needs a newer cluster version.", "Upgrade all nodes, then run `ringset roll --finalize`. `ringset doctor` names the nodes that are missing."),
     "FRAME_TOO_LARGE": (20, False, False, "A frame announced more bytes than the limit.", "Split the message or raise `limits.frameBytes`."),
     "BAD_FRAME": (21, False, False, "The connection received bytes that are not a ringset frame, or very many invalid packets.", "Check that the client speaks this protocol version."),
     "BAD_PACKET": (22, False, False, "A packet of a known kind has malformed or out-of-range fields.", "Compare the packet with docs/reference/protocol.md."),

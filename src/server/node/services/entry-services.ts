@@ -13,6 +13,7 @@ import type { ChangeSettings } from '#services/features/team/new-team.ts'
 import { teamService } from '#services/features/team/team.ts'
 import { accountService } from '#services/foundation/accounts/account-service.ts'
 import type { ServiceContext } from '#services/foundation/context/context.ts'
+import { enabledFeatures } from '#services/foundation/context/enabled-features.ts'
 import { SessionStore } from '#services/foundation/devices/stored-session.ts'
 import { directoryService } from '#services/foundation/directory/directory-service.ts'
 import { ParserThread } from '#services/foundation/parsing/parser-thread.ts'
@@ -35,10 +36,11 @@ export function entryServices(
   const { config, clock, directory, log, records } = context
   const examine: ExamineField = given => context.asUser(given.uid).examine(given)
   const http = new PublicHttpClient(config.outbound)
+  const features = () => enabledFeatures(config, context.table())
   const welcome = defaultGroups(context)
   const parser = new ParserThread(limiterEnv(context))
   return [
-    directoryService({ directory, config, http, log, clock, examine, welcome }),
+    directoryService({ directory, config, http, log, clock, examine, features, welcome }),
     () => new SessionStore(records, clock.wallMs).handleExpiry(),
     () => handleImportTasks(context),
     accountService({

@@ -45,6 +45,7 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
     'SYNC_INTERRUPTED',
     'DEVICE_REPLACED',
     'HANDLER_REFUSED',
+    'FEATURE_DISABLED',
     'ACCOUNT_EXISTS',
     'GROUP_EXISTS',
     'GROUP_DISSOLVED',
@@ -54,14 +55,7 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
   422: ['IDEMPOTENCY_KEY_REUSED'],
   429: ['RATE_LIMITED', 'ROOM_BUSY'],
   500: ['INTERNAL', 'HANDLER_FAILED', 'HANDLER_CRASHED'],
-  503: [
-    'OVERLOADED',
-    'SET_UNAVAILABLE',
-    'TIMEOUT',
-    'FEATURE_DISABLED',
-    'NO_HANDLER',
-    'HANDLER_LOST'
-  ]
+  503: ['OVERLOADED', 'SET_UNAVAILABLE', 'TIMEOUT', 'NO_HANDLER', 'HANDLER_LOST']
 }
 
 const statuses = new Map(

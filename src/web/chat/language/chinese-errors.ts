@@ -18,6 +18,7 @@ export const chineseErrors: Texts['errors'] = {
   REQUEST_TOO_LARGE: '内容太大，服务器的代理不接受。请告知管理员。',
   DEVICE_REPLACED: '你已在另一台设备上登录。',
   EDIT_WINDOW_OVER: '已超过可修改此消息的时间。',
+  FEATURE_DISABLED: '服务器完成升级后才能使用此功能。',
   FILE_NOT_ATTACHABLE: '上传已过期，请重新添加文件。',
   FILE_NOT_FOUND: '此文件已不可用。',
   FILE_QUOTA_EXCEEDED: '你的文件已占满存储空间，请撤回一些文件。',

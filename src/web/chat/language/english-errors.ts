@@ -21,6 +21,7 @@ export const englishErrors = {
   REQUEST_TOO_LARGE: 'This is too large for the proxy of the server. Tell an administrator.',
   DEVICE_REPLACED: 'You are now connected on another device.',
   EDIT_WINDOW_OVER: 'It is too late to change this message.',
+  FEATURE_DISABLED: 'This feature is not available until the server is upgraded.',
   FILE_NOT_ATTACHABLE: 'The upload has expired. Attach the file again.',
   FILE_NOT_FOUND: 'This file is no longer available.',
   FILE_QUOTA_EXCEEDED: 'Your files use all of your storage. Delete some of them.',

@@ -129,7 +129,6 @@ export class Chat {
         if (this.connection.status.value.state !== 'connected') return
         untracked(() => void this.conversations.refresh())
         void this.contacts.loadBlocked()
-        void this.uploads.loadLimits()
         this.uploads.resume()
         this.people.loadOwn().catch(() => {})
       }),

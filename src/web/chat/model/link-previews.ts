@@ -1,5 +1,6 @@
 import { type BasicClient, type Content, Personal } from '@ringset/sdk/client'
 import { previewableLinks } from '../text/markdown.ts'
+import { hasFeature } from './people/names.ts'
 
 /** Asks for the preview of the first link of a message that the user has sent or edited. */
 export function requestPreview(
@@ -7,6 +8,7 @@ export function requestPreview(
   message: { readonly session: string; readonly msgid: number },
   { text, preview }: Content
 ): void {
+  if (!hasFeature('linkPreviews')) return
   const [link] = previewableLinks(text)
   if (link === undefined || preview?.url.endsWith(link.address)) return
   // The message is complete without it.

@@ -3,6 +3,7 @@ import { isBotUid, issuedGuestOrigin, type UserChange } from '@ringset/core/prot
 import { apiOrigin, operatorOrigin, signToken } from '@ringset/net/clients'
 import type { ApiResponse } from '@ringset/net/rpc'
 import { Bots } from '../../features/bots/bots.ts'
+import { enabledFeatures } from '../../foundation/context/enabled-features.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { KeyCaller } from '../callers.ts'
@@ -138,7 +139,7 @@ function withoutForeignItems(call: Call, user: object): object {
 export const userMethods = {
   getKey: {
     names: () => [],
-    async run(_, { caller }) {
+    async run(_, { caller, config, table }) {
       if (!(caller instanceof KeyCaller))
         throw new RingsetError('BAD_REQUEST', 'the call has no key')
       const { key, tenant, callsPerSecond } = caller
@@ -148,7 +149,8 @@ export const userMethods = {
         tenant: tenant?.id,
         prefix: tenant?.prefix,
         expiresAtMs: key.expiresAtMs || undefined,
-        callsPerSecond
+        callsPerSecond,
+        features: enabledFeatures(config, table())
       }
     }
   },

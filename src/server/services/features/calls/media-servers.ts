@@ -28,6 +28,11 @@ export class MediaServers {
     }
   }
 
+  /** Whether the configuration has a server that an encoder can reach. */
+  get acceptEncoders(): boolean {
+    return this.#config.some(({ publicHost }) => publicHost)
+  }
+
   /** Throws MEDIA_FAILED. */
   get(id = ''): MediaServer {
     const server = this.#servers.get(id)

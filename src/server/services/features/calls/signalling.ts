@@ -65,6 +65,8 @@ export class Signalling {
       number: kind === 'phone' ? request.number : undefined,
       hasEncoder: kind === 'stream' && request.hasEncoder
     }
+    if (wanted.hasEncoder && !store.servers.acceptEncoders)
+      throw new RingsetError('CALL_NOT_ALLOWED', 'no media server has a `publicHost`')
     const server = kind === 'pair' ? undefined : await store.servers.choose(wanted)
     if (!server && (kind === 'stream' || kind === 'phone')) {
       throw new RingsetError(

@@ -3,7 +3,7 @@ import { type Clock, type Log, RingsetError, reasonOf } from '@ringset/core/base
 import { within } from '@ringset/core/base/wait.ts'
 import { Limiter } from '@ringset/core/limits'
 import { p2pSession, recordLimits } from '@ringset/core/protocol'
-import type { OwnProfile, ProfileChange } from '@ringset/core/protocol/records'
+import type { Feature, OwnProfile, ProfileChange } from '@ringset/core/protocol/records'
 import { FailureLog, type HttpClient } from '@ringset/net'
 import { z } from 'zod'
 import { refusesUnknownUsers } from '#config/schema/directory-schema.ts'
@@ -35,6 +35,7 @@ export interface DirectoryServiceOptions {
   readonly examine: ExamineField
   readonly log: Log
   readonly clock: Clock
+  features(): Feature[]
   /** Called at the first sign-in of a user, and at the next ones until it has resolved. */
   welcome?(uid: string): Promise<void>
 }
@@ -58,6 +59,7 @@ const ownProfile = profile.extend({
   canSearch: z.boolean(),
   mayInvite: z.boolean().optional(),
   teamName: text('Missing unless an administrator has set it.').optional(),
+  features: z.array(z.string()).meta({ description: 'The features that are on.' }).optional(),
   refusesUnknownUsers: z.boolean(),
   namePrefix: text("The names of the user's groups and rooms must begin with it.")
 })
@@ -95,6 +97,7 @@ function addOwnProfile({ routes, callers }: EntryContext, options: DirectoryServ
     ...full,
     ...((await mayInvite(caller)) && { mayInvite: true }),
     ...(config.directory.teamName && { teamName: config.directory.teamName }),
+    features: options.features(),
     canSearch: config.directory.search && !(await callers.isGuest(caller)),
     refusesUnknownUsers: refusesUnknownUsers(config),
     namePrefix: config.cluster.isolateTenants ? directory.prefixOf(full.uid) : ''

@@ -1,11 +1,5 @@
 import { batch, signal } from '@preact/signals'
-import type {
-  Attachment,
-  BasicClient,
-  Content,
-  FileLimits,
-  MediaDetails
-} from '@ringset/sdk/client'
+import type { Attachment, BasicClient, Content, MediaDetails } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import { placeKey, sessionOfKey } from '../draft.ts'
 import { explanation, isOutage, PageError } from '../explanation.ts'
@@ -58,8 +52,6 @@ export type LoadUploader = () => Promise<{
 
 /** The uploads of all conversations. They continue while another conversation is open. */
 export class Uploads {
-  /** Undefined until the entry point has answered. */
-  readonly limits = signal<FileLimits | undefined>(undefined)
   /** The files of messages that the user is still writing. */
   readonly attached = signal<readonly Upload[]>([])
   readonly waiting = signal<readonly WaitingMessage[]>([])
@@ -70,15 +62,6 @@ export class Uploads {
   constructor(client: BasicClient, loadUploader: LoadUploader) {
     this.#client = client
     this.#loadUploader = loadUploader
-  }
-
-  /** After a failure the page offers uploads, and the cluster decides about each. */
-  async loadLimits(): Promise<void> {
-    try {
-      this.limits.value = await this.#client.request<FileLimits>('GET', 'files/limits')
-    } catch {
-      // The next connection tries again.
-    }
   }
 
   attachedTo(place: string): Upload[] {

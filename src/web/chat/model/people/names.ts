@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import type { Profile } from '@ringset/sdk/client'
+import type { Feature, Profile } from '@ringset/sdk/client'
 import { isolated } from '../../text/event-text.ts'
 import type { People } from './people.ts'
 
@@ -65,6 +65,11 @@ export const namesOfAll = ['all', 'channel', 'here', 'everyone', '所有人', '�
 /** What the page calls itself, and the changes that no person has made. */
 export function teamName(): string {
   return people.value?.own.value?.teamName ?? 'ringset'
+}
+
+/** Whether the cluster has a feature on. While that is unknown, as offline, the page offers it. */
+export function hasFeature(name: Feature): boolean {
+  return people.value?.own.value?.features?.includes(name) ?? true
 }
 
 /** Whether the user of this tab is a guest. The page then omits what the cluster would refuse. */

@@ -4,7 +4,7 @@ import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { explanation } from '../../model/explanation.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
-import { labelOf, profileOf } from '../../model/people/names.ts'
+import { hasFeature, labelOf, profileOf } from '../../model/people/names.ts'
 import { Attach } from '../files/attach.tsx'
 import { untilText } from '../format.ts'
 import { IconButton } from '../icon-button.tsx'
@@ -110,7 +110,7 @@ function Writing({ chat, open }: ConversationProps) {
   const { uploads, notices } = chat
   const waitMs = useSlowMode({ chat, open })
   const [isRecording, setRecording] = useState(false)
-  const takesFiles = uploads.limits.value?.enabled !== false && subject?.action !== 'edit'
+  const takesFiles = hasFeature('files') && subject?.action !== 'edit'
   const hasUploads = uploads.attachedTo(open.key).length + uploads.waitingIn(open.key).length > 0
   const attach = (files: File[]) => notices.attempt(() => uploads.attach(open.key, files))
   if (isRecording) return <Recorder chat={chat} open={open} onEnd={() => setRecording(false)} />

@@ -1,7 +1,7 @@
 import type { ConversationSettings, Patch } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
-import { labelOf } from '../../model/people/names.ts'
+import { hasFeature, labelOf } from '../../model/people/names.ts'
 import * as icons from '../icons.tsx'
 import { lazyDialog } from '../lazy.tsx'
 import { type MenuEntries, type MenuItem, showMenu } from '../overlays/menu.tsx'
@@ -98,7 +98,7 @@ function settingsOf(chat: Chat, { session, settings }: Target): MenuEntries {
     { label: t.search.title, icon: icons.SearchIcon, run: search(false) },
     { label: t.search.files, icon: icons.AttachIcon, run: search(true) },
     { label: t.search.date, icon: icons.CalendarIcon, run: () => showDates(chat, session) },
-    {
+    hasFeature('disappearingMessages') && {
       label: t.retention.title,
       icon: icons.ClockIcon,
       run: () => showOverlay(<RetentionDialog chat={chat} session={session} />)

@@ -17,7 +17,7 @@ final class Api {
 
   final ApiCall _call;
 
-  /// Describes the key of the call.
+  /// Describes the key of the call, and names the features that are on.
   Future<GetKeyResponse> getKey() => _call('get-key', {
   }, GetKeyResponse.fromJson, hasEffects: false);
 

@@ -21,7 +21,7 @@ extension type const ErrorCode(String name) {
   /// This process does not support the request.
   static const unsupported = ErrorCode('UNSUPPORTED');
 
-  /// The request needs a higher feature level than the cluster has.
+  /// This feature needs a newer cluster version.
   static const featureDisabled = ErrorCode('FEATURE_DISABLED');
 
   /// A frame announced more bytes than the limit.

@@ -567,6 +567,7 @@ final class GetKeyResponse {
     this.prefix,
     this.expiresAtMs,
     required this.callsPerSecond,
+    this.features = const [],
   });
 
   /// Reads the JSON form of the server API.
@@ -577,6 +578,7 @@ final class GetKeyResponse {
     prefix: json['prefix'] == null ? null : json['prefix'] as String,
     expiresAtMs: json['expiresAtMs'] == null ? null : json['expiresAtMs'] as int,
     callsPerSecond: json['callsPerSecond'] as int,
+    features: json['features'] == null ? const [] : List.unmodifiable((json['features'] as List<Object?>).map((e) => e as String)),
   );
 
   /// The name that the operator has given it.
@@ -597,6 +599,10 @@ final class GetKeyResponse {
   /// The rate limit at each server.
   final int callsPerSecond;
 
+  /// The features that are on, out of `calls`, `directorySearch`, `disappearingMessages`, `files`,
+  /// `linkPreviews` and `push`. Servers before 3.0.0 name none, and later ones may add names.
+  final List<String> features;
+
   /// The JSON form of the server API.
   Json toJson() => {
     'name': name,
@@ -605,6 +611,7 @@ final class GetKeyResponse {
     if (prefix case final value?) 'prefix': value,
     if (expiresAtMs case final value?) 'expiresAtMs': value,
     'callsPerSecond': callsPerSecond,
+    if (features.isNotEmpty) 'features': features,
   };
 }
 
