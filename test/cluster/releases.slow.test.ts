@@ -9,6 +9,7 @@ import {
   releaseConfig,
   releaseFolder,
   releases,
+  upgradable,
   users
 } from '../releases/release-cluster.ts'
 import { eventually } from '../support/eventually.ts'
@@ -21,11 +22,12 @@ function plain(value: unknown): unknown {
   return JSON.parse(JSON.stringify(value, hex))
 }
 
-describe.each(releases)('version %s', version => {
-  const read = (name: string): Buffer => readFileSync(fileOf(version, name))
+const read = (version: string, name: string) =>
+  JSON.parse(readFileSync(fileOf(version, name), 'utf8'))
 
+describe.each(releases)('version %s', version => {
   it('has sent frames and tables that this build reads in the same way', () => {
-    const { frames, table } = JSON.parse(read('protocol-vectors.json').toString())
+    const { frames, table } = read(version, 'protocol-vectors.json')
     expect(frames.length).toBeGreaterThan(100)
     for (const { kind, hex, payload } of frames) {
       const frame = Buffer.from(hex, 'hex')
@@ -33,7 +35,9 @@ describe.each(releases)('version %s', version => {
     }
     expect(decodeTable(Buffer.from(table.hex, 'hex')).epoch).toBe(7)
   })
+})
 
+describe.each(upgradable)('version %s', version => {
   it('has written a data folder with which this build continues', async () => {
     const { config } = await releaseConfig()
     const cluster = await TestCluster.startIn(await releaseFolder(config, version), config)
@@ -41,7 +45,7 @@ describe.each(releases)('version %s', version => {
     const clients = users.map(uid => cluster.client(uid))
     await Promise.all(clients.map(client => client.connect()))
     const seen = await Promise.all(clients.map(observe))
-    expect(seen).toMatchObject(JSON.parse(read('users.json').toString()))
+    expect(seen).toMatchObject(read(version, 'users.json'))
 
     const [ann, bob, cid] = clients
     const again = await ann!.send({ to: 'bob' }, 'hello', { key: 'greeting' })

@@ -1,15 +1,13 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import { silentLog } from '@ringset/core/base'
-import { createTableKeeper, encodeTable } from '@ringset/core/protocol/table'
+import { decodeTable, encodeTable } from '@ringset/core/protocol/table'
 import { storedRow } from '@ringset/core/raft'
 import { tableFormat, tableRow } from '@ringset/core/roles/arbiter'
-import { constant } from '@ringset/net'
 import { verifyBackup } from '@ringset/operations/backup'
-import { parseConfig, readSecrets } from '@ringset/server/config'
-import { runNode } from '@ringset/server/node'
+import { dataFolder, parseConfig, readSecrets } from '@ringset/server/config'
+import { arbiterGroup, runNode } from '@ringset/server/node'
 import { ChunkWriter } from '@ringset/server/storage'
 import { expect, it, onTestFinished } from 'vitest'
 import { oldestLevel } from '../../src/core/protocol/table/feature-level.ts'
@@ -17,12 +15,16 @@ import { encodeCommands } from '../../src/core/roles/arbiter/arbiter-commands.ts
 import { ArbiterMachine } from '../../src/core/roles/arbiter/arbiter-machine.ts'
 import { handlerOf } from '../../src/core/roles/router/state/commands.ts'
 import { BackupWriter, backupFormat } from '../../src/operations/backup/backup-folder.ts'
-import { TableCache } from '../../src/server/node/table-cache.ts'
+import { macOf } from '../../src/server/node/table-cache.ts'
 import { releaseConfig, releaseFolder } from '../releases/release-cluster.ts'
+import { replayGroup } from '../releases/stored-kinds.ts'
+import { ArbiterNode } from '../support/arbiter-node.ts'
+import { FakeGroup } from '../support/fake-replica.ts'
 import { MapRows } from '../support/map-rows.ts'
 import { sampleTable } from '../support/sample-table.ts'
 
 const table = { ...sampleTable(1), epoch: 1, level: oldestLevel - 1 }
+const upgraded = '2.2.0-from-1.1.0'
 const tooOld = expect.objectContaining({ code: 'FORMAT_TOO_OLD' })
 
 const contentOf = (directory: string): string[] =>
@@ -30,27 +32,95 @@ const contentOf = (directory: string): string[] =>
     .filter(entry => entry.isFile())
     .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'base64'))
 
-it('a node refuses the folder of a cluster below the oldest level, and leaves it unchanged', async () => {
+/** A recorded folder. It has new secrets, so the node ignores its table cache. */
+async function recordedNode(version: string) {
   const { config } = await releaseConfig()
-  const dataDirectory = await releaseFolder(config, '1.1.0')
+  const dataDirectory = await releaseFolder(config, version)
   onTestFinished(() => rmSync(dataDirectory, { recursive: true }))
-  const path = join(dataDirectory, 'nodes/n1/table.bin')
-  rmSync(path, { force: true })
-  const keeper = createTableKeeper()
-  const secrets = constant([readSecrets(dataDirectory).secret])
-  const cache = new TableCache(path, secrets, keeper, silentLog)
-  keeper.adopt(encodeTable(table))
-  await cache.close()
+  const cacheFile = join(dataDirectory, 'nodes/n1/table.bin')
+  const macBytes = 32
+  const cached = readFileSync(cacheFile).subarray(macBytes)
+  const options = {
+    config: parseConfig({ ...config, log: { level: 'error' } }),
+    nodeId: 'n1',
+    dataDirectory
+  }
+  return {
+    dataDirectory,
+    cacheFile,
+    cached,
+    signCache(): void {
+      writeFileSync(
+        cacheFile,
+        Buffer.concat([macOf(readSecrets(dataDirectory).secret, cached), cached])
+      )
+    },
+    markRestored(level: number): void {
+      const restored = encodeTable({ ...table, clusterId: decodeTable(cached).clusterId, level })
+      writeFileSync(dataFolder(dataDirectory).restoredTableFile('n1'), restored.toString('base64'))
+    },
+    async run() {
+      const node = await runNode(options)
+      onTestFinished(() => node.stop(false))
+      return node
+    }
+  }
+}
 
-  const before = contentOf(dataDirectory)
-  const starting = runNode({ config: parseConfig(config), nodeId: 'n1', dataDirectory })
-  await expect(starting).rejects.toEqual(tooOld)
-  expect(contentOf(dataDirectory)).toEqual(before)
+it.each(['signCache', 'markRestored'] as const)(
+  'a node refuses an older folder, and leaves it unchanged: %s',
+  async prepare => {
+    const node = await recordedNode('1.1.0')
+    node[prepare](oldestLevel - 1)
+    const before = contentOf(node.dataDirectory)
+    await expect(node.run()).rejects.toEqual(tooOld)
+    expect(contentOf(node.dataDirectory)).toEqual(before)
+  }
+)
+
+it('a node without a cache stops at the first older table, and does not cache it', async () => {
+  const { cacheFile, run } = await recordedNode('1.1.0')
+  rmSync(cacheFile)
+  const node = await run()
+  await expect(node.stopped).rejects.toEqual(tooOld)
+  await node.stop(false)
+  expect(existsSync(cacheFile)).toBe(false)
 })
 
-it('arbiters refuse a log that begins below the oldest level', () => {
+it('a node that an older version has restored starts after the upgrade, also without its cache', async () => {
+  const { cacheFile, markRestored, signCache, run } = await recordedNode(upgraded)
+  markRestored(oldestLevel - 1)
+  signCache()
+  await (await run()).stop(false)
+  rmSync(cacheFile)
+  await expect(run()).resolves.toBeDefined()
+})
+
+it('a new arbiter creates the table of an upgraded cluster from its whole log', async () => {
+  const { dataDirectory, cached } = await recordedNode(upgraded)
   const rows = new MapRows()
-  const entry = encodeCommands([{ type: 'bootstrap', table: encodeTable(table) }])
+  await replayGroup(dataDirectory, 'release/n1', arbiterGroup, new ArbiterMachine(), rows)
+  expect(rows.get(tableRow)).toEqual(storedRow(tableFormat, cached))
+})
+
+it('an arbiter withholds an older table from its node until it leads', () => {
+  const group = new FakeGroup()
+  const writer = group.join(2, new ArbiterMachine(), () => {})
+  const node = new ArbiterNode(group, 1)
+  group.lead(2)
+  writer.flush()
+  writer.propose(encodeCommands([{ type: 'bootstrap', table: encodeTable(table) }]), () => {})
+  writer.flush()
+  node.run(100)
+  expect([node.arbiter.issuedTable(), node.epoch]).toEqual([encodeTable(table), 0])
+  group.lead(1)
+  node.run(100)
+  expect(node.epoch).toBe(1)
+})
+
+it('arbiters refuse a log that begins before version 1.1.0', () => {
+  const rows = new MapRows()
+  const entry = encodeCommands([{ type: 'bootstrap', table: encodeTable({ ...table, level: 2 }) }])
   expect(() => new ArbiterMachine().apply(1, entry, rows)).toThrow(tooOld)
   expect(rows.map.size).toBe(0)
 })
@@ -73,7 +143,7 @@ it('a backup below the oldest level is refused', async () => {
   }
   writer.finish({
     format: backupFormat,
-    version: '1.0.0',
+    version: '2.1.1',
     cluster: 'old',
     clusterId: table.clusterId,
     atMs: 1,

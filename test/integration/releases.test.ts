@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { restoreBackup } from '@ringset/operations/backup'
@@ -9,20 +9,16 @@ import {
   observeServices,
   releaseConfig,
   releaseFolder,
-  releases
+  upgradable
 } from '../releases/release-cluster.ts'
 import { replayLogs } from '../releases/stored-kinds.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { post } from '../support/entry-harness.ts'
 import { Postgres } from '../support/receivers.ts'
-import { isLongRun } from '../support/sample.ts'
 import { teamPassword as password } from '../support/team.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-const withServices = releases.filter(release => existsSync(fileOf(release, 'services.json')))
-
-// The newest recording is mostly that of this program.
-describe.each(isLongRun ? withServices : withServices.slice(0, -1))('version %s', version => {
+describe.each(upgradable)('version %s', version => {
   const read = (name: string): Buffer => readFileSync(fileOf(version, name))
 
   it('has written records that match the schemas of this build', async () => {

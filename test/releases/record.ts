@@ -54,25 +54,17 @@ import { addAccounts, addFactors, personalize, removeUsers } from './write-peopl
 
 /**
  * The kinds of rows, the collections and the commands that one process cannot write: they need a
- * failed set, an earlier feature level, a second entry point or a media server. The recording fails
+ * failed set, a second entry point or a media server. The recording fails
  * if it lacks any other.
  */
 const unrecorded = [
-  'command appendDiverged',
   'command appendSetAside',
-  'command beginBranch',
-  'command beginWitnessedBranch',
   'command dropDiverged',
   'command dropMessages',
-  'command fence',
-  'command importCopies',
   'command liftFence',
-  'command relisted',
   'command restartInbox',
-  'command restateSome',
   'command resume',
   'command resumed',
-  'command setUnchecked',
   'diverged',
   'era',
   'inbox-epoch',

@@ -1,4 +1,11 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
@@ -17,11 +24,15 @@ export const keptMessages = 30
 export const library = 'group/library'
 
 const root = new URL('.', import.meta.url)
-/** The recorded versions, oldest first. */
-export const releases = readdirSync(root)
+const recordings = readdirSync(root)
   .filter(name => /^\d/.test(name))
   .sort(new Intl.Collator('en', { numeric: true }).compare)
 export const fileOf = (version: string, name: string): URL => new URL(`${version}/${name}`, root)
+const recordingsWith = (name: string) => recordings.filter(one => existsSync(fileOf(one, name)))
+/** The recorded versions, oldest first. */
+export const releases = recordingsWith('protocol-vectors.json')
+/** The recordings of the clusters that this program upgrades. */
+export const upgradable = recordingsWith('users.json')
 
 /**
  * One process with two sets.

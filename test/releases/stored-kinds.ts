@@ -6,7 +6,7 @@ import { RouterMachine, recordSeparator } from '@ringset/core/roles/router/state
 import { routerGroup } from '@ringset/server/node'
 import { openDatabase } from '@ringset/server/storage'
 import { decodeRow } from '../../src/core/raft/replica/row-format.ts'
-import type { LiveRow } from '../../src/core/raft/replica/state-machine.ts'
+import type { LiveRow, StateMachine } from '../../src/core/raft/replica/state-machine.ts'
 import type { Handler } from '../../src/core/roles/router/state/commands/command.ts'
 import { commands } from '../../src/core/roles/router/state/commands.ts'
 import { recordRows } from '../../src/core/roles/router/state/records/records.ts'
@@ -23,10 +23,10 @@ const newMachine = () =>
     unregistered: ignore
   })
 
-/** Calls `onUse` for each command that is applied, until the disposal. */
-function watchCommands(onUse: (name: string) => void) {
-  const all = Object.entries<Handler>(commands)
-  const restorers = all.map(([name, handler]) => {
+/** Calls `onUse` for each command with a feature level that is applied, until the disposal. */
+function watchLaterCommands(onUse: (name: string) => void) {
+  const later = Object.entries<Handler>(commands).filter(([, { level }]) => level !== undefined)
+  const restorers = later.map(([name, handler]) => {
     const { execute } = handler
     handler.execute = (...given) => {
       onUse(name)
@@ -35,7 +35,7 @@ function watchCommands(onUse: (name: string) => void) {
     return () => Object.assign(handler, { execute })
   })
   return {
-    names: all.map(([name]) => name),
+    names: later.map(([name]) => name),
     [Symbol.dispose]() {
       for (const restore of restorers) restore()
     }
@@ -48,12 +48,12 @@ export const rowKinds = (): string[] => [...newMachine().catalog.names()]
 /**
  * Replays the logs of a stopped cluster of `releaseConfig`. Rejects if a record does not match its
  * schema.
- * @returns the kinds of rows, the collections and the commands that the logs lack.
+ * @returns the kinds of rows, the collections and the commands with a level that the logs lack.
  */
 export async function replayLogs(directory: string): Promise<string[]> {
-  using watched = watchCommands(name => missing.delete(`command ${name}`))
+  using later = watchLaterCommands(name => missing.delete(`command ${name}`))
   const missing: Set<string> = new Set([
-    ...watched.names.map(name => `command ${name}`),
+    ...later.names.map(name => `command ${name}`),
     ...rowKinds(),
     ...collections.map(({ name }) => `record ${name}`)
   ])
@@ -90,6 +90,24 @@ export async function replayRows(
       onRow(`record ${key.split(recordSeparator)[1]!.split('/')[1]}`, key, row)
     }
   }
+  for (const set of ['s1', 's2'])
+    await replayGroup(
+      directory,
+      clusterNodeIdentity,
+      routerGroup(set),
+      newMachine(),
+      new CheckedRows()
+    )
+}
+
+/** Applies the whole log of one group of the stopped node n1. */
+export async function replayGroup(
+  directory: string,
+  clusterNodeIdentity: string,
+  group: string,
+  machine: StateMachine,
+  rows: MapRows
+): Promise<void> {
   const database = await openDatabase({
     directory: join(directory, 'nodes/n1/db'),
     clusterNodeIdentity,
@@ -100,15 +118,11 @@ export async function replayRows(
     }
   })
   try {
-    for (const set of ['s1', 's2']) {
-      const store = await database.group(routerGroup(set))
-      assert(store.firstIndex() === 1, 'the log is complete', { set })
-      const machine = newMachine()
-      const rows = new CheckedRows()
-      for (let index = 1; index <= store.lastIndex(); index++) {
-        const { kind, data } = store.entries(index, index + 1, Number.POSITIVE_INFINITY)[0]!
-        if (kind === entryKinds.normal) machine.apply(index, data, rows)
-      }
+    const store = await database.group(group)
+    assert(store.firstIndex() === 1, 'the log is complete', { group })
+    for (let index = 1; index <= store.lastIndex(); index++) {
+      const { kind, data } = store.entries(index, index + 1, Number.POSITIVE_INFINITY)[0]!
+      if (kind === entryKinds.normal) machine.apply(index, data, rows)
     }
   } finally {
     await database.close()

@@ -79,6 +79,7 @@ export class TableCache {
   }
 }
 
-function macOf(secret: Buffer, encoded: Buffer): Buffer {
+/** The signature that precedes the table in the file. */
+export function macOf(secret: Buffer, encoded: Buffer): Buffer {
   return createHmac('sha256', secret).update('ringset table cache').update(encoded).digest()
 }

@@ -28,7 +28,7 @@ class Stage {
     const env = {
       bootId: 1,
       nowMs: () => this.nowMs,
-      table: () => ({ table: undefined }),
+      table: () => ({ table: { sets: [] } }),
       send: (_: string, sent: Packet<'SLOT_READ'>) => this.asked.push(sent) > 0,
       log: { info: () => {} }
     }

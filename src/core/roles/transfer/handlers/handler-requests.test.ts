@@ -18,7 +18,6 @@ class Harness extends TransferHarness {
     const table = this.view.table!
     this.view = compileTable({
       ...table,
-      level: 5,
       epoch: table.epoch + 1,
       apiKeys: keys.length > 0 ? apiKeys : undefined
     })
@@ -219,8 +218,8 @@ it.for([
 ] as const)('a repetition first reaches an instance that %s', ([, change]) => {
   const h = new Harness()
   const connId = h.online()
-  h.offer(1, change)
   h.offer(2)
+  h.offer(1, { ...change, startedAtMs: 3 })
   const [lookUp, usual] = ['client/1 knownRequest', 'client/2 any']
   h.request(connId)
   expect(asked(h, 'done')).toBe(usual)
