@@ -132,7 +132,6 @@ it('the page offers no timer and no upload while these features are off', async 
   const offered = page
     .getByRole('menuitem', { name: 'Disappearing messages' })
     .or(page.getByLabel('Attach files'))
-  await desk.go('group/lake')
   await desk.choose('Conversation menu')
   await poll(() => offered.count()).toBe(2)
 
