@@ -18,7 +18,7 @@ const servedWithinMs = 30_000
 const refusedWithinMs = 4_000
 const bystanderAttempts = 3
 /** A measurement reads all sockets of the machine, or pauses a process. */
-const measureEveryMs = 500
+const measureEveryMs = 2_000
 /** It exceeds the longest time for which a node keeps the state of a client that has gone. */
 const returnWithinMs = 75_000
 /** Compiled code, caches and the stored data of the cases may stay. */

@@ -13,6 +13,7 @@ export interface Memory {
 
 /** The states of a socket that accepts data from any address, in the tables of /proc. */
 const listeningStates = { tcp: '0A', tcp6: '0A', udp: '07', udp6: '07' }
+const timeWaitState = '06'
 /** The number of these files follows the stored data. */
 const databaseFile = /\/(\d+\.(ldb|log|sst)|MANIFEST-\d+)( \(deleted\))?$/
 
@@ -64,7 +65,9 @@ export class WatchedProcess {
     return Object.entries(listeningStates).flatMap(([table, state]) => {
       const file = `/proc/${this.pid}/net/${table}`
       const rows = existsSync(file) ? readFileSync(file, 'utf8').trim().split('\n') : []
+      // The cases leave thousands of rows in the state TIME_WAIT, which no process owns.
       return rows
+        .filter(row => !row.includes(` ${timeWaitState} `))
         .map(row => row.trim().split(/\s+/))
         .filter(fields => own.has(`socket:[${fields[9]}]`))
         .map(fields => ({

@@ -2,7 +2,6 @@ import { execFile, spawn } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { onTestFinished } from 'vitest'
@@ -41,9 +40,15 @@ export async function search(
     // A test that fails or runs into its timeout must not leave the search running.
     onTestFinished(() => void verifier.kill())
     let summary = ''
-    for await (const line of createInterface({ input: verifier.stdout })) {
-      if (/^pan|^error|errors:|states, stored|Warning/.test(line)) summary += `${line}\n`
-      else onLine?.(line)
+    let rest = ''
+    // A search prints millions of lines, so there is no promise for each one.
+    for await (const chunk of verifier.stdout.setEncoding('latin1')) {
+      const lines = `${rest}${chunk}`.split('\n')
+      rest = lines.pop()!
+      for (const line of lines) {
+        if (/^pan|^error|errors:|states, stored|Warning/.test(line)) summary += `${line}\n`
+        else onLine?.(line)
+      }
     }
     const isViolated = /^pan:1: assertion violated(?! - invalid array index)/m.test(summary)
     const isComplete = /errors: 0/.test(summary) && !/too small|not completed|MEMLIM/.test(summary)

@@ -86,8 +86,9 @@ export class Person {
         colorScheme === 'dark'
           ? `, runOnly: ['color-contrast']`
           : `, rules: { 'label-content-name-mismatch': { enabled: true } }`
-      const { violations } = await page.evaluate<axe.AxeResults>(
-        `axe.run({ resultTypes: ['violations'], preload: false${only} })`
+      // The whole result is large, and Playwright is slow to copy it.
+      const violations = await page.evaluate<axe.Result[]>(
+        `axe.run({ resultTypes: ['violations'], preload: false${only} }).then(all => all.violations)`
       )
       for (const { id, nodes } of violations)
         found.push(...nodes.map(({ html }) => `${id}: ${html}`))

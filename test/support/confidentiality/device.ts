@@ -19,6 +19,7 @@ import { unansweredKinds } from '../access-probes.ts'
 import { RawMqtt } from '../mqtt.ts'
 import { packetSamples } from '../packet-samples.ts'
 import { frameOf, RawPeer } from '../raw-peer.ts'
+import { exchange } from './http-exchange.ts'
 import type { Operation } from './operations.ts'
 import { ownSession, syncIncludes } from './requests.ts'
 import { type Caller, friend, victim, type World } from './world.ts'
@@ -195,13 +196,9 @@ export class Device {
   async #http(source: string, method: string, url: string, request?: Request): Promise<Outcome> {
     const type = request && { 'content-type': 'application/json' }
     const headers = { ...this.#headers(), ...type, 'x-ringset-console': '1' }
-    const answer = await fetch(url, {
-      method,
-      headers,
-      body: request ? JSON.stringify(request) : null
-    })
-    const bytes = Buffer.from(await answer.arrayBuffer())
-    this.#examine(source, Buffer.concat([Buffer.from(`${[...answer.headers]} `), bytes]))
+    const answer = await exchange(url, { method, headers }, request && JSON.stringify(request))
+    const { bytes } = answer
+    this.#examine(source, Buffer.concat([Buffer.from(`${answer.headers} `), bytes]))
     if (!answer.ok) return /"code":"(\w+)"/.exec(`${bytes}`)?.[1] ?? `status ${answer.status}`
     await this.#follow(source, `${bytes}`)
     return 'ok'
@@ -320,15 +317,12 @@ class GatewayLink {
 async function pollingSocket(port: number): Promise<Socket> {
   const aborter = new AbortController()
   const post = async (operation: number, secret: Buffer, offset: number, data: Buffer[] = []) => {
-    const answer = await fetch(`http://127.0.0.1:${port}/`, {
-      method: 'POST',
-      headers: { 'content-type': pollingContentType },
-      body: encodePollingRequest({ operation, secret, offset }, data),
-      // `fetch` leaves a listener on its signal, so each request gets a signal of its own.
-      signal: AbortSignal.any([aborter.signal])
-    })
+    const headers = { 'content-type': pollingContentType }
+    const options = { method: 'POST', headers, signal: aborter.signal }
+    const body = encodePollingRequest({ operation, secret, offset }, data)
+    const answer = await exchange(`http://127.0.0.1:${port}/`, options, body)
     if (!answer.ok) throw new Error(`status ${answer.status}`)
-    return Buffer.from(await answer.arrayBuffer())
+    return answer.bytes
   }
   const opened = await post(pollingOperations.open, Buffer.alloc(secretBytes), 0)
   const secret = opened.subarray(0, secretBytes)
