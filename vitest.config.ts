@@ -62,6 +62,20 @@ const slowFiles = ['**/*.slow.test.ts']
 const exclude = [...defaultExclude, ...(process.env.RINGSET_QUICK ? slowFiles : [])]
 
 /**
+ * These tests only compute, so they may run at any speed. `.ci/run` gives them the CPU time in
+ * which the integration tests wait: RINGSET_PURE is `none` in its first run, and `only` in that
+ * one.
+ */
+const pureFiles = [
+  'src/core/{protocol,raft,roles}/**/*.test.ts',
+  'test/{script,scenario}/**/*.test.ts'
+]
+const pureOptions: Record<string, Options> = {
+  none: { exclude: [...exclude, ...pureFiles] },
+  only: { include: pureFiles, maxWorkers: 2, testTimeout: 1_200_000, hookTimeout: 1_200_000 }
+}
+
+/**
  * Projects and runs share their compiled modules. These contain resolved import paths, so the cache
  * is valid only for the same package manifests, which Vitest does not check.
  */
@@ -105,8 +119,10 @@ export default defineConfig({
         ],
         setupFiles: [...setupFiles, 'test/support/cheap-scrypt.ts'],
         testTimeout: 120_000,
+        hookTimeout: 120_000,
         // The simulation allocates many short-lived objects.
-        execArgv: ['--max-semi-space-size=64']
+        execArgv: ['--max-semi-space-size=64'],
+        ...pureOptions[process.env.RINGSET_PURE ?? '']
       }),
       project('contract', shared),
       project('tidy', shared),

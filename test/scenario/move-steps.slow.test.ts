@@ -40,6 +40,6 @@ describe('a move whose leaders die', () => {
       expect(kills).toBeGreaterThan(0)
       expect(moved).toBeGreaterThan(0)
     },
-    600_000
+    1_200_000
   )
 })

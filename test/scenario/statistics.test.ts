@@ -150,7 +150,7 @@ function expectTrue({ days }: Statistics, facts: readonly Fact[], firstDay: numb
 describe('60 days with failovers, outages, a new tenant, and a set that comes and goes', () => {
   const story = new Story()
   const { world, facts } = story
-  beforeAll(() => story.run(), 120_000)
+  beforeAll(() => story.run())
 
   it('the cluster has the true counts', async () => {
     const statistics = await world.read()

@@ -214,7 +214,7 @@ describe('a random walk keeps every invariant and recovers', () => {
     }
   }
   for (const [name, plan] of Object.entries(plans)) {
-    it(name, { timeout: 60_000 }, () => {
+    it(name, () => {
       for (let seed = firstSeed; seed < firstSeed + seeds; seed++) new Walk(seed, plan).run()
       expect(seeds).toBeGreaterThan(0)
     })

@@ -137,8 +137,7 @@ describe('a process that dies at a write', () => {
       }
       expect(crashes).toBe(40)
       expect(replayed).toBeGreaterThan(40)
-    },
-    60_000
+    }
   )
 
   it('affects all groups of the process, and nothing acknowledged is lost', () => {
@@ -157,7 +156,7 @@ describe('a process that dies at a write', () => {
       acked += before
     }
     expect(acked).toBeGreaterThan(400)
-  }, 60_000)
+  })
 })
 
 describe('a disk that hangs', () => {

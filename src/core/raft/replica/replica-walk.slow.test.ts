@@ -226,7 +226,7 @@ describe('replicas on a random walk', () => {
     expect(reads).toBeGreaterThan(100)
     expect(losses).toBeGreaterThan(10)
     expect(wipes).toBeGreaterThan(20)
-  }, 60_000)
+  })
 
   it('need only two in the end, whichever is permanently lost', () => {
     let acked = 0
@@ -240,5 +240,5 @@ describe('replicas on a random walk', () => {
       acked += walk.acked
     }
     expect(acked).toBeGreaterThan(200)
-  }, 60_000)
+  })
 })
