@@ -3,14 +3,20 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { silentLog } from '@ringset/core/base'
-import { createTableKeeper, encodeTable, peekTable } from '@ringset/core/protocol/table'
+import {
+  createTableKeeper,
+  encodeTable,
+  oldestLevel,
+  peekTable
+} from '@ringset/core/protocol/table'
 import { constant } from '@ringset/net'
 import { sampleTable } from '@ringset/test/support/sample-table.ts'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { TableCache } from './table-cache.ts'
 
 const secret = constant([Buffer.alloc(32, 1)])
-const tableOf = (epoch: number): Buffer => encodeTable({ ...sampleTable(2), epoch })
+const tableOf = (epoch: number): Buffer =>
+  encodeTable({ ...sampleTable(2), level: oldestLevel, epoch })
 
 describe('the table on disk', () => {
   let folder = ''
@@ -47,7 +53,9 @@ describe('the table on disk', () => {
     const path = join(folder, 'table.bin')
     const elsewhere = createTableKeeper()
     const theirs = new TableCache(path, constant([Buffer.alloc(32, 2)]), elsewhere, silentLog)
-    elsewhere.adopt(encodeTable({ ...sampleTable(2), clusterId: 'aaaaaaaaaaaa', epoch: 9 }))
+    elsewhere.adopt(
+      encodeTable({ ...sampleTable(2), level: oldestLevel, clusterId: 'aaaaaaaaaaaa', epoch: 9 })
+    )
     await theirs.close()
 
     const keeper = createTableKeeper()
