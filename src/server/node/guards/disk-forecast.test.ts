@@ -65,6 +65,12 @@ it('ignores space that is used for only a part of each day', async () => {
   expect(nodes[0]!.current).toMatchObject({ growthBytesPerDay: 10 })
 })
 
+it('remembers enough days to recognize a monthly cleanup', async () => {
+  const { nodes, checkAt } = diskWith('m1')
+  for (let day = 0; day < 90; day++) await checkAt(day, 0, -300 * Math.floor(day / 30))
+  expect(nodes[0]!.current).toMatchObject({ growthBytesPerDay: 0, fullInMs: undefined })
+})
+
 it('nodes that share a disk give it one name, and know what retention frees of each', async () => {
   const { nodes, retention, checkAt } = diskWith('m2-s1', 'm2')
   for (let day = 0; day <= 20; day++) await checkAt(day)

@@ -6,11 +6,17 @@ import type { DataFolder } from '#config/data-folder.ts'
 import { type DiskHistory, diskHistory } from '#config/disk-history.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { textOf } from '#config/text-of.ts'
-import { type DiskSample, daysUntilFull, growthDays, growthPerDay } from './disk-growth.ts'
+import {
+  type DiskSample,
+  daysUntilFull,
+  growthDays,
+  growthPerDay,
+  samplesMax
+} from './disk-growth.ts'
 
 const sampleEveryMs = timeUnits.h
 /** After a longer outage, the former growth says little. */
-const sampleAgeMaxDays = 2 * growthDays
+const outageMaxDays = 2 * growthDays
 /** The forecast reports no date that is more than this many days ahead. */
 const horizonDays = 730
 
@@ -130,10 +136,11 @@ export class DiskForecast {
     const retainedBytes = others.reduce((sum, other) => sum + other.ownBytes, ownBytes)
     const day = dayOf(atMs)
     const known = this.#samples ?? (await this.#read(nodeId))?.samples ?? []
-    const earlier = known.filter(one => one.day < day && one.day >= day - sampleAgeMaxDays)
+    const isRecent = known.some(one => one.day < day && one.day >= day - outageMaxDays)
+    const earlier = isRecent ? known.filter(one => one.day < day) : []
     // Compactions and backups need space only for a while, so the lowest use of a day counts.
     const lower = known.find(one => one.day === day && one.usedBytes <= usedBytes)
-    const samples = [...earlier.slice(-growthDays), lower ?? { day, usedBytes, retainedBytes }]
+    const samples = [...earlier.slice(1 - samplesMax), lower ?? { day, usedBytes, retainedBytes }]
     const diskName = [nodeId, ...others.map(({ id }) => id)].sort()[0]!
     this.#samples = samples
     this.#last = { diskId, diskName, retainedBytes }

@@ -52,6 +52,29 @@ describe('the forecast for a disk', () => {
     expect(forecasts(21, { sizeBytes: 1_000, written: () => 20, other })[20]).toBe(30)
   })
 
+  /** Logs that grow by 20 bytes a day, and are deleted at the end of each period. */
+  const logs = (period: number) => (day: number) => ((day + 1) % period ? 20 : 20 - 20 * period)
+
+  it.each([3, 7, 14, 30])('is never for logs that are deleted every %i days', period => {
+    const disk = { sizeBytes: 20 * period + 260, written: () => 0, other: logs(period) }
+    expect(new Set(forecasts(100, disk).slice(2 * period))).toEqual(new Set([never]))
+  })
+
+  it('has the growth that remains despite a weekly cleanup', () => {
+    const days = forecasts(40, { sizeBytes: 440, written: () => 5, other: logs(7) })
+    for (let day = 14; day < 40; day++) expect(days[day]).toBeCloseTo(60 - day)
+  })
+
+  it('warns again when the cleanups stop', () => {
+    const other = (day: number) => (day < 21 ? logs(7)(day) : 20)
+    expect(forecasts(30, { sizeBytes: 400, written: () => 0, other })[29]).toBe(12)
+  })
+
+  it('warns if the disk is full before the next cleanup', () => {
+    const written = (day: number) => (day === 60 ? 500 : 0)
+    expect(forecasts(66, { sizeBytes: 800, written, other: logs(30) })[65]).toBe(10)
+  })
+
   it('keeps the warning during four holidays', () => {
     const days = forecasts(26, { sizeBytes: 330, written: day => (day >= 20 && day < 24 ? 0 : 10) })
     expect(Math.max(...days.slice(20))).toBeLessThan(20)

@@ -11,12 +11,16 @@ export interface DiskSample {
 
 /** The growth follows from this many changes between samples at most. */
 export const growthDays = 14
+/** This many samples always include two monthly cleanups. */
+export const samplesMax = 70
 /** With fewer changes, an import that lasts past midnight could decide the result. */
 const changesMin = 5
 /** Once messages expire, a disk that has not grown in this many changes has stopped growing. */
 const recentChanges = 4
 /** Messages stay a little longer than their policy says, and the growth is an estimate. */
 const plateauTolerance = 1.1
+/** A cleanup may be this late, because months have different lengths. */
+const periodTolerance = 1.15
 
 type Figure = 'usedBytes' | 'retainedBytes'
 
@@ -25,20 +29,48 @@ const dailyChanges = (samples: readonly DiskSample[], figure: Figure): number[] 
     .slice(1)
     .map((sample, i) => (sample[figure] - samples[i]![figure]) / (sample.day - samples[i]!.day))
 
+/** How a figure grows, in bytes per day. */
+interface Trend {
+  /** The growth on a day without a cleanup. */
+  readonly usual: number
+  /** The growth that remains despite periodic cleanups. */
+  readonly net: number
+  /** The days until the next cleanup; 0 if none is expected. */
+  readonly cleanupInDays: number
+}
+
 /**
- * The usual growth in bytes per day; undefined with too few samples. It is a winsorized mean of the
- * daily changes: the two or three highest and lowest count as the next one. So an import, a deleted
- * folder or a larger disk has no effect, but quiet weekends have.
+ * The usual growth is a winsorized mean of the daily changes: the two or three highest and lowest
+ * count as the next one. So an import, a deleted folder or a larger disk has no effect, but quiet
+ * weekends have. A deletion that recurs, such as a log rotation, is no outlier: the net growth is
+ * the mean over one period. Undefined with too few samples.
+ */
+function trendOf(samples: readonly DiskSample[], figure: Figure): Trend | undefined {
+  const changes = dailyChanges(samples, figure)
+  const sorted = changes.slice(-growthDays).sort((a, b) => a - b)
+  if (sorted.length < changesMin) return undefined
+  const outliers = sorted.length < 12 ? 2 : 3
+  const [lowest, highest] = [sorted[outliers]!, sorted.at(-1 - outliers)!]
+  const usual = mean(sorted.map(one => Math.min(Math.max(one, lowest), highest)))
+  const steady = { usual, net: usual, cleanupInDays: 0 }
+  const [previous, last] = [...changes.keys()].filter(i => changes[i]! < -usual).slice(-2)
+  if (previous === undefined || last === undefined) return steady
+  const [periodDays, elapsedDays] = [last - previous, changes.length - last]
+  if (elapsedDays > periodTolerance * periodDays) return steady
+  const period = changes.slice(-Math.max(periodDays, elapsedDays))
+  const net = Math.min(mean(period.map(one => Math.min(one, highest))), usual)
+  return { usual, net, cleanupInDays: Math.max(periodDays - elapsedDays, 0) + 1 }
+}
+
+const mean = (values: readonly number[]): number =>
+  values.reduce((sum, one) => sum + one, 0) / values.length
+
+/**
+ * The lasting growth in bytes per day; undefined with too few samples.
  * @param samples ascending by day, at most one for each day.
  */
 export function growthPerDay(samples: readonly DiskSample[], figure: Figure): number | undefined {
-  const changes = dailyChanges(samples, figure).slice(-growthDays)
-  if (changes.length < changesMin) return undefined
-  const sorted = changes.toSorted((a, b) => a - b)
-  const outliers = changes.length < 12 ? 2 : 3
-  const [lowest, highest] = [sorted[outliers]!, sorted.at(-1 - outliers)!]
-  const sum = changes.reduce((all, one) => all + Math.min(Math.max(one, lowest), highest), 0)
-  return sum / changes.length
+  return trendOf(samples, figure)?.net
 }
 
 export interface DiskState {
@@ -52,7 +84,15 @@ export interface DiskState {
 /** The days until the spare space is used up. Infinite if that is unknown, or never happens. */
 export function daysUntilFull(samples: readonly DiskSample[], now: DiskState): number {
   if (now.spareBytes <= 0) return 0
-  const growth = growthPerDay(samples, 'usedBytes') ?? 0
+  const { usual = 0, net = 0, cleanupInDays = 0 } = trendOf(samples, 'usedBytes') ?? {}
+  if (usual * cleanupInDays >= now.spareBytes) return now.spareBytes / usual
+  // A disk is fullest just before a cleanup.
+  const spareBytes = now.spareBytes - (usual - Math.max(net, 0)) * cleanupInDays
+  return daysAtGrowth(net, samples, { ...now, spareBytes })
+}
+
+/** Extrapolates a growth in bytes per day, of which retention may end a part. */
+function daysAtGrowth(growth: number, samples: readonly DiskSample[], now: DiskState): number {
   if (growth <= 0) return Number.POSITIVE_INFINITY
   const unlimitedDays = now.spareBytes / growth
   const retainedGrowth = growthPerDay(samples, 'retainedBytes') ?? 0
