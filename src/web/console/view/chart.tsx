@@ -16,8 +16,8 @@ export interface ChartProps {
   readonly format: (value: number) => string
   /** Formats a value for the legend, if that has room for more digits than the axis. */
   readonly formatExactly?: (value: number) => string
-  /** Whether each point is a day in UTC. */
-  readonly isDaily?: boolean
+  /** The period in UTC that each point stands for. The last one is marked as unfinished. */
+  readonly unit?: 'day' | 'week'
   /** Whether the values are numbers of bytes. */
   readonly isSize?: boolean
   /** The period that is shown. */
@@ -63,14 +63,14 @@ export function Chart(props: ChartProps) {
       resizes.disconnect()
       created.destroy()
     }
-  }, [props.series.map(({ label }) => label).join()])
+  }, [props.unit, props.series.map(({ label }) => label).join()])
   useEffect(draw)
   const newest = props.series.map(({ label, values }) => {
     const value = values.findLast(value => value !== null)
     const { format, formatExactly = format } = props
     return `${label}: ${value === undefined ? 'none' : formatExactly(value)}`
   })
-  const label = `Chart of ${props.label}. Newest values: ${newest.join(', ')}`
+  const label = `Chart of ${props.label}. Newest values${props.unit ? `, of an unfinished ${props.unit}` : ''}: ${newest.join(', ')}`
   return <div class="chart" ref={holder} role="img" aria-label={label} />
 }
 
@@ -84,7 +84,7 @@ function resolved(element: HTMLElement, colour: string): () => string {
 
 function optionsOf(element: HTMLElement, latest: { readonly current: ChartProps }): uPlot.Options {
   const { series, format, formatExactly = format, heightPx, bars = false } = latest.current
-  const { isDaily = false, isSize = false } = latest.current
+  const { unit, isSize = false } = latest.current
   const line = { stroke: resolved(element, 'var(--tint)'), width: 1 }
   const axis = { stroke: resolved(element, 'var(--soft)'), font, ticks: { show: false } }
   const newestOf = (plot: uPlot, i: number) =>
@@ -95,11 +95,13 @@ function optionsOf(element: HTMLElement, latest: { readonly current: ChartProps 
       const given = index === null ? newestOf(plot, i) : value
       return typeof given === 'number' ? show(given) : '–'
     }
+  const periodText = (atMs: number): string =>
+    utcDay(atMs) + (atMs === latest.current.atMs.at(-1) ? ', so far' : '')
   return {
     width: element.clientWidth,
     height: heightPx,
     ms: 1,
-    ...(isDaily && { tzDate: atMs => uPlot.tzDate(new Date(atMs), 'Etc/UTC') }),
+    ...(unit && { tzDate: atMs => uPlot.tzDate(new Date(atMs), 'Etc/UTC') }),
     padding: [bars ? 22 : 12, 22, 0, 0],
     legend: { show: !bars, markers: { width: 0, fill: (_, i) => series[i - 1]?.colour ?? '' } },
     cursor: {
@@ -114,7 +116,7 @@ function optionsOf(element: HTMLElement, latest: { readonly current: ChartProps 
       y: { range: (_, __, max) => [0, Math.max(latest.current.leastMax, (max ?? 0) * 1.05)] }
     },
     axes: [
-      { ...axis, size: 26, grid: { show: false }, ...(isDaily ? dayAxis : timeAxis(bars)) },
+      { ...axis, size: 26, grid: { show: false }, ...(unit ? dayAxis : timeAxis(bars)) },
       {
         ...axis,
         size: 58,
@@ -125,18 +127,21 @@ function optionsOf(element: HTMLElement, latest: { readonly current: ChartProps 
       }
     ],
     series: [
-      { label: isDaily ? 'on' : 'at', value: shown(isDaily ? utcDay : clock) },
+      unit
+        ? { label: unit === 'day' ? 'on' : 'week of', value: shown(periodText) }
+        : { label: 'at', value: shown(clock) },
       ...series.map(({ label, colour }) => ({
         label,
         value: shown(formatExactly),
         stroke: resolved(element, colour),
         fill: resolved(element, bars ? colour : `color-mix(in srgb, ${colour} 9%, transparent)`),
         width: bars ? 0 : 1.5,
-        points: { show: false, ...(isDaily && { filter: loneIndexes, size: 5 }) },
+        points: { show: false, ...(unit && { filter: loneIndexes, size: 5 }) },
+        ...(unit && { paths: finishedPath }),
         ...(bars && { paths: uPlot.paths.bars!({ size: [0.8, 6, 1] }) })
       }))
     ],
-    hooks: { draw: [plot => drawMarks(plot, latest.current, element)] }
+    hooks: { draw: [plot => (unit ? drawUnfinished : drawMarks)(plot, latest.current, element)] }
   }
 }
 
@@ -155,9 +160,36 @@ const dayAxis: uPlot.Axis = {
 
 /** A value between two gaps has no line, so it gets a point. */
 function loneIndexes(plot: uPlot, series: number): number[] {
-  const values = [...plot.data[series]!]
+  const values = [...plot.data[series]!].slice(0, -1)
   const has = (i: number): boolean => typeof values[i] === 'number'
   return [...values.keys()].filter(i => has(i) && !has(i - 1) && !has(i + 1))
+}
+
+const finishedPath: uPlot.Series.PathBuilder = (plot, series, first, last) =>
+  last > first ? uPlot.paths.linear!()(plot, series, first, last - 1) : null
+
+/** Draws the last point hollow, after a dotted line, so that it does not look like a decline. */
+function drawUnfinished(plot: uPlot, { atMs, series }: ChartProps, element: HTMLElement): void {
+  const { ctx } = plot
+  const scale = devicePixelRatio
+  ctx.save()
+  ctx.lineWidth = 1.5 * scale
+  for (const { values, colour } of series) {
+    const [before, last] = [-2, -1].map(i => {
+      const value = values.at(i)
+      if (typeof value !== 'number') return undefined
+      return [plot.valToPos(atMs.at(i)!, 'x', true), plot.valToPos(value, 'y', true)] as const
+    })
+    if (last === undefined) continue
+    ctx.strokeStyle = resolved(element, colour)()
+    ctx.setLineDash([2 * scale, 3 * scale])
+    ctx.stroke(new Path2D(`M${before ?? last} L${last}`))
+    ctx.setLineDash([])
+    ctx.beginPath()
+    ctx.arc(...last, 3 * scale, 0, 2 * Math.PI)
+    ctx.stroke()
+  }
+  ctx.restore()
 }
 
 function drawMarks(plot: uPlot, { marks = [], fromMs }: ChartProps, element: HTMLElement): void {

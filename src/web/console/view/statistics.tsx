@@ -2,6 +2,7 @@ import type { DiskOutlook, Overview, Statistics } from '@ringset/operations/cons
 import { useState } from 'preact/hooks'
 import { colourOf } from '../model/cluster.ts'
 import { bytes, compact, counted, number } from '../model/format.ts'
+import { type Figure, figureOf, weeksOf } from '../model/periods.ts'
 import { type Failure, read } from '../model/server.ts'
 import { Chart, type ChartProps } from './chart.tsx'
 import { Badge, Card, FailureNote, Loaded, Table, useRead } from './parts.tsx'
@@ -9,8 +10,8 @@ import { Badge, Card, FailureNote, Loaded, Table, useRead } from './parts.tsx'
 const dayMs = 86_400_000
 const refreshMs = 60_000
 const periods = { 30: '30 days', 90: '90 days', 365: '1 year', 731: '2 years' }
-
-type Figure = Exclude<keyof Statistics['days'][number], 'date' | 'isPartial'>
+/** With more points, the weekends hide the trend, so the charts show weeks. */
+const dailyPointsMax = 90
 
 interface Panel extends Pick<ChartProps, 'format' | 'leastMax' | 'formatExactly' | 'isSize'> {
   readonly title: string
@@ -19,7 +20,7 @@ interface Panel extends Pick<ChartProps, 'format' | 'leastMax' | 'formatExactly'
   readonly lines: Partial<Record<Figure, string>>
 }
 
-function panelsOf({ activeUsersError }: Statistics): Panel[] {
+function panelsOf({ activeUsersError }: Statistics, unit: 'day' | 'week'): Panel[] {
   const count = { format: compact, formatExactly: number, leastMax: 4 }
   const size = { format: bytes, leastMax: 4_096, isSize: true }
   const error = `${(100 * activeUsersError).toFixed(1)}\u00a0%`
@@ -28,20 +29,20 @@ function panelsOf({ activeUsersError }: Statistics): Panel[] {
       title: 'Active users',
       note: `Connected in the last 1, 7 and 30 days. Estimates with a standard error of ${error}.`,
       lines: {
-        dailyActiveUsers: 'daily',
+        dailyActiveUsers: unit === 'day' ? 'daily' : 'daily mean',
         weeklyActiveUsers: 'weekly',
         monthlyActiveUsers: 'monthly'
       },
       ...count
     },
     {
-      title: 'New users',
-      note: 'Users who got their first conversation.',
+      title: `New users per ${unit}`,
+      note: 'Connected with a conversation for the first time.',
       lines: { newUsers: 'users' },
       ...count
     },
     {
-      title: 'Messages',
+      title: `Messages per ${unit}`,
       note: 'Without edits, reactions, rooms and imports.',
       lines: { messages: 'messages' },
       ...count
@@ -140,7 +141,9 @@ function Charts({ statistics }: { readonly statistics: Statistics }) {
   if (days.length === 0) {
     return missing || <p class="empty">There are no figures yet. They are saved once a minute.</p>
   }
-  const atMs = days.map(({ date }) => Date.parse(date))
+  const unit = days.length > dailyPointsMax ? 'week' : 'day'
+  const points = unit === 'week' ? weeksOf(days) : days.map(day => [day])
+  const atMs = points.map(([first]) => Date.parse(first!.date))
   const toMs = atMs.at(-1)!
   const incomplete = days.slice(0, -1).filter(day => day.isPartial)
   const dates = incomplete.slice(-5).map(({ date }) => date)
@@ -148,17 +151,18 @@ function Charts({ statistics }: { readonly statistics: Statistics }) {
     <>
       {missing}
       <p class="note">
-        Days are in UTC, and the last one has not ended. A gap in a line is a day without figures.
+        Each point is a {unit} in UTC. The dotted end is the {unit} that has not ended, and a gap is
+        a {unit} without figures.
         {incomplete.length > 0 &&
           ` Some figures may be missing on ${counted(incomplete.length, 'day')}` +
             `${incomplete.length > dates.length ? ', most recently' : ''}: ${dates.join(', ')}.`}
       </p>
       <div class="charts">
-        {panelsOf(statistics).map(({ title, note, lines, ...axis }) => (
+        {panelsOf(statistics, unit).map(({ title, note, lines, ...axis }) => (
           <Card key={title} title={title} note={note}>
             <Chart
               {...axis}
-              isDaily
+              unit={unit}
               label={title}
               atMs={atMs}
               fromMs={Math.min(atMs[0]!, toMs - 7 * dayMs)}
@@ -167,7 +171,7 @@ function Charts({ statistics }: { readonly statistics: Statistics }) {
               series={Object.entries(lines).map(([name, label], i) => ({
                 label,
                 colour: colourOf(`${i + 1}`),
-                values: days.map(day => day[name as Figure] ?? null)
+                values: points.map(point => figureOf(point, name as Figure))
               }))}
             />
           </Card>
