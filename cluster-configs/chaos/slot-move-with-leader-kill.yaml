@@ -2,6 +2,7 @@ name: slot-move-with-leader-kill
 topic: operations
 proves: Slots move while the leaders of both sets and of the arbiter are killed. Each user always has exactly one home set.
 seconds: 35
+leastSeconds: 16 # so that most moves can finish
 faults:
   - { do: moveSlots, slots: 24, every: 4 }
   - { do: kill, target: leader of any, every: 6, seconds: 1 }

@@ -2,6 +2,7 @@ name: stale-table
 topic: network
 proves: A process that was paused or disconnected during slot moves has an old routing table. It receives the new one, and nothing is lost.
 seconds: 30
+leastSeconds: 16 # so that most moves can finish
 faults:
   - { do: moveSlots, slots: 16, every: 3 }
   - { do: pause, target: transfer of any, at: 4, seconds: 4 }

@@ -5,6 +5,7 @@ import {
   type ChaosReport,
   type ComparedFigure,
   type Comparison,
+  duration,
   impactCells,
   impactColumns,
   isFailure,
@@ -17,11 +18,13 @@ import {
   useText,
   verdictText
 } from '@ringset/verify/chaos'
-import { clean, note, paint, print, tableLines } from './terminal.ts'
+import { cutLine } from './live-view.ts'
+import { type Cells, clean, noteText, paint, print, printText, tableLines } from './terminal.ts'
+import { columnsOf, widthOf, wrap } from './wrap.ts'
 
 /** The documented fields of the JSON output: the report without its time series. */
 export function contractOf(report: ChaosReport): object {
-  const { scenario, seed, verdict, checks, messages, faults, operations } = report
+  const { scenario, seed, verdict, checks, messages, operations } = report
   const { recoveryMs, wrongOnlineMs, usersBackMs, sealedMs, processors, durationSeconds } = report
   const { acked, lost, duplicated, ack, delivery, live } = messages
   return {
@@ -50,7 +53,7 @@ export function contractOf(report: ChaosReport): object {
     usersBackMs,
     sealedMs,
     operations,
-    faults: faults.length,
+    faults: report.injectedFaults,
     processors,
     durationSeconds
   }
@@ -63,11 +66,11 @@ export function showProgress(progress: ChaosProgress): void {
   if (phase !== lastPhase) {
     lastPhase = phase
     eraseLine()
-    note(`  ${phase}`)
+    noteText(`  ${phase}`)
   }
   if (event !== undefined) {
     eraseLine()
-    note(`  ${clean(event)}`)
+    noteText(`  ${clean(event)}`)
   }
   if (!process.stderr.isTTY) return
   const words = [
@@ -77,11 +80,21 @@ export function showProgress(progress: ChaosProgress): void {
     `${grouped(ackedPerSecond)}/s`,
     ...(disturbed.length === 0 ? [] : [`hit: ${disturbed.join(', ')}`])
   ]
-  process.stderr.write(`\r\u001b[K${words.join(' · ')}`)
+  // A line that the terminal has wrapped could not be erased.
+  process.stderr.write(`\r\u001b[K${cutLine(words.join(' · '), columnsOf(process.stderr) - 1)}`)
 }
 
 export function eraseLine(): void {
   if (process.stderr.isTTY) process.stderr.write('\r\u001b[K')
+}
+
+const findingIndent = ' '.repeat('unknown  '.length)
+
+/** A finding may quote JSON or a program's output, so words that fit no line are broken too. */
+function printFinding(head: string, text: string): void {
+  const indent = `${findingIndent}  `
+  const longWord = new RegExp(`[^ ]{${columnsOf() - indent.length}}(?=[^ ])`, 'gu')
+  print(wrap(head + clean(text).replaceAll(longWord, '$& '), columnsOf(), indent).join('\n'))
 }
 
 function printChecks(report: ChaosReport, isVerbose: boolean): void {
@@ -91,8 +104,9 @@ function printChecks(report: ChaosReport, isVerbose: boolean): void {
   )
   const hidden = all.length - checks.length
   if (hidden > 0)
-    print(`${paint('ok     ', 'green')}  ${counted(hidden, 'check')} passed; --verbose lists them`)
-  const wide = Math.max(...checks.map(({ name }) => name.length))
+    printText(
+      `${paint('ok     ', 'green')}  ${counted(hidden, 'check')} passed; --verbose lists them`
+    )
   for (const check of checks) {
     const { name, ok, detail, examples } = check
     const mark =
@@ -103,78 +117,79 @@ function printChecks(report: ChaosReport, isVerbose: boolean): void {
           : isFailure(check, report)
             ? paint('FAILED ', 'red')
             : paint('slow   ', 'yellow')
-    print(`${mark}  ${name.padEnd(wide)}  ${clean(detail)}`)
-    for (const example of examples) print(`         ${paint(clean(example), 'dim')}`)
+    printFinding(`${mark}  ${name}: `, detail)
+    for (const example of examples) printFinding(`${findingIndent}- `, example)
   }
-  for (const text of notTested) print(`not tested: ${text}`)
+  for (const text of notTested) printText(`not tested: ${text}`)
 }
 
 /** @param isVerbose also print the checks that passed. */
 export function printReport(report: ChaosReport, isVerbose: boolean): void {
-  const { messages, recoveryMs, verdict, seed, impact, faults } = report
+  const { messages, recoveryMs, impact, faults } = report
   printChecks(report, isVerbose)
   print()
   for (const { action, nodes, target, from, to } of faults) {
     if (action !== 'external') continue
-    print(clean(`${nodes.join(', ')} ${target} from ${from.toFixed(1)} to ${to.toFixed(1)} s`))
+    printText(clean(`${nodes.join(', ')} ${target} from ${from.toFixed(1)} to ${to.toFixed(1)} s`))
   }
   const { paths, roundTripMs } = report
   if (paths.length > 0 && (isVerbose || roundTripMs !== null)) {
     const cells = paths.map(row => pathCells(row, roundTripMs))
-    for (const line of tableLines(pathColumns, cells)) print(line)
-    print()
+    printTable(pathColumns, cells)
   }
   if (impact.length > 0) {
-    for (const line of tableLines(impactColumns, impact.map(impactCells))) print(line)
-    print()
+    printTable(impactColumns, impact.map(impactCells))
   }
-  const rows = Object.entries(recoveryMs).map(([action, measured]) => {
+  const rows = Object.entries(recoveryMs).flatMap(([action, measured]) => {
     const times = timesOf(measured)
-    // Without units and spaces, the table fits into 80 columns.
-    const cells = times.map(time =>
-      halfAndMost(time)
-        .replaceAll(/ |ms/g, '')
-        .replace(/^(\d+)\/\1$/, '$1')
-    )
-    return [action, Math.max(...times.map(({ count }) => count)), ...cells]
+    const seen = Math.max(...times.map(({ count }) => count))
+    return seen === 0 ? [] : [[action, seen, ...times.map(timeCell)]]
   })
   if (rows.length > 0) {
-    print('p50/p99 in ms from a fault until …')
-    for (const line of tableLines(['after', 'seen', ...untilNames], rows)) print(line)
-    print()
+    printText('p50/p99 in ms from a fault until …')
+    printTable(['after', 'seen', ...untilNames], rows)
   }
   const { wrongOnlineMs, usersBackMs, sealedMs, operations, processors } = report
   if (usersBackMs.count > 0) {
-    print(
+    printText(
       `${counted(usersBackMs.count, 'connection')} ended with their gateways; the devices reconnected after ${halfAndMost(usersBackMs)} (p50 / p99)`
     )
   }
   if (wrongOnlineMs.count > 0) {
-    print(
+    printText(
       `${counted(wrongOnlineMs.count, 'gateway')} ended; look-ups still returned them for ${halfAndMost(wrongOnlineMs)} (p50 / p99)`
     )
   }
   if (sealedMs.count > 0) {
-    print(
+    printText(
       `${counted(sealedMs.count, 'slot')} moved; sealed for ${halfAndMost(sealedMs)} (p50 / p99)`
     )
   }
-  for (const { action, text } of operations) print(clean(`${action}: ${text}`))
-  if (processors !== null) print(`CPUs: ${useText(processors)}`)
+  if (isVerbose) for (const { action, text } of operations) printText(clean(`${action}: ${text}`))
+  if (processors !== null) printText(`CPUs: ${useText(processors)}`)
   const { sent, acked, delivered, lost, duplicated, ack, delivery } = messages
   const isLossKnown = report.checks.some(({ name, ok }) => name === 'loss' && ok !== 'unknown')
-  print(
+  printText(
     `${grouped(acked)} of ${grouped(sent)} messages acknowledged after ${halfAndMost(ack)}, ${grouped(delivered)} delivered after ${halfAndMost(delivery)} (p50 / p99), ${isLossKnown ? `${lost} lost` : 'loss not checked'}, ${duplicated} duplicated`
   )
+  printVerdict(report)
+}
+
+function printVerdict(report: ChaosReport): void {
   const wait = longestWaitText(report)
-  if (wait !== undefined) print(clean(wait))
-  const { safety, time } = report
-  print(
-    `safety: ${paint(safety, verdictColours[safety])}, time: ${paint(time, verdictColours[time])}`
+  if (wait !== undefined) printText(clean(wait))
+  const { verdict, safety, time, seed, longestWait } = report
+  const judged = longestWait
+    ? ` (longest wait ${duration(longestWait.ms)}, limit ${duration(longestWait.limitMs)})`
+    : ''
+  printText(
+    `safety: ${paint(safety, verdictColours[safety])}, time: ${paint(time, verdictColours[time])}${time === 'pass' ? judged : ''}`
   )
-  print(`${paint(verdict, verdictColours[verdict])}: ${clean(verdictText(report))} Seed ${seed}.`)
+  printText(
+    `${paint(verdict, verdictColours[verdict])}: ${clean(verdictText(report, true))} Seed ${seed}.`
+  )
   const advice = adviceText(report)
-  if (advice !== '') print(advice)
+  if (advice !== '') printText(advice)
 }
 
 const verdictColours = {
@@ -197,6 +212,23 @@ function halfAndMost({ count, p50Ms, p99Ms }: Percentiles): string {
   return count === 0 ? '–' : `${Math.round(p50Ms)} / ${Math.round(p99Ms)} ms`
 }
 
+/** Without units and spaces, a table of times fits into 80 columns. */
+function timeCell(time: Percentiles): string {
+  return halfAndMost(time)
+    .replaceAll(/ |ms/g, '')
+    .replace(/^(\d+)\/\1$/, '$1')
+}
+
+/** Prints a table. Columns that do not fit continue in another one, which repeats the first. */
+function printTable(head: readonly string[], rows: readonly Cells[]): void {
+  const linesOf = (count: number) => tableLines(head.slice(0, count), rows)
+  let count = head.length
+  while (count > 2 && linesOf(count).some(line => widthOf(line) > columnsOf())) count--
+  print(`${linesOf(count).join('\n')}\n`)
+  const rest = <T>(row: readonly T[]): T[] => row.toSpliced(1, count - 1)
+  if (count < head.length) printTable(rest(head), rows.map(rest))
+}
+
 /** Prints the table of a suite. */
 export function printSuite(report: SuiteReport): void {
   const { rows, runs: wanted, notRun, stopped, verdict, seconds } = report
@@ -205,21 +237,19 @@ export function printSuite(report: SuiteReport): void {
     const { usersBack, wrongOnline } = row.measures
     const times = [...timesOf(row.measures), usersBack, wrongOnline]
     const passed = several ? [`${passedOf(row.runs)} of ${wanted}`] : []
-    return [row.scenario, row.verdict, ...passed, row.faults, ...times.map(halfAndMost)]
+    return [row.scenario, row.verdict, ...passed, row.faults, ...times.map(timeCell)]
   })
-  for (const name of notRun.filter(one => rows.every(({ scenario }) => scenario !== one))) {
-    lines.push([name, 'not run', ...(several ? ['–'] : []), 0, ...Array<string>(8).fill('–')])
-  }
-  print('p50 / p99 from a fault until …')
+  printText('p50/p99 in ms from a fault until …')
   const head = ['scenario', 'verdict', ...(several ? ['passed'] : []), 'faults']
   const times = [...untilNames, 'users back', 'wrongly online']
-  for (const line of tableLines([...head, ...times], lines)) print(line)
-  print()
+  printTable([...head, ...times], lines)
   for (const { scenario, runs } of rows) {
     for (const { seed, failures } of runs) {
-      if (failures.length > 0) print(clean(`${scenario}, seed ${seed}: ${failures.join(', ')}`))
+      if (failures.length > 0) printText(clean(`${scenario}, seed ${seed}: ${failures.join(', ')}`))
     }
   }
+  const omitted = notRun.filter(name => rows.every(({ scenario }) => scenario !== name))
+  if (omitted.length > 0) printText(`not run: ${omitted.join(', ')}`)
   const passed = rows.filter(row => row.verdict === 'pass').length
   const all = rows.flatMap(({ runs }) => runs)
   const ofRuns = several ? `, ${passedOf(all)} of ${all.length} runs` : ''
@@ -227,7 +257,7 @@ export function printSuite(report: SuiteReport): void {
     notRun.length === 0
       ? ''
       : `, ${notRun.length} not run${several ? ' as often as requested' : ''}, ${stopped ? 'because it was stopped' : 'because the time was over'}`
-  print(
+  printText(
     `${paint(verdict, verdictColours[verdict])}: ${passed} of ${rows.length} scenarios passed${ofRuns} in ${seconds} s${left}`
   )
 }
@@ -251,19 +281,20 @@ export function printComparison(comparison: Comparison): void {
     const now = after === null ? '–' : `${Math.round(after)} ms`
     return [scenario, measure, `${Math.round(before)} ms`, now, times, changeWords[change]]
   })
-  for (const line of tableLines(['scenario', 'measure', 'A', 'B', 'B to A', ''], rows)) print(line)
-  print()
+  printTable(['scenario', 'measure', 'A', 'B', 'B to A', ''], rows)
   for (const { scenario, before, after } of verdicts) {
-    if (before !== after) print(clean(`${scenario}: ${before} in A, ${after} in B`))
+    if (before !== after) printText(clean(`${scenario}: ${before} in A, ${after} in B`))
   }
-  if (onlyBefore.length > 0) print(clean(`only in A: ${onlyBefore.join(', ')}`))
-  if (onlyAfter.length > 0) print(clean(`only in B: ${onlyAfter.join(', ')}`))
+  if (onlyBefore.length > 0) printText(clean(`only in A: ${onlyBefore.join(', ')}`))
+  if (onlyAfter.length > 0) printText(clean(`only in B: ${onlyAfter.join(', ')}`))
   const count = (wanted: string) => figures.filter(({ change }) => change === wanted).length
   const open = count('unjudged') + count('never')
   const judged = counted(figures.length - open, 'figure')
-  print(`${judged} judged: ${count('worse')} worse, ${count('better')} better in B`)
+  printText(`${judged} judged: ${count('worse')} worse, ${count('better')} better in B`)
   if (open > 0) {
-    print(`${open} not judged: 99th percentiles, or fewer than five times (see chaos suite --runs)`)
+    printText(
+      `${open} not judged: 99th percentiles, or fewer than five times (see chaos suite --runs)`
+    )
   }
-  if (broken.length > 0) print(paint(clean(`no longer passed: ${broken.join(', ')}`), 'red'))
+  if (broken.length > 0) printText(paint(clean(`no longer passed: ${broken.join(', ')}`), 'red'))
 }

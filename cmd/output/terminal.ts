@@ -35,6 +35,11 @@ export function note(line: string): void {
   write(process.stderr, withProgram(line))
 }
 
+/** Like `note`, but wraps in any case. */
+export function noteText(text: string): void {
+  write(process.stderr, withProgram(text), true)
+}
+
 /** One object on stderr, in one line. */
 export function noteJson(value: unknown): void {
   write(process.stderr, withProgram(JSON.stringify(value)), false)

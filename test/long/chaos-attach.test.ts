@@ -67,7 +67,7 @@ describe('a drill on a running cluster', () => {
     const config = readFileSync(join(cluster.directory, 'config.yaml'), 'utf8')
     const words = ['chaos', 'run', file('harsh.yaml'), '--attach', '--accept-outages']
     const drill = ringset.start(...words)
-    const hurt = () => Promise.resolve(running().length === 4 && drill.stderr.includes('pause '))
+    const hurt = () => Promise.resolve(running().length === 4 && drill.stderr.includes('paused '))
     await eventually('two are dead', 30_000, hurt)
     const second = await ringset.run(...words, '--json')
     expect(JSON.parse(second.stderr.split('\n').at(-2)!).error.code).toBe('ALREADY_RUNNING')
@@ -84,7 +84,7 @@ describe('a drill on a running cluster', () => {
   it('can be undone after it was killed', async () => {
     const words = ['chaos', 'run', file('harsh.yaml'), '--attach', '--accept-outages']
     const drill = ringset.start(...words)
-    const hurt = () => Promise.resolve(running().length === 4 && drill.stderr.includes('pause '))
+    const hurt = () => Promise.resolve(running().length === 4 && drill.stderr.includes('paused '))
     await eventually('two are dead', 30_000, hurt)
     drill.signal('SIGKILL')
     await drill.finished
@@ -110,7 +110,7 @@ describe('a drill on a running cluster', () => {
       ...['chaos', 'run', file('mild.yaml'), '--attach', '--accept-outages'],
       ...['--connect', `127.0.0.1:${controlPort}`]
     )
-    expect(report).toMatchObject({ scenario: 'mild', verdict: 'pass', faults: 2 })
+    expect(report).toMatchObject({ scenario: 'mild', verdict: 'pass', faults: 1 })
     const logs = cluster.logs(['s1-a', 'a1'], 20_000)
     expect(logs.match(/"clockOffsetMs":-5000/g)).toHaveLength(2)
     expect(logs.match(/"links":0,"clockOffsetMs":0/g)!.length).toBeGreaterThanOrEqual(2)

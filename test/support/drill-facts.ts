@@ -93,6 +93,7 @@ export function facts(change: Partial<RunFacts> = {}): RunFacts {
     usersBack: [{ fault: 0, transfer: 's1-t1', ms: [80, 300] }],
     gatewaysOf: uid => (uid === 'a' ? 's1-t1' : ''),
     electionMinMs: 250,
+    heartbeatMs: 10_000,
     leaderChanges: [
       { atMs: 900, group: 's1', node: 's1-a', term: 1, untilMs: 6_000 },
       { atMs: 6_150, group: 's1', node: 's1-b', term: 2, untilMs: 12_000 }

@@ -22,6 +22,7 @@ import {
   serveIfSampleInstance,
   setsOn,
   shippedScenarios,
+  suiteScenarios,
   topics,
   undoDrill,
   withDuration
@@ -50,7 +51,15 @@ import {
   printSuite,
   showProgress
 } from '../../output/chaos-output.ts'
-import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
+import {
+  clean,
+  note,
+  noteText,
+  print,
+  printJson,
+  printText,
+  tableLines
+} from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'
 import { PendingJunit } from './chaos-junit.ts'
 import { messageHelp, printJourney } from './print-journey.ts'
@@ -154,7 +163,7 @@ function configureUndo(command: Command): void {
     const left = await undoDrill(data)
     if (json) printJson({ scenario: left?.scenario ?? null, undone: left?.changes ?? [] })
     else if (left === undefined) print('There is nothing to undo.')
-    else print(clean(`Undid changes of ${left.scenario}: ${changesText(left.changes)}`))
+    else printText(clean(`Undid changes of ${left.scenario}: ${changesText(left.changes)}`))
   })
 }
 
@@ -225,7 +234,7 @@ function configureSuite(command: Command): void {
     )
     .option(
       '--minutes <m>',
-      'total time; scenarios are shortened to fit (default: the full length of each scenario)',
+      'total time; the most important scenarios run first, shortened to fit (default: all, at full length)',
       minutes
     )
     .option('--only <names>', 'scenarios to run, separated by commas', names)
@@ -298,7 +307,9 @@ function listScenarios(json: boolean): void {
   }
   print(`Begin with ${firstDrills.join(', ')}.`)
   const apart = scenarios.filter(({ byNameOnly }) => byNameOnly).map(({ name }) => name)
-  print(`Run one: ringset chaos run NAME. Run all except ${apart.join(', ')}: ringset chaos suite`)
+  printText(
+    `Run one: ringset chaos run NAME. Run all except ${apart.join(', ')}: ringset chaos suite`
+  )
 }
 
 async function listForCluster(options: JsonOptions & TargetOptions): Promise<void> {
@@ -331,7 +342,7 @@ async function runScenario(
   const named = withRoundTrip(found, options.roundTrip)
   const scenario = duration === undefined ? named : withDuration(named, duration)
   const attach = attachOptions(options)
-  note(`${scenario.name}, seed ${seed}: ${scenario.proves}`)
+  noteText(`${scenario.name}, seed ${seed}: ${scenario.proves}`)
   const { externalFaults } = scenario
   let kept: string | undefined
   const onKept = (directory: string): void => {
@@ -364,9 +375,9 @@ async function runScenario(
     process.exitCode = verdictCodes[decisiveVerdict(done, options.safetyOnly)]
     if (json) printJson({ ...contractOf(done), kept })
     else printReport(done, options.verbose === true)
-    if (report !== undefined) note(`report: ${report}/report.html`)
+    if (report !== undefined) noteText(`report: ${report}/report.html`)
     if (report !== undefined && done.verdict === 'fail') {
-      note(`to see what happened to a message: ringset chaos follow ${report} MESSAGE`)
+      noteText(`to see what happened to a message: ringset chaos follow ${report} MESSAGE`)
     }
   } finally {
     if (kept !== undefined) {
@@ -396,9 +407,7 @@ function attachOptions(options: RunOptions): AttachOptions | undefined {
 
 async function suite(options: SuiteCommandOptions, junit: PendingJunit): Promise<void> {
   const { minutes: budget, runs, only, report, json, seed = drawnSeed() } = options
-  const scenarios =
-    only?.map(name => findScenario(name)) ??
-    shippedScenarios().filter(({ byNameOnly }) => !byNameOnly)
+  const scenarios = only?.map(name => findScenario(name)) ?? suiteScenarios()
   const twice = scenarios.find(
     ({ name }, i) => scenarios.findIndex(scenario => scenario.name === name) < i
   )
@@ -416,10 +425,10 @@ async function suite(options: SuiteCommandOptions, junit: PendingJunit): Promise
       budgetSeconds: budget === undefined ? undefined : budget * 60,
       reportDirectory: report,
       onScenario: ({ name, proves }, own, i) =>
-        note(`[${i + 1}/${count}] ${name}, seed ${own}: ${proves}`),
+        noteText(`[${i + 1}/${count}] ${name}, seed ${own}: ${proves}`),
       onRun: ({ scenario, verdict, failures }) => {
         junit.keep()
-        note(`  ${scenario}: ${[verdict, ...failures].join(', ')}`)
+        noteText(`  ${scenario}: ${[verdict, ...failures].join(', ')}`)
       },
       onProgress: progress => {
         junit.reached(progress.phase)
@@ -433,7 +442,7 @@ async function suite(options: SuiteCommandOptions, junit: PendingJunit): Promise
   process.exitCode = interrupted ? exitCodes.unreachable : verdictCodes[done.verdict]
   if (json) printJson(done)
   else printSuite(done)
-  if (report !== undefined) note(`report: ${report}/suite.json`)
+  if (report !== undefined) noteText(`report: ${report}/suite.json`)
 }
 
 function drawnSeed(): number {
@@ -451,11 +460,11 @@ async function stoppable<T>(
   const signals = new StopSignals()
   signals.stop.addEventListener('abort', () => {
     eraseLine()
-    note(`stopping: ${rest}; press Ctrl-C again to exit immediately`)
+    noteText(`stopping: ${rest}; press Ctrl-C again to exit immediately`)
   })
   signals.hurry.addEventListener('abort', () => {
     eraseLine()
-    note(leftBehind)
+    noteText(leftBehind)
     process.exit(exitCodes.unreachable)
   })
   try {

@@ -12,7 +12,8 @@ const colours: Partial<Record<Step['kind'], Colour>> = {
 
 /** Prints what happened to a message. Throws USAGE if the recording does not have it. */
 export function printJourney(recording: Recording, message: string, isJson: boolean): void {
-  const [journey] = follow(recording, [message])
+  // The text of a violation may be copied from wrapped output.
+  const [journey] = follow(recording, [message.replaceAll(/\n */g, ' ')])
   if (journey === undefined) {
     throw new RingsetError('USAGE', `the run has no message ${message}: give ${messageHelp}`)
   }

@@ -635,6 +635,7 @@ class ChaosRun {
       usersBack: usersBack(faults, outages, gatewaysOf, endMs),
       gatewaysOf: (uid, atMs) => this.#presenceLog.gatewaysOf(uid, atMs),
       electionMinMs: cluster.config.raft.electionMinMs,
+      heartbeatMs: cluster.config.presence.heartbeatMinMs,
       leaderChanges: this.#watch.leaderChanges,
       homes: this.#homes,
       commitWaits: this.#watch.commitWaits.long,

@@ -12,6 +12,29 @@ export function shippedScenarios(): Scenario[] {
   return files.sort().map(file => loadScenario(join(folder, file)))
 }
 
+/** The most frequent failures in production, and then one drill of each other mechanism. */
+const mostImportant = [
+  'leader-kill',
+  'zone-down',
+  'minority-partition',
+  'transfer-crash',
+  'arbiter-down',
+  'leader-pause',
+  'rolling-restart',
+  'slot-move-with-leader-kill',
+  'disk-full',
+  'wiped-replica',
+  'set-down',
+  'add-set-under-load'
+]
+
+/** The scenarios of a default suite. The most important are first, because its time may run out. */
+export function suiteScenarios(): Scenario[] {
+  const all = shippedScenarios().filter(({ byNameOnly }) => !byNameOnly)
+  const first = mostImportant.map(name => all.find(one => one.name === name)!)
+  return [...new Set([...first, ...all])]
+}
+
 /** @param nameOrFile name of a built-in scenario, or a path. Throws CONFIG_INVALID. */
 export function findScenario(nameOrFile: string, cluster?: ClusterKind): Scenario {
   if (/[/\\.]/.test(nameOrFile)) return loadScenario(nameOrFile, cluster)

@@ -6,7 +6,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { percentiles } from './report/recovery.ts'
 import type { ChaosReport } from './report/report.ts'
 import { rowOf, type SeenTimes, type SuiteRun } from './report/suite-rows.ts'
-import { parseScenario } from './scenario-files.ts'
+import { parseScenario, suiteScenarios } from './scenario-files.ts'
 import { runSuite } from './suite.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'ringset-suite-'))
@@ -91,7 +91,7 @@ describe('a suite', () => {
         const none = percentiles([])
         const messages = { ack: none, delivery: none }
         const seen = { messages, recoveries: [], wrongOnline: [], usersBack: [] }
-        return { verdict: 'pass', checks: [], faults: [], ...seen } as unknown as ChaosReport
+        return { verdict: 'pass', checks: [], injectedFaults: 0, ...seen } as unknown as ChaosReport
       }
     )
     const written = JSON.parse(readFileSync(join(reportDirectory, 'suite.json'), 'utf8'))
@@ -126,6 +126,13 @@ describe('a suite', () => {
     expect(report.rows.map(({ verdict }) => verdict)).toEqual(['pass', 'pass'])
     expect(written).toEqual(report)
     await expect(suite({ stopping: 'a 7' })).rejects.toMatchObject({ code: 'CANCELLED' })
+  })
+
+  it('begins with the most important drills', () => {
+    const names = suiteScenarios().map(({ name }) => name)
+    expect(names.slice(0, 3)).toEqual(['leader-kill', 'zone-down', 'minority-partition'])
+    expect(names).toContain('bit-rot')
+    expect(names).not.toContain('observe')
   })
 
   it('has not passed if the time budget ends before all runs', async () => {

@@ -119,7 +119,6 @@ async function runOne(options: ChaosOptions, several: boolean, drill: Drill): Pr
   const run = { scenario: scenario.name, seed }
   try {
     const report = await drill({ ...options, reportDirectory })
-    const { faults } = report
     const verdict = decisiveVerdict(report, options.isSafetyOnly)
     if (verdict === 'interrupted') throw new RingsetError('CANCELLED', 'the drill was stopped')
     const checks = verdict === 'pass' ? [] : report.checks
@@ -130,7 +129,7 @@ async function runOne(options: ChaosOptions, several: boolean, drill: Drill): Pr
       ...run,
       verdict,
       failures: checks.filter(({ ok }) => ok !== true).map(({ name }) => name),
-      faults: faults.length,
+      faults: report.injectedFaults,
       seconds: seconds(),
       seen: report
     }

@@ -22,6 +22,8 @@ export class MessageLog {
   readonly #pieces: Piece[] = []
   readonly #paths: MessagePath[] = []
   readonly #indexes = new Map<MessagePath, number>()
+  /** Row → the time of its error. Errors are too rare for a column. */
+  readonly #failedMs = new Map<number, number>()
   #count = 0
 
   get count(): number {
@@ -53,6 +55,10 @@ export class MessageLog {
     const { ackedMs, msgid: msgids } = this.#pieceOf(row)
     ackedMs[row % rowsInPiece] = atMs
     msgids[row % rowsInPiece] = msgid
+  }
+
+  failed(row: number, atMs: number): void {
+    this.#failedMs.set(row, atMs)
   }
 
   /** Records that the receiver has the message. Returns whether this is the first time. */
@@ -117,6 +123,7 @@ export class MessageLog {
       number: piece.number[at]!,
       dueMs: piece.dueMs[at]!,
       ackedMs: piece.ackedMs[at]!,
+      failedMs: this.#failedMs.get(row),
       msgid: piece.msgid[at]!,
       deliveredMs: piece.deliveredMs[at]!,
       liveWaitMs: piece.liveWaitMs[at]!,

@@ -27,6 +27,8 @@ export interface MessageSample extends MessagePath {
   readonly dueMs: number
   /** 0: not yet. */
   ackedMs: number
+  /** When the sender got an error instead of the acknowledgement. */
+  readonly failedMs?: number | undefined
   /** Its position in the session, from the acknowledgement. 0: not yet. */
   readonly msgid: number
   deliveredMs: number

@@ -317,7 +317,7 @@ export class Workload {
       () => client.send({ session }, body, { type }),
       ({ msgid, duplicate }) => ({ msgid, duplicate })
     )
-    if (sent === undefined) return
+    if (sent === undefined) return this.#messages.failed(row, performance.now())
     this.#messages.acked(row, performance.now(), sent.msgid)
     this.acked++
     this.#devices.raise(session, sent.msgid)

@@ -71,8 +71,9 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
       time: 'pass',
       lost: 0,
       duplicated: 0,
-      faults: 5
+      faults: 4
     })
+    expect(drill.progress).toMatch(/killed (s1-.), the leader of s1\n.*restarted \1\n/s)
     const details = new Map(
       (verdict.checks as ReportCheck[]).map(check => [check.name, check.detail])
     )

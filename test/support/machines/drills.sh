@@ -51,7 +51,7 @@ faults:
 END
 on_a='env NODE_EXTRA_CA_CERTS=/mnt/operator/public-ca.pem RINGSET_DATA=/var/lib/ringset ringset'
 ssh a.example.com "exec $on_a chaos run /mnt/killed.yaml --attach --accept-outages" 2>killed.txt &
-said 'delay m1' killed.txt
+said 'delayed the links between m1' killed.txt
 kill -KILL $!
 ringset status >broken.txt && exit 1
 healthy

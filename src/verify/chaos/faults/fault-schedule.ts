@@ -20,6 +20,7 @@ import {
   nodeDisturbances
 } from './disturbances.ts'
 import { type FailStop, FaultInjector } from './fault-injector.ts'
+import { type FaultTexts, textOfOperation, textsOfFault } from './fault-texts.ts'
 import { LeasedFaults } from './leased-faults.ts'
 import { OperatorActions, type RollWork } from './operations.ts'
 import { RemoteInjector } from './remote-injector.ts'
@@ -41,6 +42,8 @@ export interface OperationOutcome {
   /** The result as text, or the refusal. */
   readonly text: string
   readonly ok: boolean
+  /** The load has ended before the operation had a result. That is no refusal. */
+  readonly isUnfinished?: boolean
 }
 
 export interface FaultScheduleOptions {
@@ -59,6 +62,8 @@ export interface FaultScheduleOptions {
   /** Each fault waits for the result of this function. Undefined means that it need not wait. */
   readonly beforeFault?: (signal: AbortSignal) => Promise<void> | undefined
 }
+
+const unfinished = { text: 'not finished when the load ended', ok: false, isUnfinished: true }
 
 /** Faults after which no new leader is expected. */
 const keepLeaders: readonly FaultAction[] = [
@@ -222,21 +227,21 @@ export class FaultSchedule {
     const nodes = await this.#chosen(fault, target!, node => injector.free(action, node))
     if (nodes.length === 0) return
     const record = this.#record(fault, nodes, nodes)
-    const what = `${action} ${nodes.join(', ')}`
-    this.#options.onEvent(`${what} (${fault.target})`)
+    const { began, ended } = textsOfFault(action, nodes, this.#ledBy(nodes))
     record.inForceMs = 0
     const done = await injector.do(fault, action, nodes).then(
       inForceMs => {
         record.inForceMs = inForceMs ?? record.atMs
+        this.#options.onEvent(began)
         return undefined
       },
       (error: unknown) => ({ error })
     )
     await this.#hold(fault, record)
     if (this.#abandoned) return
-    this.#options.onEvent(`${what} ended`)
     const undone = injector.undo(nodes).then(() => {
       record.repairedMs = performance.now()
+      if (done === undefined) this.#options.onEvent(ended)
     })
     if (done === undefined) return undone
     await undone.catch(() => {})
@@ -251,7 +256,8 @@ export class FaultSchedule {
     const record = this.#record(fault, nodes, nodes)
     const what = `${fault.do} ${nodes.join(', ')}`
     const disturbances = nodeDisturbances(fault.do, fault, nodes)
-    await this.#disturb(disturbances, { fault, record, what })
+    const texts = textsOfFault(fault.do, nodes, this.#ledBy(nodes))
+    await this.#disturb(disturbances, { fault, record, what }, texts)
   }
 
   /** The other roles of the nodes continue, so only the group counts as affected. */
@@ -262,10 +268,13 @@ export class FaultSchedule {
     const { group } = chosen
     const record = this.#record(fault, this.#nodes(chosen), [], [group])
     if (group !== 'arbiter') record.sets = [group]
-    await this.#disturb(isolation(group, config), { fault, record, what: `isolate ${group}` })
+    const what = `isolate ${group}`
+    const texts = textsOfFault('isolate', [group])
+    await this.#disturb(isolation(group, config), { fault, record, what }, texts)
   }
 
   async #disturbLinks(fault: ScenarioFault, { target, from, to }: Selection): Promise<void> {
+    if (!isLinkAction(fault.do)) return
     const { random } = this.#options
     const { config } = this.#cluster
     const here = drawn((target ?? from)!, config, random)
@@ -284,31 +293,36 @@ export class FaultSchedule {
     const record = this.#record(fault, nodes, known, clients ? [] : this.#ledBy(nodes))
     const end = clients ? 'clients' : there === undefined ? 'all others' : others.join(', ')
     const what = `${fault.do} ${nodes.join(', ')} ${fault.do === 'cutOneWay' ? '→' : '–'} ${end}`
-    await this.#disturb(disturbances, { fault, record, what })
+    const start = nodes.join(', ')
+    const links =
+      fault.do === 'cutOneWay' ? `from ${start} to ${end}` : `between ${start} and ${end}`
+    await this.#disturb(disturbances, { fault, record, what }, textsOfFault(fault.do, [links]))
   }
 
   async #disturb(
     disturbances: Disturbances,
-    { fault, record, what }: { fault: ScenarioFault; record: FaultRecord; what: string }
+    { fault, record, what }: { fault: ScenarioFault; record: FaultRecord; what: string },
+    { began, ended }: FaultTexts
   ): Promise<void> {
     this.#disturbed.add(what)
-    this.#options.onEvent(what)
     record.inForceMs = 0
     record.inForceMs = await this.#leased.do(disturbances)
+    if (record.inForceMs > 0) this.#options.onEvent(began)
     await this.#hold(fault, record)
     this.#disturbed.delete(what)
     if (this.#abandoned) return
-    this.#options.onEvent(`${what} ended`)
     await this.#leased.undo(disturbances)
     record.repairedMs = performance.now()
+    if (record.inForceMs > 0) this.#options.onEvent(ended)
   }
 
   async #operate(fault: ScenarioFault, { target }: Selection): Promise<void> {
+    if (!isOperation(fault.do)) return
     const nodes = target === undefined ? [] : await this.#chosen(fault, target)
     if (target !== undefined && nodes.length === 0) return
     const record = this.#record(fault, nodes, nodes)
     const ledGroups = this.#ledBy(nodes)
-    const what = [fault.do, ...nodes].join(' ')
+    const what = textOfOperation(fault.do, nodes)
     this.#options.onEvent(what)
     const order = { fault, nodes, ledGroups }
     let text: string | undefined
@@ -322,14 +336,15 @@ export class FaultSchedule {
     }
     record.undoneMs = performance.now()
     record.repairedMs = record.undoneMs
-    if (this.#abandoned || text === undefined) return
-    this.outcomes.push({ action: fault.do, text, ok })
-    this.#options.onEvent(`${what}: ${text}`)
+    if (this.#abandoned) return
+    const outcome = { action: fault.do, ...(text === undefined ? unfinished : { text, ok }) }
+    this.outcomes.push(outcome)
+    this.#options.onEvent(outcome.ok ? outcome.text : `${what}: ${outcome.text}`)
     if (fault.do !== 'drain' && fault.do !== 'drainZone') return
     if (fault.do === 'drainZone') record.inForceMs = record.undoneMs
     await this.#hold(fault, record)
     const returned = ok ? await this.#operations.returnedWork(order) : undefined
-    if (returned !== undefined) this.outcomes.push({ action: fault.do, text: returned, ok: false })
+    if (returned !== undefined) Object.assign(outcome, { text: returned, ok: false })
     await this.#operations.undo(order)
     record.repairedMs = performance.now()
   }

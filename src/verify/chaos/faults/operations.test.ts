@@ -93,14 +93,12 @@ describe('slots that a drill moves', () => {
     expect(orders).not.toContain('old')
   })
 
-  it('are all accounted for if the load ends during the moves', async () => {
+  it('are no success if the load ends during the moves', async () => {
     const { actions, stop, orders } = setUp(['s1', 's2'], [], () => {
       if (orders.length === 3) stop.abort()
     })
     const order = { fault: { ...fault!, atOnce: 1 }, nodes: [], ledGroups: [] }
-    expect(await actions.do(order)).toMatch(
-      /^2 of 5 slots moved in [\d.]+ s, 0 aborted, 3 not finished at the end of the load$/
-    )
+    expect(await actions.do(order)).toBeUndefined()
   })
 
   it('stay if there is no other set or the load has ended', async () => {

@@ -68,7 +68,7 @@ export class OperatorActions {
   }
 
   /**
-   * Resolves with the result as text; undefined: nothing was done because the load ended. Throws
+   * Resolves with the result as text; undefined: the load ended before the operation did. Throws
    * the refusal of the cluster, and DRILL_UNABLE if there was nothing to do.
    */
   async do({ fault, nodes, ledGroups }: OperationOrder): Promise<string | undefined> {
@@ -156,9 +156,8 @@ export class OperatorActions {
     const operator = new SlotOperator(this.#cluster.control, undefined, this.#over)
     const how = { atOnce, perSecond, signal: this.#signal }
     const { moved, aborted, seconds } = await operator.carry(plan, how)
-    const open = plan.length - moved - aborted.length
-    const rest = open > 0 ? `, ${open} not finished at the end of the load` : ''
-    const text = `${moved} of ${plan.length} slots moved in ${seconds} s, ${aborted.length} aborted${rest}`
+    if (moved + aborted.length < plan.length) return undefined
+    const text = `${moved} of ${plan.length} slots moved in ${seconds} s, ${aborted.length} aborted`
     // Moves may be aborted when leaders die, but a drill in which no slot moves proves nothing.
     if (moved === 0 && this.#signal.aborted) return undefined
     if (moved === 0) throw new RingsetError('CANCELLED', text)

@@ -15,8 +15,9 @@ const taken = (second: number, sealedMs: number): string => {
 
 describe('how long slots were sealed', () => {
   it('is read only from its own log line', () => {
-    expect(sealedIn(taken(10, 41.5), 10_000)).toBe(41.5)
-    expect(sealedIn(taken(9, 41.5), 10_000)).toBeUndefined()
+    expect(sealedIn(taken(10, 41.5), 10_000)).toEqual([41.5])
+    expect(sealedIn(taken(10, 7).replace('}', ',"count":3}'), 10_000)).toEqual([7, 7, 7])
+    expect(sealedIn(taken(9, 41.5), 10_000)).toEqual([])
     const others = [
       '',
       '{"event":"slot_step"}',
@@ -24,7 +25,7 @@ describe('how long slots were sealed', () => {
       taken(10, 1).slice(0, -1)
     ]
     for (const line of [...others, taken(10, 1).replace('1}', '"1"}')]) {
-      expect(sealedIn(line, 10_000)).toBeUndefined()
+      expect(sealedIn(line, 10_000)).toEqual([])
     }
   })
 

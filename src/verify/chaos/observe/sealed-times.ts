@@ -31,8 +31,7 @@ export function sealedTimes({ cluster, nodes, sinceMs }: LogsOfRun): number[] {
   return nodes.flatMap(({ id }) => {
     const found: number[] = []
     for (const line of linesOf(folder.nodeLogFile(id))) {
-      const sealedMs = sealedIn(line, sinceMs)
-      if (sealedMs !== undefined) found.push(sealedMs)
+      found.push(...sealedIn(line, sinceMs))
     }
     return found
   })
@@ -67,10 +66,11 @@ export function takings({ cluster, nodes, sinceMs }: LogsOfRun): Taking[] {
     .map(({ node, set, slot, epoch }) => ({ node, set, slot, epoch }))
 }
 
-/** Undefined for all other lines. */
-export function sealedIn(line: string, sinceMs: number): number | undefined {
-  const sealedMs = fieldsOf(line, 'slot_taken', sinceMs)?.sealedMs
-  return typeof sealedMs === 'number' ? sealedMs : undefined
+/** One time for each slot of the batch that a line reports. Empty for all other lines. */
+export function sealedIn(line: string, sinceMs: number): number[] {
+  const fields = fieldsOf(line, 'slot_taken', sinceMs)
+  if (typeof fields?.sealedMs !== 'number') return []
+  return Array<number>(Number(fields.count ?? 1)).fill(fields.sealedMs)
 }
 
 /** The fields of a log line with this event; undefined for all other lines. */

@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { counted, parseJson, RingsetError, silentLog } from '@ringset/core/base'
+import { counted, grouped, parseJson, RingsetError, silentLog } from '@ringset/core/base'
 import { pause, waitUntil } from '@ringset/core/base/wait.ts'
 import { compileTable } from '@ringset/core/protocol/table'
 import { GreyOperator } from '@ringset/operations/operators'
@@ -47,6 +47,13 @@ const plan = [
   ['freeze', 7_000]
 ] as const
 const endMs = 20_000
+
+/** The total is the sum of the outcomes, so each retry counts as a request. */
+function outcomesText(outcomes: ReadonlyMap<string, number>): string {
+  const total = [...outcomes.values()].reduce((sum, count) => sum + count, 0)
+  const parts = [...outcomes].map(([code, count]) => `${grouped(count)} ${code}`)
+  return `${counted(total, 'request')}, including retries: ${parts.join(', ')}`
+}
 
 /** Instances of handlers in a drill, and requests to them: see docs/operate/your-program.md. */
 export class HandlerDrill {
@@ -105,8 +112,8 @@ export class HandlerDrill {
    * runs of the handlers.
    */
   async checks(): Promise<ReportCheck[]> {
-    const { kill, freeze, requests } = this.#counts
-    const outcomes = [...this.#outcomes].map(([code, count]) => `${count} ${code}`).join(', ')
+    const { kill, freeze } = this.#counts
+    const outcomes = outcomesText(this.#outcomes)
     // A user may be paused for a minute after the loss of two instances.
     const last = await Promise.all(this.#clients.map((one, i) => this.#request(one, `k-last${i}`)))
     const unserved = last.filter(code => code !== 'ok' && code !== 'RATE_LIMITED')
@@ -120,7 +127,7 @@ export class HandlerDrill {
       {
         name: 'program-handlers',
         ok: wrong.length + late.length === 0,
-        detail: `${counted(requests, 'request')} with their retries: ${outcomes}; ${faults}`,
+        detail: `${outcomes}; ${faults}`,
         examples: [...wrong, ...late].slice(0, examplesMax),
         timeLimit: wrong.length === 0 && late.length > 0
       }
@@ -186,12 +193,14 @@ export class HandlerDrill {
       const { process } = this.#instances[index]!
       if (signal.aborted || process.exit !== undefined) return
       this.#counts[fault]++
-      onEvent(`${fault} instance drill-${index + 1} for ${forMs / 1_000} s`)
       if (fault === 'kill') await process.crash()
       else process.freeze(true)
+      const instance = `the handler instance drill-${index + 1}`
+      onEvent(`${fault === 'kill' ? 'killed' : 'paused'} ${instance}`)
       await pause(forMs, signal)
       if (fault === 'kill') this.#spawn(index)
       else process.freeze(false)
+      onEvent(`${fault === 'kill' ? 'restarted' : 'resumed'} ${instance}`)
     }
   }
 

@@ -166,7 +166,7 @@ export class Program {
         this.#process!.blockOutput()
         await pause(blockedMs, signal)
         this.#kills++
-        this.#options.onEvent('kill the program')
+        this.#options.onEvent('killed the program')
         await this.#restart()
       } else {
         // A start during a fault may fail. Like a supervisor, the drill tries again.

@@ -1,7 +1,7 @@
 import type { MessageSample } from '../../traffic/message-sample.ts'
 import type { LeaderChange } from '../observe/cluster-watch.ts'
 import { type FollowingChange, followedAt, noticedAt } from '../observe/followings.ts'
-import type { FaultAction } from '../scenario.ts'
+import { type FaultAction, isOperation } from '../scenario.ts'
 import { SetTraffic } from './set-traffic.ts'
 
 /** A fault that was injected. */
@@ -23,6 +23,10 @@ export interface FaultRecord {
   /** When its removal was complete: killed nodes run again, links work again. 0: not yet. */
   repairedMs: number
 }
+
+/** Whether a record counts as a fault: it took effect, and is no operation of an administrator. */
+export const isInjected = ({ action, inForceMs }: FaultRecord): boolean =>
+  inForceMs > 0 && !isOperation(action)
 
 /**
  * How a set recovered after a fault, whatever other faults came meanwhile. Milliseconds since the

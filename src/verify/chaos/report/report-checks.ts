@@ -17,7 +17,7 @@ import { isSaturated, type ProcessorUse } from '../observe/processor-use.ts'
 import type { UsersBack } from '../observe/users-back.ts'
 import { isOperation, type Scenario } from '../scenario.ts'
 import { duration } from './page/report-html.ts'
-import { type FaultRecord, percentiles } from './recovery.ts'
+import { type FaultRecord, isInjected, percentiles } from './recovery.ts'
 
 /** The observations of a drill, from which the report is made. Times by `performance.now`. */
 export interface RunFacts {
@@ -68,6 +68,8 @@ export interface RunFacts {
   readonly gatewaysOf: (uid: string, atMs: number) => string
   /** The setting `raft.electionMinMs` of the cluster. */
   readonly electionMinMs: number
+  /** The setting `presence.heartbeatMinMs` of the cluster. */
+  readonly heartbeatMs: number
   /** Set → the nodes in its home site. */
   readonly homes?: ReadonlyMap<string, readonly string[]>
   readonly leaderChanges: readonly LeaderChange[]
@@ -305,7 +307,7 @@ function happened({ faults, scenario }: RunFacts): ReportCheck {
   return {
     name: 'faults',
     ok: none ? false : idle.length === 0 || 'unknown',
-    detail: `${counted(inForce.length, 'fault')} injected`,
+    detail: `${counted(faults.filter(isInjected).length, 'fault')} injected`,
     examples: idle.slice(0, examplesMax).map(({ fault, line }) => {
       return `faults[${line}], ${[fault.do, fault.target ?? fault.from].join(' ').trim()}: never in force`
     })
@@ -361,18 +363,20 @@ function expectsOperations({ outcomes, scenario }: RunFacts): boolean {
   return faults.some(fault => isOperation(fault.do))
 }
 
+/** Operations that are mostly unfinished have not tested what the scenario claims. */
 function operated({ outcomes, scenario }: RunFacts): ReportCheck {
-  const refused = outcomes.filter(({ ok }) => !ok)
-  const done = outcomes.length - refused.length
-  const { operations: least = 0, refusals = outcomes.length - 1 } = scenario.expect
+  const finished = outcomes.filter(({ isUnfinished }) => !isUnfinished)
+  const refused = finished.filter(({ ok }) => !ok)
+  const done = finished.length - refused.length
+  const open = outcomes.length - finished.length
+  const { operations: least = 0, refusals = Math.max(finished.length - 1, 0) } = scenario.expect
+  const isDecided = finished.length >= Math.max(open, 1)
+  const rest = open > 0 ? `, ${open} had not finished when the load ended` : ''
   const wanted = least > 0 ? `; required: ${least}` : ''
   return {
     name: 'operations',
-    ok:
-      outcomes.length === 0 && least === 0
-        ? 'unknown'
-        : done >= least && (outcomes.length === 0 || refused.length <= refusals),
-    detail: `${done} of ${outcomes.length} operations succeeded${wanted}`,
+    ok: done >= least && refused.length <= refusals && (isDecided || 'unknown'),
+    detail: `${done} of ${outcomes.length} operations succeeded${rest}${wanted}`,
     examples: refused.slice(0, examplesMax).map(({ action, text }) => `${action}: ${text}`)
   }
 }

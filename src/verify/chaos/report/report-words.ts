@@ -32,6 +32,7 @@ const others: Readonly<Record<string, string>> = {
   settled: 'devices or replicas were unreachable or not up to date at the end',
   serving: 'messages were not accepted at the end',
   delivery: 'connected devices received messages late',
+  'longest-wait': 'a user waited much longer than the faults lasted',
   service: 'functions of the messenger did not work',
   features: 'groups, edits, sign-ins or files did not work',
   program: 'your program failed',
@@ -54,12 +55,21 @@ export function faultText({ action, nodes, sets }: ChaosReport['faults'][number]
   return nodes.length === 0 ? action : `${action} ${nodes.join(', ')}`
 }
 
+/** What the drill has really done, such as `3 faults and 2 of 9 operations`. */
+function disturbanceText({ injectedFaults, operations }: ChaosReport): string {
+  const faults = counted(injectedFaults, 'fault')
+  if (operations.length === 0) return faults
+  const done = operations.filter(({ ok }) => ok).length
+  const share = `${done < operations.length ? `${done} of ` : ''}${counted(operations.length, 'operation')}`
+  return injectedFaults === 0 ? share : `${faults} and ${share}`
+}
+
 /** The result in one sentence. */
 export function headline(report: ChaosReport): string {
-  const { verdict, safety, time, checks, messages, faults, conditions } = report
+  const { verdict, safety, time, checks, messages, conditions } = report
   const failed = byImportance(checks.filter(check => isFailure(check, report)))
   const effect = consequences(failed.slice(0, 1))[0] ?? `the check ${failed[0]?.name} failed`
-  const under = `Under ${counted(faults.length, 'fault')}`
+  const under = `Under ${disturbanceText(report)}`
   if (safety === 'fail') return `${under}, ${effect}.`
   if (verdict === 'interrupted') return 'The drill was interrupted before it had a verdict.'
   if (checks.some(({ name }) => name === 'baseline')) {
@@ -80,8 +90,11 @@ export function headline(report: ChaosReport): string {
   return `${under}, ${safe}, ${ends[time]}.`
 }
 
-/** What happened to users, the result of the checks, and what may explain it. */
-export function verdictText(report: ChaosReport): string {
+/**
+ * What happened to users, the result of the checks, and what may explain it.
+ * @param isBrief only names the checks, for a reader who has just seen their findings.
+ */
+export function verdictText(report: ChaosReport, isBrief = false): string {
   const { verdict, checks, messages, faults } = report
   const { acked, reversed } = messages
   const order = reversed === 0 ? '' : ` ${grouped(reversed)} of them overtook an earlier one.`
@@ -90,7 +103,7 @@ export function verdictText(report: ChaosReport): string {
     ? `${all} were received or read back, without a duplicate or a wrong order.`
     : `${all} arrived once, in the same order on all devices.${order}`
   if (verdict === 'pass') {
-    const under = faults.length === 0 ? '' : ` under ${counted(faults.length, 'fault')}`
+    const under = faults.length === 0 ? '' : ` under ${disturbanceText(report)}`
     return `All ${counted(checks.length, 'check')} passed${under}. ${intact}`
   }
   if (verdict === 'interrupted') {
@@ -107,12 +120,13 @@ export function verdictText(report: ChaosReport): string {
   const undecided = open.length === 0 ? '' : ` Undecided: ${open.join(', ')}.`
   const safe = report.safety === 'pass' ? ` ${intact}` : ''
   if (verdict === 'inconclusive' && slow.length > 0) {
-    return `${machineText(report)} Too slow: ${findings(slow)}${undecided}${safe}`
+    return `${machineText(report)} Too slow: ${findings(slow, isBrief)}${undecided}${safe}`
   }
   if (failed.length > 0) {
     const effects = consequences(byImportance(failed))
-    const first = effects.length === 0 ? '' : `${effects.join('; ')}. First findings: `
-    return `${failed.length} of ${counted(checks.length, 'check')} failed${harmText(report)}: ${first}${findings(failed)}`
+    const first =
+      effects.length === 0 ? '' : `${effects.join('; ')}. ${isBrief ? 'See' : 'First findings:'} `
+    return `${failed.length} of ${counted(checks.length, 'check')} failed${harmText(report)}: ${first}${findings(failed, isBrief)}`
   }
   return `No check failed, but ${open.length} of ${counted(checks.length, 'check')} could not be decided: ${open.join(', ')}.${safe}`
 }
@@ -129,13 +143,13 @@ function byImportance(failed: readonly ReportCheck[]): ReportCheck[] {
 }
 
 /** The first example of each check: it names the function, user, session or message. */
-function findings(failed: readonly ReportCheck[]): string {
+function findings(failed: readonly ReportCheck[], isBrief: boolean): string {
   const ordered = byImportance(failed)
-  const texts = ordered.slice(0, findingsMax).map(({ name, detail, examples }) => {
+  const texts = ordered.slice(0, isBrief ? 0 : findingsMax).map(({ name, detail, examples }) => {
     // The detail of `processes` has the first death, and its examples have the later ones.
     return `${name} (${name === 'processes' ? detail : (examples[0] ?? detail)})`
   })
-  const others = ordered.slice(findingsMax).map(({ name }) => name)
+  const others = ordered.slice(texts.length).map(({ name }) => name)
   return `${[...texts, ...others].join(', ')}.`
 }
 

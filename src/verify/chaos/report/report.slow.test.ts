@@ -259,6 +259,7 @@ describe('a report', () => {
     const ack = { user: 'a', for: 'acknowledgement', peer: 'b', ms: 205, from: 5, fault: 0 }
     expect(longestWait).toEqual({
       ...ack,
+      limitMs: 16_000,
       died: null,
       usualMs: null,
       ended: true,

@@ -13,9 +13,10 @@ import { readChecks, sendingOrder, userChecks, usualWaits } from './checks/user-
 import { untilEarlyEnd, type Verdicts, verdictsOf } from './checks/verdicts.ts'
 import { featureChecks, type ImpactRow, impactRows } from './impact.ts'
 import { liveDeliveries } from './live-deliveries.ts'
-import { type LongestWait, longestWait } from './longest-wait.ts'
+import { type LongestWait, longestWait, waitCheck } from './longest-wait.ts'
 import {
   type FaultRecord,
+  isInjected,
   type Percentiles,
   percentiles,
   type Recovery,
@@ -37,7 +38,7 @@ import { homeChecks, type PathRow, pathRows } from './sites.ts'
 import { type Stall, stalls } from './stalls.ts'
 
 /** Changes with the fields of the report. */
-export const reportFormat = 10
+export const reportFormat = 11
 
 /** Times of two runs are comparable only if these are equal. */
 interface RunConditions {
@@ -95,6 +96,9 @@ export interface ChaosReport extends Verdicts {
   readonly notTested: readonly string[]
   /** Null if no message was due. */
   readonly longestWait: LongestWait | null
+  /** The number of `faults` that took effect, without the operations. */
+  readonly injectedFaults: number
+  /** All attempted faults and operations. */
   readonly faults: readonly {
     readonly action: string
     readonly target: string
@@ -148,7 +152,8 @@ export function buildReport(facts: RunFacts): ChaosReport {
   const live = liveDeliveries(faults, found, samples)
   const usual = usualWaits(facts)
   const sending = sendingOrder(samples)
-  const checks = allChecks(facts, { found, live, usual, sending })
+  const wait = longestWait(facts, usual)
+  const checks = allChecks(facts, { found, live, usual, sending, wait })
   const isLossShown = checks.some(({ name, ok }) => name === 'loss' && ok === false)
   const acked = samples.filter(({ ackedMs }) => ackedMs > 0)
   const delivered = samples.filter(({ deliveredMs }) => deliveredMs > 0)
@@ -160,12 +165,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
     seed,
     ...verdictsOf(checks, facts),
     conditions: conditionsOf(facts, checks),
-    program: {
-      ringset: version,
-      node: process.version,
-      startedAt: new Date(performance.timeOrigin + startMs).toISOString(),
-      historyStartMs: performance.timeOrigin + (facts.historyStartMs ?? startMs)
-    },
+    program: programOf(facts),
     checks,
     messages: {
       sent: samples.length,
@@ -185,7 +185,8 @@ export function buildReport(facts: RunFacts): ChaosReport {
     roundTripMs: scenario.roundTripMs ?? null,
     impact: impactRows(facts),
     notTested: facts.features?.omitted ?? [],
-    longestWait: longestWait(facts, usual) ?? null,
+    longestWait: wait ?? null,
+    injectedFaults: faults.filter(isInjected).length,
     faults: faults.map(({ action, target, nodes, sets, atMs, inForceMs, repairedMs }) => {
       const times = { from: second(atMs), to: second(repairedMs || endMs) }
       return { action, target, nodes, sets, ...times, inForce: inForceMs > 0 }
@@ -213,14 +214,27 @@ export function buildReport(facts: RunFacts): ChaosReport {
   }
 }
 
+function programOf({ startMs, historyStartMs = startMs }: RunFacts): ChaosReport['program'] {
+  return {
+    ringset: version,
+    node: process.version,
+    startedAt: new Date(performance.timeOrigin + startMs).toISOString(),
+    historyStartMs: performance.timeOrigin + historyStartMs
+  }
+}
+
 interface Findings {
+  readonly wait: LongestWait | undefined
   readonly found: readonly Recovery[]
   readonly live: ReturnType<typeof liveDeliveries>
   readonly usual: ReturnType<typeof usualWaits>
   readonly sending: ReturnType<typeof sendingOrder>
 }
 
-function allChecks(facts: RunFacts, { found, live, usual, sending }: Findings): ReportCheck[] {
+function allChecks(
+  facts: RunFacts,
+  { found, live, usual, sending, wait }: Findings
+): ReportCheck[] {
   const all = [
     ...judgeChecks(facts.judgement),
     ...ownChecks(facts, live, new Set(usual.slowMs.keys())),
@@ -230,6 +244,7 @@ function allChecks(facts: RunFacts, { found, live, usual, sending }: Findings): 
     ...resourceChecks(facts),
     ...homeChecks(facts),
     ...timeLimits(facts, found),
+    ...(wait ? [waitCheck(wait)] : []),
     ...(facts.programChecks ?? [])
   ]
   const decided = facts.hasReachedRetention ? all.map(afterExpiry) : all

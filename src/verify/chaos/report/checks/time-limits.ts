@@ -60,7 +60,7 @@ function sealed({ sealedMs }: RunFacts, mostMs: number): ReportCheck {
   return {
     name: 'sealed',
     ok: count === 0 ? 'unknown' : p99Ms <= mostMs,
-    detail: `${count} batches of slots were sealed for ${times}; limit: p99 ${mostMs} ms`,
+    detail: `${count} slots were sealed for ${times}; limit: p99 ${mostMs} ms`,
     examples: []
   }
 }
@@ -77,9 +77,11 @@ function acknowledged(
     const ms = Math.max(0, tookMs - withoutSendersMs(facts, fault) - idleMs(facts, fault, set))
     return { fault, tookMs, ms }
   })
-  const isReduced = found.some(({ fault }) => withoutSendersMs(facts, fault) > 0)
-  const scope = isReduced ? ', without the time in which most users had no gateway' : ''
   const { [`${at}Ms` as const]: ms, count } = percentiles(times.map(({ ms }) => ms))
+  // The detail has the figure of the recovery table. What does not count is added to the limit.
+  const shownMs = Math.round(percentiles(times.map(({ tookMs }) => tookMs))[`${at}Ms`])
+  const excusedMs = shownMs - Math.round(ms)
+  const excuse = excusedMs > 0 ? `, plus ${excusedMs} ms without a sender` : ''
   // Without new messages, there is nothing to acknowledge.
   const never = found.filter(({ fault, set, firstAckMs }) => {
     const { atMs, inForceMs } = faults[fault]!
@@ -92,7 +94,7 @@ function acknowledged(
     ...(machine && { machine }),
     name: at === 'p99' ? 'first-ack' : 'first-ack-median',
     ok: never.length > 0 ? false : count === 0 ? 'unknown' : ms <= mostMs,
-    detail: `${at} ${Math.round(ms)} ms over ${counted(count, 'recovery', 'recoveries')}${scope}; limit: ${mostMs} ms${text}`,
+    detail: `${at} ${shownMs} ms over ${counted(count, 'recovery', 'recoveries')}; limit: ${mostMs} ms${excuse}${text}`,
     examples: never.slice(0, examplesMax).map(({ fault, set }) => {
       return `${set}: no acknowledgement after ${faults[fault]!.action} ${faults[fault]!.nodes.join(', ')}`
     })

@@ -35,20 +35,20 @@ describe('the page of a report', () => {
   it('begins with the verdict in words and the longest wait', () => {
     const passed = buildReport(facts())
     expect(verdictText(passed)).toBe(
-      'All 20 checks passed under 1 fault. All 1,100 acknowledged messages arrived once, in the same order on all devices.'
+      'All 21 checks passed under 1 fault. All 1,100 acknowledged messages arrived once, in the same order on all devices.'
     )
     expect(longestWaitText(passed)).toBe(
       'Longest wait: a waited 205\u00a0ms for the acknowledgement of a message to b, starting at 5.0 s (fault 1: kill s1-a, 5.0 to 6.0 s). None of the 2 users of the load waited more than a second.'
     )
     const lossy = buildReport(facts({ judgement: oneAcknowledged().judge(), missing: ['x'] }))
     expect(verdictText(lossy)).toMatch(
-      /^2 of 15 checks failed \(1 delivery lost\): acknowledged messages did not arrive; devices .*\. First findings: loss \(.*p2p\/a\/b.*\), settled \(x\)\.$/
+      /^2 of 16 checks failed \(1 delivery lost\): acknowledged messages did not arrive; devices .*\. First findings: loss \(.*p2p\/a\/b.*\), settled \(x\)\.$/
     )
     expect(adviceText(lossy)).toMatch(/^Do not deploy/)
     expect(adviceText(passed)).toMatch(/^A pass covers only the faults/)
     const alone = buildReport(facts({ faults: [{ ...kill, sets: ['s1', 's2'] }] }))
     expect(verdictText(alone)).toBe(
-      'No check failed, but 1 of 20 checks could not be decided: untouched. All 1,100 acknowledged messages arrived once, in the same order on all devices.'
+      'No check failed, but 1 of 21 checks could not be decided: untouched. All 1,100 acknowledged messages arrived once, in the same order on all devices.'
     )
     const saturated = { ...alone, conditions: { ...alone.conditions, saturated: true } }
     expect(adviceText(saturated)).toMatch(/^The undecided checks/)

@@ -164,7 +164,11 @@ function faultTable({ faults, recoveries }: ChaosReport): Markup {
 
 function operationTable({ operations }: ChaosReport): Markup | string {
   if (operations.length === 0) return ''
-  const rows = operations.map(({ action, text, ok }) => [ok ? 'done' : 'refused', action, text])
+  const rows = operations.map(({ action, text, ok, isUnfinished }) => [
+    ok ? 'done' : isUnfinished ? 'unfinished' : 'refused',
+    action,
+    text
+  ])
   return html`<h2>Operations</h2>${table(['result', 'operation', 'details'], rows)}`
 }
 

@@ -1,0 +1,73 @@
+import { afterEach, expect, it, vi } from 'vitest'
+import { contractOf, printReport, printSuite } from '../../cmd/output/chaos-output.ts'
+import { buildReport } from '../../src/verify/chaos/report/report.ts'
+import { rowOf } from '../../src/verify/chaos/report/suite-rows.ts'
+import { facts, kill, traffic } from '../support/drill-facts.ts'
+
+afterEach(() => vi.unstubAllEnvs())
+
+function outputOf(work: () => void, columns = 1_000): string {
+  vi.stubEnv('COLUMNS', `${columns}`)
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  try {
+    work()
+    return write.mock.calls.map(([text]) => `${text}`.replaceAll('\u00a0', ' ')).join('')
+  } finally {
+    write.mockRestore()
+  }
+}
+
+const textOf = (change: Parameters<typeof facts>[0]): string =>
+  outputOf(() => printReport(buildReport(facts(change)), true))
+
+/** One kill, one that had no effect, and nine slot moves of which `done` have finished. */
+function withMoves(done: number) {
+  const action = 'moveSlots' as const
+  const outcomes = Array.from({ length: 9 }, (_, i) => {
+    return { action, text: '', ok: i < done, isUnfinished: i >= done }
+  })
+  const moves = outcomes.map(() => ({ ...kill, action, nodes: [], sets: [], ledGroups: [] }))
+  return { outcomes, faults: [kill, { ...kill, inForceMs: 0 }, ...moves] }
+}
+
+it('counts only the faults and the operations that took place', () => {
+  expect(textOf(withMoves(8))).toMatch(/ 1 fault injected.*under 1 fault and 8 of 9 operations/s)
+  expect(contractOf(buildReport(facts(withMoves(8))))).toMatchObject({ faults: 1 })
+  expect(textOf(withMoves(2))).toMatch(/^unknown +operations: 2 of 9 .*^inconclusive/ms)
+})
+
+it('judges the longest wait by the length of the faults', () => {
+  const samples = traffic(6_000, 6_200, 12_000)
+  const late = samples.find(({ dueMs }) => dueMs === kill.atMs)!
+  late.deliveredMs = late.ackedMs + 23_000
+  expect(textOf({ samples })).toMatch(/^FAILED +longest-wait: b waited 23.*time: fail/ms)
+  const faults = [kill, { ...kill, atMs: 6_500, repairedMs: 15_000 }]
+  expect(textOf({ samples, faults })).toMatch(/time: pass \(longest wait 23 s, limit 24 s\)/)
+})
+
+it('ends the wait of a sender at the error', () => {
+  const samples = traffic(6_000, 6_200, 12_000)
+  samples[0] = { ...samples[0]!, ackedMs: 0, failedMs: samples[0]!.dueMs + 300 }
+  expect(textOf({ samples })).toContain('a waited 300 ms for')
+})
+
+it('has the same recovery time in the check and in the table', () => {
+  const samples = traffic(6_000, 7_000, 12_000).filter(({ dueMs }) => dueMs % 260 === 0)
+  const text = textOf({ samples, rate: 4 })
+  expect(text).toMatch(/first-ack.* p99 1005 ms .*limit: 500 ms, plus 240 ms/)
+  expect(text).toMatch(/^kill .* 1005 /m)
+})
+
+it.each([50, 80])('fits a drill and a suite into %i columns', columns => {
+  const missing = ['a device is behind, '.repeat(30), 'x'.repeat(300)]
+  const seen = buildReport(facts({ missing, samples: traffic(6_000, 9_000, 12_000) }))
+  const run = { scenario: 'slot-move-with-leader-kill', seed: 1, faults: 1, seconds: 9, seen }
+  const rows = [rowOf([{ ...run, verdict: 'inconclusive', failures: ['settled'] }])]
+  const suite = { rows, runs: 2, notRun: ['zone-down'], stopped: false, seconds: 9 }
+  const text = outputOf(() => {
+    printReport(seen, true)
+    printSuite({ format: 1, verdict: 'inconclusive', ...suite })
+  }, columns)
+  expect(text.split('\n').filter(line => line.length > columns)).toEqual([])
+  expect(text).toContain('80/300')
+})
