@@ -375,21 +375,21 @@ describe('top', () => {
 })
 
 describe('doctor', () => {
-  it('prints all findings with their remedies, and a summary', () => {
-    const lines = findingLines([
-      ok('a', 'fine'),
-      warn('b', 'hm', 'do this'),
-      fail('c', 'no', 'or that')
-    ])
-    expect(lines).toEqual([
-      '      check  finding',
-      'ok    a      fine',
-      'warn  b      hm',
-      '      → do this',
-      'fail  c      no',
+  const findings = [ok('a', 'fine'), warn('b', 'hm', 'do this'), fail('c', 'no', 'or that')]
+
+  it('prints the checks that passed only on request', () => {
+    expect(findingLines(findings.slice(0, 1))).toHaveLength(1)
+    expect(findingLines(findings, true)).toContain('ok    a  fine')
+  })
+
+  it('prints the problems with their remedies, and one line for the rest', () => {
+    expect(findingLines(findings)).toEqual([
+      'fail  c  no',
       '      → or that',
+      'warn  b  hm',
+      '      → do this',
       '',
-      '1 ok, 1 warning, 1 failed'
+      '1 ok, 1 warning, 1 failed; --verbose lists all checks'
     ])
   })
 })

@@ -94,7 +94,7 @@ mqtt pub cleo -t users/bob/messages -m 'through nginx'
 mqtt sub bob -i lamp -c -t 'inbox/#' -v -C 1 -W 20
 ssh a.example.com ringset doctor --json >doctor.json || true
 node -p "'failed: ' + require('./doctor.json').findings.filter(f => f.level === 'fail').map(f => f.check)"
-(ringset doctor || true) | grep files
+(ringset doctor --verbose || true) | grep files
 head -c 20000000 /dev/urandom >large
 ringset send --as ann --to ann --file large
 ringset message download 1 --as ann --with ann -o saved

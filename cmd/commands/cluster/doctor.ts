@@ -10,12 +10,14 @@ import { wrapLines } from '../../output/wrap.ts'
 interface DoctorCommandOptions extends ClusterOptions {
   readonly config?: string
   readonly secrets?: string
+  readonly verbose?: true
 }
 
 const colours: Readonly<Record<Level, Colour>> = { ok: 'green', warn: 'yellow', fail: 'red' }
 
 export function configureDoctor(command: Command): void {
   command.option('-c, --config <file>', 'configuration file (default: the one in the data folder)')
+  command.option('--verbose', 'also print the checks that passed')
   withCluster(
     withSecrets(command),
     'ringset doctor',
@@ -30,7 +32,8 @@ async function doctor({
   config,
   connect,
   credential,
-  secrets
+  secrets,
+  verbose
 }: DoctorCommandOptions): Promise<void> {
   const findings = await diagnose({
     dataDirectory: data,
@@ -42,19 +45,22 @@ async function doctor({
   const failed = findings.some(({ level }) => level === 'fail')
   if (failed) process.exitCode = exitCodes.refused
   if (json) printJson({ ok: !failed, findings })
-  else for (const line of findingLines(findings)) print(line)
+  else for (const line of findingLines(findings, verbose)) print(line)
 }
 
-/** A table, the remedies below their findings, and a summary. */
-export function findingLines(findings: readonly Finding[]): string[] {
+/** The problems with their remedies, failures first, and one line that counts all findings. */
+export function findingLines(all: readonly Finding[], isVerbose = false): string[] {
+  const of = (wanted: Level) => all.filter(({ level }) => level === wanted)
+  const total = `${of('ok').length} ok, ${counted(of('warn').length, 'warning')}, ${of('fail').length} failed`
+  const summary = isVerbose ? total : `${total}; --verbose lists all checks`
+  const findings = [...of('fail'), ...of('warn'), ...(isVerbose ? of('ok') : [])]
+  if (findings.length === 0) return [summary]
   const rows = findings.map(({ level, check, text }) => [paint(level, colours[level]), check, text])
-  const [head = [], ...lines] = tableRows(['', 'check', 'finding'], rows)
+  const [, ...lines] = tableRows(['', '', ''], rows)
   const shown = lines.flatMap((line, i) => {
     const { remedy } = findings[i]!
     if (remedy === '') return line
     return [...line, ...wrapLines(`      → ${withProgram(remedy)}`).map(line => paint(line, 'dim'))]
   })
-  const count = (level: Level): number => findings.filter(finding => finding.level === level).length
-  const total = `${count('ok')} ok, ${counted(count('warn'), 'warning')}, ${count('fail')} failed`
-  return [...head, ...shown, '', total]
+  return [...shown, '', summary]
 }

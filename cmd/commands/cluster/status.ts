@@ -77,6 +77,8 @@ async function status(options: ClusterOptions): Promise<void> {
   const problems = [...inside.attention!.problems, ...texts('fail')]
   const warnings = [...inside.attention!.warnings, ...texts('warn')]
   const service = (inside.service!.level !== 'down' && reach.service) || inside.service!
+  // The exit code follows from `problems`, so users who are not served must be one.
+  if (service.level !== 'served' && problems.length === 0) problems.push(service.text)
   const picture = { ...inside, service, attention: { problems, warnings } }
   if (problems.length > 0) process.exitCode = exitCodes.degraded
   if (options.json) printJson({ ...picture.status, service: picture.service, problems, warnings })

@@ -93,7 +93,7 @@ export function verdictOf(sample: ClusterSample): Verdict {
 function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
   const status = clusterStatus(sample)
   const promises = promiseChecks(sample)
-  const { problems, warnings } = attentionOf(sample, promises)
+  const { problems, warnings } = attentionOf(sample)
   const texts = { problems: problems.map(withoutSecrets), warnings: warnings.map(withoutSecrets) }
   const verdict = (level: Verdict['level'], title: string, detail: string) => {
     return { level, title, detail, ...texts }

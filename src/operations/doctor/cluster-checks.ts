@@ -109,9 +109,13 @@ export function clusterChecks(
 /**
  * What `ringset status` shows first. `problems` make a cluster degraded, `warnings` do not. Both
  * are empty in a healthy cluster, also under load.
- * @param promises empty for a caller that needs to know only how the cluster works now.
+ * @param outside the findings about the deployment and the operator's handlers. Empty for a caller
+ * that needs to know only how the cluster itself works now.
  */
-export function attentionOf(sample: ClusterSample, promises = promiseChecks(sample)): Attention {
+export function attentionOf(
+  sample: ClusterSample,
+  outside = [...promiseChecks(sample), ...handlerChecks(sample)]
+): Attention {
   const found = [
     ...shortageChecks(sample),
     ...serviceChecks(sample),
@@ -122,7 +126,7 @@ export function attentionOf(sample: ClusterSample, promises = promiseChecks(samp
     ...clientPorts(sample).filter(({ level }) => level === 'fail'),
     ...nodeKeys(sample),
     ...settings(sample),
-    ...promises,
+    ...outside,
     ...deletionChecks(sample),
     ...sinkChecks(sample),
     ...relayChecks(sample),
@@ -131,9 +135,7 @@ export function attentionOf(sample: ClusterSample, promises = promiseChecks(samp
   const texts = (level: Level) =>
     found.filter(finding => finding.level === level).map(({ text }) => text)
   const problems = [...problemsOf(clusterStatus(sample)), ...texts('fail')]
-  // The operator's own services need attention, but the cluster works, and can be changed.
-  const ofHandlers = handlerChecks(sample).filter(({ level }) => level !== 'ok')
-  return { problems, warnings: [...ofHandlers.map(({ text }) => text), ...texts('warn')] }
+  return { problems, warnings: texts('warn') }
 }
 
 function resources(sample: ClusterSample): Finding[] {

@@ -68,7 +68,7 @@ it('the secret and the authority are replaced under traffic, and users stay sign
   await traffic
   await expect.poll(() => received.length, patience).toBe(sent)
   expect(received).toEqual(Array.from({ length: sent }, (_, i) => i + 1))
-  const doctor = async () => (await cli.run('doctor')).stdout
+  const doctor = async () => (await cli.run('doctor', '--verbose')).stdout
   await expect.poll(doctor, patience).toMatch(/ok +keys/)
 
   replaceFile(folder.secretFile, 'damaged')

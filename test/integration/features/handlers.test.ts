@@ -79,7 +79,7 @@ it('a new version gets no user until it is promoted, and a service that is gone 
   await Promise.all([old.close(), next.close()])
   expect(await answersTo('shop.get')).toEqual(['NO_HANDLER'])
   expect(serviceOf(await sample()).level).toBe('impaired')
-  expect(attentionOf(await sample()).warnings.join()).toContain('shop.get has no instance')
+  expect(attentionOf(await sample()).problems.join()).toContain('shop.get has no instance')
 })
 
 it('the users of an instance whose handlers hang are served by another one', async () => {

@@ -35,7 +35,7 @@ say 'before the backup'
 inside a node backup run
 refused FOLDER_READ_ONLY inside a node backup create /backup
 say 'after the backup'
-(api doctor || true) | tee doctor.txt
+(api doctor --verbose || true) | tee doctor.txt
 grep 'stay on the machines' doctor.txt
 
 echo '== Restore'
@@ -55,4 +55,4 @@ stop
 start
 until history | grep later; do sleep 1; done
 stop
-(api doctor || true) | tee -a doctor.txt
+(api doctor --verbose || true) | tee -a doctor.txt

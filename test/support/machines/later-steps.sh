@@ -11,7 +11,7 @@ start_traffic https://chat.example.com
 
 echo '== A third site'
 ringset machine add 10.99.0.4 --site warsaw --yes
-(ringset doctor || true) | tee doctor.txt
+(ringset doctor --verbose || true) | tee doctor.txt
 [[ $(grep -c 'survive the loss of any one site' doctor.txt) == 2 ]]
 [[ -z $(ssh b.example.com ls /var/lib/ringset-store) ]]
 ssh b.example.com grep -c replica_erased /var/log/ringset.service

@@ -32,7 +32,7 @@ for turn in 'a 1 nginx /etc/nginx/conf.d/chat.conf' 'b 2 caddy /etc/caddy/Caddyf
   fi
   ringset deploy install "$server" --archive "$archive"
   ringset send --as ann --to ann --file large
-  ringset doctor | tee doctor.txt
+  ringset doctor --verbose | tee doctor.txt
   grep 'ok *public-address' doctor.txt
   # With accounts, users can write only to those who have a profile.
   ringset user invite bob >/dev/null
