@@ -650,6 +650,18 @@ routerScript.push(
   step('liftFence', {})
 )
 
+const unseen = Array.from({ length: 1_000 }, (_, n) => `hook${n}`).find(
+  name => table.slotOf(name) === resumed.slot
+)!
+routerScript.push(step('countRealUsers', {}), [
+  'append',
+  writer => {
+    const notes = { session: `p2p/${unseen}/${unseen}`, uid: unseen }
+    const payload = { ...notes, deviceId: 'hook', clientMsgId: 1, type: 2, body: Buffer.from('hi') }
+    writeAppend(writer, resumed.slot, resumed.move, { localMembers: 3, targetSets: [] }, payload)
+  }
+])
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

@@ -1,5 +1,7 @@
 import { Prng } from '@ringset/core/base'
 import { sketchError } from '@ringset/core/protocol'
+import { probePrefix } from '@ringset/core/protocol/records'
+import { compileTable } from '@ringset/core/protocol/table'
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { BranchStart } from '../../src/core/roles/router/leader/sync/branch-start.ts'
 import { statisticsMethods } from '../../src/server/services/api/methods/statistics-methods.ts'
@@ -316,6 +318,7 @@ describe('the statistics', () => {
 
   it('begin with the first witnessed branch, and existing users are not new', async () => {
     const { world, finalize } = worldBeforeCounting()
+    for (const uid of [ann, bob]) world.connect(uid)
     world.send(ann)
     world.routers.pass(60_000)
     const { rows } = world.routers.leader('s1').disk
@@ -342,6 +345,39 @@ describe('the statistics', () => {
     await savedAt(world, 1, 1)
     expect(await savedAt(world, 1, 2)).toMatchObject({ fileBytes: 300_000 })
     expect(await savedAt(world, 1, 2, 'acme')).toMatchObject({ fileBytes: 200_000 })
+  })
+
+  it('leave out probes', async () => {
+    const world = new StatisticsWorld(twoSetTable())
+    const probe = `${probePrefix}1`
+    world.connect(probe)
+    world.send(probe)
+    world.sync(probe, 'logic/l1')
+    const nothing = { dailyActiveUsers: 0, newUsers: 0, messages: 0 }
+    expect(await savedAt(world, 0, 1)).toMatchObject(nothing)
+  })
+
+  it('count a name as a new user when it connects, once, and also after a move', async () => {
+    const world = new StatisticsWorld(twoSetTable())
+    for (const uid of [ann, 'mistyped']) world.send(uid)
+    expect(await savedAt(world, 0, 1)).toMatchObject({ messages: 2, newUsers: 0 })
+    world.routers.move(ann, 's2')
+    world.setClock(1, 0)
+    world.connect(ann)
+    world.failOver('s2')
+    world.connect(ann)
+    expect(await savedAt(world, 1, 1)).toMatchObject({ newUsers: 1 })
+  })
+
+  it('count like version 2.2.0 until the upgrade is final, and no user again', async () => {
+    const table = twoSetTable().table!
+    const world = new StatisticsWorld(compileTable({ ...table, level: 7 }))
+    for (const uid of [ann, `${probePrefix}1`]) world.send(uid)
+    world.routers.adopt(compileTable({ ...table, epoch: 2 }))
+    world.routers.pass(2_000)
+    world.connect(ann)
+    world.send(`${probePrefix}2`)
+    expect(await savedAt(world, 0, 1)).toMatchObject({ messages: 2, newUsers: 2 })
   })
 
   it('keep a day for two years and a month', async () => {

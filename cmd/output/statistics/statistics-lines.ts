@@ -38,7 +38,7 @@ export function statisticsLines({
     '',
     'active, weekly, monthly: users who were connected in the last 1, 7 and 30 days.',
     `These are estimates with a standard error of ${error}.`,
-    'new: users with their first conversation. peak: simultaneous connections.',
+    'new: first connected with a conversation. peak: simultaneous connections.',
     'database: one replica, without up to 16 MiB of recent writes.',
     '* The day has not ended, or a part of its figures is missing. - is unknown.'
   ]

@@ -20,7 +20,7 @@ const unmarked = {
     'audit-api local-audit audit-head sink-webhook own-key open-alert past-alert'
   ),
   'They have only sums over many users. A key with a tenant gets those of its tenant.': [
-    ...words('daily-counts file-bytes tenant-bytes counts-tenant-bytes'),
+    ...words('daily-counts counts-real-users file-bytes tenant-bytes counts-tenant-bytes'),
     ...records('local-day local-day-users file-census')
   ],
   'They have only hashes and secrets with which a caller is verified.': records(

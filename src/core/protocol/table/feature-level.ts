@@ -19,6 +19,8 @@ export const featureLevels = {
   // Version 3.0.0.
   /** The MQTT port accepts a PROXY header from `cluster.proxies`. */
   proxiedMqtt: 8,
+  /** The daily counts leave out probes, and names that have never connected. */
+  realUsers: 8,
   /** Routers count the stored data of tenants, and apply `retention.quotas`. */
   tenantBytes: 8,
   /** Replicas compare their lineages, and a set can be resumed in place. */

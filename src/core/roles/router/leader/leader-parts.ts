@@ -51,6 +51,7 @@ import { RoomHome } from './rooms/room-home.ts'
 import { SessionRoutes } from './session-routes.ts'
 import type { SharedPorts } from './shared-ports.ts'
 import { ActiveUsers } from './statistics/active-users.ts'
+import { CountingStart } from './statistics/counting-start.ts'
 import { BranchStart } from './sync/branch-start.ts'
 import { ChangeIndex } from './sync/change-index.ts'
 import { StartTimes } from './sync/start-times.ts'
@@ -136,7 +137,7 @@ export function createLeaderParts(ports: LeaderPorts) {
   const puller = new GapPuller(parts, routes, proposals)
   const eraser = new Eraser(parts, proposals)
   const indexes = createIndexes(shared)
-  const activeUsers = new ActiveUsers(parts)
+  const statistics = { activeUsers: new ActiveUsers(parts), counting: new CountingStart(shared) }
   const online = new OnlineUsers(parts)
   const fencing = createFencing(shared, ports)
   return {
@@ -148,10 +149,10 @@ export function createLeaderParts(ports: LeaderPorts) {
     ...fencing,
     groups,
     online,
-    activeUsers,
+    ...statistics,
     rosters: new RosterUpkeep(shared, groups),
     ...indexes,
-    reads: new Reads({ ...shared, ...indexes, receipts, storage, activeUsers }),
+    reads: new Reads({ ...shared, ...indexes, ...statistics, receipts, storage }),
     // Messages are sent before the notices that refer to them.
     delivery: new Delivery(parts, routes, limits, online),
     notices,

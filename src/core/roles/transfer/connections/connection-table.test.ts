@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest'
+import { probePrefix } from '#protocol/records/directory-records.ts'
 import type { Connection } from './connection.ts'
 import { ConnectionTable } from './connection-table.ts'
 
-it('counts the open connections by partition, also those from before a split', () => {
+it('counts the open connections by partition, also those from before a split, but no probes', () => {
   const table = new ConnectionTable()
-  const [, , eve] = ['ann', 'acme-eve', 'acme-eve', ''].map((uid, connId) => {
+  const [, , eve] = ['ann', 'acme-eve', 'acme-eve', '', `${probePrefix}1`].map((uid, connId) => {
     const connection = { uid, connId, phase: 'new' } as Connection
     table.add(connection)
     if (uid !== '') table.open(connection)

@@ -1,3 +1,4 @@
+import { probePrefix } from '#protocol/records/directory-records.ts'
 import { type PartitionConnections, partitionOf } from '#protocol/statistics/set-figures.ts'
 import type { SlotSpace } from '#protocol/table/slot-of.ts'
 import type { Connection } from './connection.ts'
@@ -8,7 +9,7 @@ export class ConnectionTable {
   readonly #byDevice = new Map<string, Connection>()
   /** Number of open connections by uid. */
   readonly #ofUser = new Map<string, number>()
-  /** Number of open connections by their partition in `#space`. */
+  /** Number of open connections by their partition in `#space`, without those of probes. */
   readonly #ofPartition = new Map<string, number>()
   #space: SlotSpace | undefined
 
@@ -27,8 +28,7 @@ export class ConnectionTable {
     if (space && (!this.#space || space.splits?.length !== this.#space.splits?.length)) {
       this.#space = space
       this.#ofPartition.clear()
-      for (const [uid, count] of this.#ofUser)
-        add(this.#ofPartition, partitionOf(uid, space), count)
+      for (const [uid, count] of this.#ofUser) this.#countInPartition(uid, count)
     }
     if (this.#ofPartition.size === 0) return undefined
     return [...this.#ofPartition].map(([partition, connections]) => ({ partition, connections }))
@@ -78,7 +78,12 @@ export class ConnectionTable {
 
   #countUser(uid: string, change: number): void {
     add(this.#ofUser, uid, change)
-    if (this.#space) add(this.#ofPartition, partitionOf(uid, this.#space), change)
+    this.#countInPartition(uid, change)
+  }
+
+  #countInPartition(uid: string, change: number): void {
+    if (this.#space === undefined || uid.startsWith(probePrefix)) return
+    add(this.#ofPartition, partitionOf(uid, this.#space), change)
   }
 }
 

@@ -1,3 +1,4 @@
+import { probePrefix } from '#protocol/records/directory-records.ts'
 import { countedDays, dayOf, partitionOf } from '#protocol/statistics/set-figures.ts'
 import { UserSketch } from '#protocol/statistics/user-sketch.ts'
 import type { RouterParts } from '../admission.ts'
@@ -24,6 +25,7 @@ export class ActiveUsers {
   }
 
   add(uid: string, wallMs: number): void {
+    if (uid.startsWith(probePrefix)) return
     const { table } = this.#env.table()
     const partition = table === undefined ? '' : partitionOf(uid, table)
     const day = dayOf(wallMs)

@@ -114,7 +114,7 @@ function planIndexes(
   { session, localMembers }: PlannedMessage,
   row: SessionRow | undefined
 ): void {
-  const { orders, users } = state
+  const { orders, presence, users } = state
   const arriving = row === undefined ? 0 : localMembers & ~row.localMembers
   if (arriving === 0 && !attempt(() => orders.isUsed(rows))) return
   const id = parseSession(session)
@@ -122,7 +122,12 @@ function planIndexes(
   for (const [i, uid] of id.members.entries()) {
     if ((localMembers & (1 << i)) === 0) continue
     const user = { slot: slotOfKey(uid, space), uid }
-    if ((arriving & (1 << i)) !== 0) users.planAdd(attempt, rows, user.slot, uid)
+    if ((arriving & (1 << i)) !== 0) {
+      users.planAdd(attempt, rows, user.slot, uid)
+      // The statistics ask whether a user with a first conversation is connected.
+      const mayBeFirst = !attempt(() => users.counts(rows, user.slot, uid).sessionCount)
+      if (mayBeFirst) attempt(() => presence.routes(rows, user.slot, uid))
+    }
     orders.plan(attempt, rows, user, session)
   }
 }

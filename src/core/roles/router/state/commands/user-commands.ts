@@ -1,6 +1,7 @@
 import { bool, id48, oneOf, struct, u8, uint, type ValueOf } from '#base/fields.ts'
 import type { DisconnectReason } from '#protocol/packets/event-kinds.ts'
 import { name, route, signInIds, uid, userChanges } from '#protocol/packets/layouts.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import type { RouterState } from '../router-state.ts'
 import {
   type AppliedEntry,
@@ -33,7 +34,19 @@ export const userCommands = {
       if (!('replaced' in result)) return result
       listener.registered(route, result.replaced)
       listener.wasConnected?.(uid, entry.wallMs)
+      state.dailyCounts.addConnection(entry, slot, uid)
       return result
+    }
+  }),
+
+  /** From this entry on, the daily counts leave out probes, and names that never connect. */
+  countRealUsers: command({
+    number: 122,
+    level: featureLevels.realUsers,
+    layout: struct({}),
+    apply({ dailyCounts }, _, { rows }) {
+      dailyCounts.startCountingRealUsers(rows)
+      return {}
     }
   }),
 

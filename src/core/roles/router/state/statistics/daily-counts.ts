@@ -1,4 +1,5 @@
-import { list, struct, uint } from '#base/fields.ts'
+import { bool, list, struct, uint } from '#base/fields.ts'
+import { probePrefix } from '#protocol/records/directory-records.ts'
 import { routingKeyOf } from '#protocol/session.ts'
 import {
   countedDays,
@@ -6,10 +7,12 @@ import {
   dayOf,
   partitionOf
 } from '#protocol/statistics/set-figures.ts'
-import type { SlotSpace } from '#protocol/table/slot-of.ts'
+import { type SlotSpace, slotOfKey } from '#protocol/table/slot-of.ts'
 import type { SetHistory } from '../fence/set-history.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { GroupTable, type RowReader } from '../rows/row-table.ts'
+import type { Presence } from '../users/presence.ts'
+import type { UserIndex } from '../users/user-index.ts'
 
 interface CountsRow extends Row {
   days: { day: number; messages: number; newUsers: number }[]
@@ -22,6 +25,12 @@ export interface CountedEntry {
   readonly space: SlotSpace
 }
 
+interface Tables {
+  readonly history: SetHistory
+  readonly presence: Presence
+  readonly users: UserIndex
+}
+
 const dayCounts = struct({ day: uint(), messages: uint(), newUsers: uint() })
 
 /**
@@ -30,10 +39,17 @@ const dayCounts = struct({ day: uint(), messages: uint(), newUsers: uint() })
  */
 export class DailyCounts {
   readonly #table: GroupTable<CountsRow>
-  readonly #history: SetHistory
+  readonly #switch: GroupTable<Row & { isOn: boolean }>
+  readonly #tables: Tables
 
-  constructor(catalog: RowCatalog, history: SetHistory) {
-    this.#history = history
+  constructor(catalog: RowCatalog, tables: Tables) {
+    this.#tables = tables
+    this.#switch = new GroupTable<Row & { isOn: boolean }>(catalog, {
+      name: 'counts-real-users',
+      version: 1,
+      blank: key => ({ key, dirty: false, isOn: false }),
+      ...storedAs(struct({ isOn: bool() }))
+    })
     this.#table = new GroupTable<CountsRow>(catalog, {
       name: 'daily-counts',
       version: 1,
@@ -48,7 +64,19 @@ export class DailyCounts {
    * witnessed branch shows that.
    */
   isCounting(rows: RowReader): boolean {
-    return this.#history.branch(rows) !== undefined
+    return this.#tables.history.branch(rows) !== undefined
+  }
+
+  /**
+   * Whether the log has reached the command `countRealUsers`. Until then, every name counts,
+   * because replicas of version 2.2.0 must write the same rows.
+   */
+  countsRealUsers(rows: RowReader): boolean {
+    return this.#switch.ofGroup(rows).isOn
+  }
+
+  startCountingRealUsers(rows: RowReader): void {
+    this.#switch.touch(Object.assign(this.#switch.ofGroup(rows), { isOn: true }))
   }
 
   of(rows: RowReader, partition: string): readonly DayCounts[] {
@@ -60,14 +88,36 @@ export class DailyCounts {
    * @param senderOf returns the uid, or an empty text for a message without a sender.
    */
   addMessage(entry: CountedEntry, session: string, senderOf: () => string): void {
+    // Probes write only in their own sessions, so other messages need no decoding of the sender.
+    const isOfProbe = session.includes(probePrefix) && senderOf().startsWith(probePrefix)
+    if (isOfProbe && this.countsRealUsers(entry.rows)) return
     const { splits, tenants } = entry.space
     const hasPartitions = splits !== undefined || tenants.length > 0
     this.#add(entry, hasPartitions ? senderOf() || routingKeyOf(session)! : '', 'messages')
   }
 
-  /** Counts a user who has got a first conversation. */
+  /**
+   * Counts a user who has got a first conversation. A name without a connection may be a mistyped
+   * recipient or the sender of a webhook, so its count waits for `addConnection`.
+   */
   addUser(entry: CountedEntry, uid: string): void {
+    const { presence, users } = this.#tables
+    const { rows, space } = entry
+    if (this.countsRealUsers(rows)) {
+      if (uid.startsWith(probePrefix)) return
+      const slot = slotOfKey(uid, space)
+      if (presence.routes(rows, slot, uid).length === 0) {
+        users.setUncounted(rows, slot, uid, true)
+        return
+      }
+    }
     this.#add(entry, uid, 'newUsers')
+  }
+
+  /** Counts a user who connects, if `addUser` has deferred that. */
+  addConnection(entry: CountedEntry, slot: number, uid: string): void {
+    const wasUncounted = this.#tables.users.setUncounted(entry.rows, slot, uid, false)
+    if (wasUncounted) this.#add(entry, uid, 'newUsers')
   }
 
   #add({ rows, wallMs, space }: CountedEntry, name: string, count: 'messages' | 'newUsers'): void {

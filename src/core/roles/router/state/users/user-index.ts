@@ -14,7 +14,11 @@ interface UserRow extends Row {
   /** The number of the user's sessions of two. */
   sessionCount: number
   groupCount: number
+  /** The user has not been connected since the first conversation, and is no new user yet. */
+  isUncounted: boolean
 }
+
+const userCounts = struct({ sessionCount: uint(), groupCount: added(uint(), 0) })
 
 type Count = 'sessionCount' | 'groupCount'
 
@@ -66,8 +70,16 @@ export class UserIndex {
       move: 'copied',
       of: rowOwners.name,
       counter: 'users',
-      blank: key => ({ key, dirty: false, sessionCount: 0, groupCount: 0 }),
-      ...storedAs(struct({ sessionCount: uint(), groupCount: added(uint(), 0) }))
+      blank: key => ({ key, dirty: false, sessionCount: 0, groupCount: 0, isUncounted: false }),
+      read: (row, reader) => {
+        Object.assign(row, userCounts.read(reader))
+        row.isUncounted = reader.remaining > 0 && reader.u8() === 1
+      },
+      // Without the flag, the row has the same bytes as in version 2.2.0.
+      write: (row, writer) => {
+        userCounts.write(writer, row)
+        if (row.isUncounted) writer.u8(1)
+      }
     })
     const pages = (name: string) =>
       new SlotTable<UserPageRow>(catalog, {
@@ -126,6 +138,14 @@ export class UserIndex {
     this.#users.touch(user)
     this.#onAdded?.(slot, uid)
     return user.sessionCount + user.groupCount === 1
+  }
+
+  /** Sets whether the statistics have yet to count a user. Returns whether that is a change. */
+  setUncounted(rows: RowReader, slot: number, uid: string, isUncounted: boolean): boolean {
+    const user = this.#user(rows, slot, uid)
+    if (user.isUncounted === isUncounted) return false
+    this.#users.touch(Object.assign(user, { isUncounted }))
+    return true
   }
 
   /** Attempts the reads of `add` for a session of two. Most users have only their first page. */

@@ -5626,7 +5626,7 @@ export type DayStatistics = Message$1<"ringset.api.v1.DayStatistics"> & {
   monthlyActiveUsers?: number | undefined;
 
   /**
-   * The users who got their first conversation.
+   * The users who were connected and had a conversation for the first time.
    *
    * @generated from field: optional uint32 new_users = 5;
    */
