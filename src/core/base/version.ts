@@ -1,2 +1,15 @@
 /** Version of the program, as in package.json (checked by a test). */
-export const version = '2.2.0'
+export const version = '3.0.0-dev'
+
+/** Negative if `a` is older. Compares numbers; a suffix such as `-beta` does not count. */
+export function compareVersions(a: string, b: string): number {
+  const numbers = (version: string): number[] =>
+    (/^\d+(\.\d+)*/.exec(version)?.[0] ?? '-1').split('.').map(Number)
+  const left = numbers(a)
+  const right = numbers(b)
+  for (let i = 0; i < Math.max(left.length, right.length); i++) {
+    const difference = (left[i] ?? 0) - (right[i] ?? 0)
+    if (difference !== 0) return difference
+  }
+  return 0
+}

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError, version } from '@ringset/core/base'
+import { compareVersions, RingsetError, version } from '@ringset/core/base'
 import { endpointOf } from '@ringset/core/protocol'
 import { pemBlocks } from '@ringset/net'
 import {
@@ -257,7 +257,7 @@ function programProblems(site: Site, found: Survey): string[] {
   if (site.archive?.platform !== platform && present !== wanted) {
     return [`it needs ringset ${wanted}: name the archive for ${platform} with --archive`]
   }
-  const isNewer = present.localeCompare(wanted, 'en', { numeric: true }) > 0
+  const isNewer = compareVersions(present, wanted) > 0
   if (!isNewer || site.mayDowngrade) return []
   return [`it has the newer version ${present}: use that one, or add --downgrade`]
 }

@@ -1,4 +1,4 @@
-import { silentLog } from '@ringset/core/base'
+import { compareVersions, silentLog } from '@ringset/core/base'
 import { NetworkBlock } from '@ringset/net/clients'
 import { relayAddresses } from '#config/node-ports.ts'
 import { homeZoneOf } from '#config/rules/zone-rules.ts'
@@ -108,17 +108,4 @@ export class ChoiceRules {
     }
     return this.#blocks.find(({ block }) => block.contains(address))?.network
   }
-}
-
-/** Negative if `a` is older. Compares numbers; a suffix such as `-beta` does not count. */
-export function compareVersions(a: string, b: string): number {
-  const numbers = (version: string): number[] =>
-    (/^\d+(\.\d+)*/.exec(version)?.[0] ?? '-1').split('.').map(Number)
-  const left = numbers(a)
-  const right = numbers(b)
-  for (let i = 0; i < Math.max(left.length, right.length); i++) {
-    const difference = (left[i] ?? 0) - (right[i] ?? 0)
-    if (difference !== 0) return difference
-  }
-  return 0
 }

@@ -1,4 +1,4 @@
-import { clientSchemes } from '@ringset/core/base'
+import { clientSchemes, compareVersions } from '@ringset/core/base'
 import { compileTable, type TableView, type TransferEntry } from '@ringset/core/protocol/table'
 import { arbitraryTable } from '@ringset/test/support/arbitrary-table.ts'
 import { imTable } from '@ringset/test/support/fake-im-table.ts'
@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest'
 import type { z } from 'zod'
 import { entry } from '#config/schema/entry-schema.ts'
 import { node } from '#config/schema/topology-schema.ts'
-import { ChoiceRules, compareVersions } from './choice-rules.ts'
+import { ChoiceRules } from './choice-rules.ts'
 import { chooseGateways, type GatewayQuery, type RankedGateway } from './gateway-choice.ts'
 
 interface Gateway {
