@@ -214,6 +214,7 @@ const nodeView = {
   epoch: 1,
   uptimeMs: 1,
   scrub: null,
+  version: '3.0.0',
   knownLevel: 1,
   rssBytes: 1,
   cpuMicros: 1,
@@ -222,6 +223,7 @@ const nodeView = {
   controlAddress: ''
 }
 const status: ClusterStatus = {
+  clusterVersion: '3.0',
   level: 1,
   cluster: 'c',
   mode: 'production',

@@ -59,6 +59,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/cluster/roll.ts')).configureRoll
   },
   {
+    name: 'upgrade',
+    summary: 'install this version, roll it back, or finalize it',
+    load: async () => (await import('./commands/machines/upgrade.ts')).configureUpgrade
+  },
+  {
     name: 'backup',
     summary: 'create, verify, list or fetch backups',
     load: async () => (await import('./commands/backups/backup.ts')).configureBackup

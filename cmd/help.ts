@@ -6,7 +6,7 @@ import { program } from './invocation.ts'
 const commonCommands: Readonly<Record<string, readonly string[]>> = {
   'Try it on this computer': ['up', 'down', 'console', 'chaos'],
   'Send and read messages': ['send', 'listen', 'history', 'group'],
-  'Run it in production': ['deploy', 'user', 'status', 'doctor', 'backup', 'roll', 'set']
+  'Run it in production': ['deploy', 'user', 'status', 'doctor', 'backup', 'upgrade', 'set']
 }
 
 /**

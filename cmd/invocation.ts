@@ -10,6 +10,7 @@ export const commandNames = [
   'node',
   'relay',
   'roll',
+  'upgrade',
   'backup',
   'restore',
   'takeover',

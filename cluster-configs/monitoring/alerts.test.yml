@@ -518,6 +518,23 @@ tests:
           - { value: 1, labels: '{cluster="c",severity="warning",sink="late"}' }
           - { value: 1, labels: '{cluster="c",severity="warning",sink="lossy"}' }
 
+  - name: UpgradeNotFinalized
+    interval: 1m
+    input_series:
+      - series: ringset_upgrade_unfinalized_seconds{cluster="held",node="first"}
+        values: 1209540+60x3
+      - series: ringset_upgrade_unfinalized_seconds{cluster="held",node="last"}
+        values: 0+60x3
+      - series: ringset_upgrade_unfinalized_seconds{cluster="finalized",node="first"}
+        values: 1209540 0x2
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetUpgradeNotFinalized",alertstate="firing"}
+        eval_time: 1m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetUpgradeNotFinalized",alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { value: 1, labels: '{cluster="held",severity="warning"}' }
+
   - name: BackupTooOld
     interval: 1m
     input_series:

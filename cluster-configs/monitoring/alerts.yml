@@ -314,6 +314,13 @@ groups:
           summary: "{{ $labels.cluster }} has no backup from the last 26 hours."
           description: Create one, and check the job that should have done so.
 
+      - alert: RingsetUpgradeNotFinalized
+        expr: max by (cluster) (ringset_upgrade_unfinalized_seconds) > 14 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: An upgrade of {{ $labels.cluster }} has not been finalized for two weeks.
+          description: Run `ringset upgrade --finalize`, or roll the upgrade back.
+
       # Each machine may have its own repository, and one good backup is enough.
       - alert: RingsetPromiseBroken
         expr: |

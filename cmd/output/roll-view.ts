@@ -1,9 +1,9 @@
-import { grouped } from '@ringset/core/base'
-import type { RollProgress } from '@ringset/operations/roll'
-import type { Probe } from '@ringset/verify/traffic'
+import { counted, grouped } from '@ringset/core/base'
+import type { RolledNode, RollProgress } from '@ringset/operations/roll'
+import type { Probe, Proof } from '@ringset/verify/traffic'
 import { drainProgressText } from './drain-progress.ts'
 import { LiveView } from './live-view.ts'
-import { durationText, note, paint } from './terminal.ts'
+import { clean, durationText, note, paint } from './terminal.ts'
 
 /**
  * Shows the progress of a rolling restart: a line for each completed node and, on a terminal, the
@@ -69,4 +69,53 @@ function stepText({ step, drain, waitingFor }: RollProgress): string {
     default:
       return `waiting until it is up to date${waitingFor === undefined ? '' : `: ${waitingFor}`}`
   }
+}
+
+interface Restarted {
+  readonly nodes: readonly RolledNode[]
+  /** Not restarted because of Ctrl-C. */
+  readonly left: readonly string[]
+  readonly seconds: number
+}
+
+/** The one record from which the text, the JSON and the exit code are derived. */
+interface RollReport extends Restarted, Omit<Proof, 'ok'> {
+  readonly effect: 'none' | 'delays' | 'failures'
+}
+
+/** Users notice a message that takes this long. */
+const noticedMs = 1_000
+const noTraffic: Proof = {
+  acked: 0,
+  lost: 0,
+  duplicated: 0,
+  errors: 0,
+  longestGapMs: 0,
+  ok: true,
+  findings: []
+}
+
+export function rollReport(restarted: Restarted, { ok, ...figures } = noTraffic): RollReport {
+  const withoutFailures = figures.longestGapMs < noticedMs ? 'none' : 'delays'
+  return { ...restarted, ...figures, effect: ok ? withoutFailures : 'failures' }
+}
+
+export function rollLines(report: RollReport): string[] {
+  const { nodes, left, acked, lost, duplicated, errors, longestGapMs, seconds } = report
+  const stopped = left.length === 0 ? '' : `, not restarted: ${clean(left.join(' '))}`
+  const gap = `${grouped(longestGapMs)} ms`
+  const verdicts = {
+    none: paint('no effect on users', 'green'),
+    delays: paint(`users waited up to ${gap}, and nothing was lost`, 'yellow'),
+    failures: paint('users were affected:', 'red')
+  }
+  return [
+    ...nodes.flatMap(({ id, versionBefore, version }) =>
+      version === versionBefore ? [] : clean(`${id}: ${versionBefore} → ${version}`)
+    ),
+    `${counted(nodes.length, 'node')} restarted in ${seconds.toFixed(1)} s${stopped}`,
+    `${counted(acked, 'message')} acknowledged during the restarts: ${lost} lost, ${duplicated} duplicated, ${counted(errors, 'error')} reported to users, longest gap ${gap}`,
+    verdicts[report.effect],
+    ...report.findings.map(finding => `  ${finding}`)
+  ]
 }

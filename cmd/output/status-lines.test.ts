@@ -1,3 +1,4 @@
+import { clusterVersionOf } from '@ringset/core/protocol/table'
 import type { ClusterStatus, SetView } from '@ringset/server/services/control'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
@@ -25,7 +26,8 @@ const pictureWith = (set: SetView) => {
     mode: 'production' as const,
     clusterId: '',
     epoch: 1,
-    level: 1,
+    level: 8,
+    clusterVersion: '3.0',
     moves: [],
     sinks: [],
     entries: [],
@@ -79,6 +81,24 @@ describe('status of three machines', () => {
       '  the disk of node machine-1 is 92 % full'
     ])
     expect(lines).toContain('web https://chat.example.com')
+  })
+
+  it('shows the cluster version and that of each node only while they differ', () => {
+    const textOf = (level: number, ...versions: string[]) => {
+      const picture = pictureOf(sampleOf())
+      const nodes = picture.status.nodes.map((node, i) => {
+        const version = versions[i] ?? versions[0]!
+        return { ...node, version, knownLevel: version === '2.2.0' ? 7 : 8 }
+      })
+      const status = { ...picture.status, level, clusterVersion: clusterVersionOf(level), nodes }
+      const lines = statusLines({ ...picture, status }, false)
+      expect(lines.filter(line => line.length > 80 || line.includes('level'))).toEqual([])
+      return lines.join('\n')
+    }
+    expect(textOf(7, '3.0.0', '2.2.0')).toMatch(/cluster version 2\.2.*or start machine-2,/s)
+    expect(textOf(7, '3.0.0')).toMatch(/cluster version 2\.2.*upgrade --finalize/s)
+    expect(textOf(8, '3.0.0', '3.0.1')).toMatch(/^machine-2 .* 3\.0\.1 /m)
+    expect(textOf(8, '3.0.1').match(/(cluster )?version.*/g)).toEqual(['version 3.0.1'])
   })
 
   it.each([false, true])('fits 80 columns (with rates: %s)', withRates => {

@@ -6,7 +6,8 @@ import {
   type GroupView,
   type HandlerView,
   type NodeView,
-  pendingLevel,
+  nodeVersions,
+  openUpgrade,
   type RelayView,
   type SetView,
   type SinkView
@@ -158,9 +159,10 @@ export function connectionsOf(set: SetView): number {
   return set.transfers.reduce((sum, transfer) => sum + transfer.connections, 0)
 }
 
-/** Shows zones only if there are several. */
+/** Shows zones only if there are several. During an upgrade, versions take the place of pids. */
 function nodeLines({ status, cores }: Picture, { rates, details }: ShownColumns): string[] {
   const zoned = new Set(status.nodes.map(({ zone }) => zone)).size > 1
+  const isUpgrading = openUpgrade(status) !== undefined
   return tableOf(status.nodes, [
     ['node', node => node.id],
     [
@@ -169,8 +171,9 @@ function nodeLines({ status, cores }: Picture, { rates, details }: ShownColumns)
       zoned
     ],
     ['state', node => stateText(node.state)],
+    ['version', node => clean(node.version), isUpgrading],
     ['disk', diskText],
-    ['pid', node => node.pid || '', details],
+    ['pid', node => node.pid || '', details && !isUpgrading],
     ['up', node => (node.uptimeMs === 0 ? '' : durationText(node.uptimeMs))],
     ['cpu', node => `${Math.round(100 * (cores.get(node.id) ?? 0))} %`, rates],
     ['memory', node => (node.rssBytes === 0 ? '' : bytesText(node.rssBytes))],
@@ -213,20 +216,17 @@ function headline(status: ClusterStatus): string {
   const { arbiter } = status
   const name = paint(status.cluster || 'cluster', 'bold')
   const leader = arbiter.leader ?? paint('none', 'red')
+  const version = openUpgrade(status)
+    ? `cluster version ${status.clusterVersion}`
+    : `version ${clean(nodeVersions(status)[0] ?? 'unknown')}`
   const mode = status.mode === 'production' ? '' : `  ${paint(status.mode, 'yellow')}`
-  return `${name} ${status.clusterId}  epoch ${status.epoch}  level ${status.level}${mode}\narbiter ${leader} (term ${arbiter.term}; ${replicasText(arbiter)})`
+  return `${name} ${status.clusterId}  epoch ${status.epoch}  ${version}${mode}\narbiter ${leader} (term ${arbiter.term}; ${replicasText(arbiter)})`
 }
 
-/** Empty unless some nodes know a higher feature level than the cluster has. */
-export function upgradeLines(status: Pick<ClusterStatus, 'level' | 'nodes'>): string[] {
-  const pending = pendingLevel(status)
-  if (pending === undefined) return []
-  const { level, waitsFor } = pending
-  const text =
-    waitsFor.length > 0
-      ? `feature level ${level} waits for the upgrade of ${waitsFor.join(', ')}; a downgrade is still possible`
-      : `the upgrade is not final: \`ringset roll --finalize\` enables feature level ${level}; after that, no downgrade is possible`
-  return [paint(text, 'yellow')]
+/** Empty unless an upgrade is incomplete or not finalized. */
+export function upgradeLines(status: ClusterStatus): string[] {
+  const open = openUpgrade(status)
+  return open ? [paint(clean(open.text), 'yellow'), withProgram(clean(open.remedy))] : []
 }
 
 /** The public address of the cluster, or else those of its entry points. */

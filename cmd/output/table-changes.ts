@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { grouped } from '@ringset/core/base'
 import type { RoutingTable } from '@ringset/core/protocol/table'
+import { clusterVersionOf } from '@ringset/core/protocol/table'
 import type { TableArrival } from '@ringset/net/peers'
 
 /** The differences between two routing tables, one sentence each. */
@@ -50,7 +51,7 @@ function parts(table: RoutingTable): Map<string, Fields> {
     found.set(`setting ${name}`, { value: json })
   }
   for (const { name, scopes } of table.apiKeys ?? []) found.set(`API key ${name}`, { scopes })
-  found.set('cluster', { level: table.level })
+  found.set('cluster', { version: clusterVersionOf(table.level) })
   return found
 }
 

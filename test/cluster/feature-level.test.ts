@@ -25,7 +25,8 @@ it('the level rises with the last upgraded node, which then cannot be downgraded
     { id: 'n2', peerPort: c, controlPort: d, roles: [{ role: 'logic', id: 'l1', set }] }
   ]
   const settings = { cluster: { name: 'levels' }, log: { level: 'error' }, sets: [{ id: set }] }
-  const config = parseConfig({ ...settings, nodes })
+  // Version 2.2 would finalize by itself with this field.
+  const config = parseConfig({ ...settings, nodes, arbiter: { finalizesUpgrades: true } })
   const running: RunningNode[] = []
   const run = async (nodeId: string, knownLevel: number): Promise<RunningNode> => {
     running.push(await runNode({ config, nodeId, dataDirectory, knownLevel }))
@@ -48,7 +49,7 @@ it('the level rises with the last upgraded node, which then cannot be downgraded
 
   await older.stop(false)
   const backUp = vi.fn(async () => {})
-  await expect(finalizeUpgrade(control, backUp)).rejects.toMatchObject({ code: 'FEATURE_DISABLED' })
+  await expect(finalizeUpgrade(control, backUp)).rejects.toThrow('first upgrade and start n2')
 
   // While the level is held, a node can be upgraded and rolled back.
   const hasAnnounced = async () => (await status()).sets[0]!.logics[0]?.state === 'up'
@@ -66,6 +67,9 @@ it('the level rises with the last upgraded node, which then cannot be downgraded
   await eventually('both nodes respond', 20_000, async () => {
     return pendingLevel(await status())?.waitsFor.length === 0
   })
+  const waitedMs = async () =>
+    (await control.sample()).nodes.map(node => node.status?.metrics.upgrade_unfinalized_ms ?? 0)
+  await eventually('both nodes count the wait', 20_000, async () => !(await waitedMs()).includes(0))
   expect(await finalizeUpgrade(control, backUp)).toBe(later)
   expect(backUp).toHaveBeenCalledOnce()
   await eventually('both nodes have the new level', 20_000, async () => {

@@ -8,7 +8,7 @@ import { readText, root } from '../tidy/files.ts'
 
 /** A built clone of the previous release. */
 const previous = process.env.RINGSET_PREVIOUS_RELEASE
-const runSeconds = 900
+const runSeconds = 1_200
 
 /** Packs the archive of a built clone with its own script, and unpacks it into `target`. */
 function unpackArchive(clone: string, target: string): void {
@@ -30,6 +30,9 @@ it.runIf(previous)(
     const script = readText('test/support/machines/upgrade.sh')
     const { code, transcript } = await runOnMachines(folder, script, runSeconds)
     expect(code, transcript).toBe(0)
+    console.log(
+      transcript.match(/^(== |\d+ nodes? restarted|.* longest gap |\{"sent).*/gm)!.join('\n')
+    )
     const { sent, acked } = JSON.parse(
       readFileSync(join(folder, 'traffic.txt'), 'utf8').split('\n')[1]!
     )

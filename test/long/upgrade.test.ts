@@ -123,17 +123,25 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
     try {
       await expect.poll(() => hasExpired(3 * keptMessages), patiently).toBe(true)
       expect((await status()).level).toBeLessThan(highestLevel)
-      const before = sent.length
-      const unharmed = { left: [], lost: 0, duplicated: 0, errors: 0 }
-      const { level } = await status()
-      expect(await cli.json('roll', '--hold', '--rate', '20')).toMatchObject({ ...unharmed, level })
-      expect(await oldCli('roll', '--rate', '20')).toMatchObject({ ...unharmed, level })
-      const report = await cli.json('roll', '--rate', '20')
-      expect(report).toMatchObject({ ...unharmed, level: highestLevel })
-      console.log(
-        `  ${sent.length - before} messages in ${report.seconds} s; longest gap ${report.longestGapMs} ms`
-      )
-      expect(report.nodes).toMatchObject(Array(9).fill({ version }))
+      const { clusterVersion, nodes } = await status()
+      const unharmed = { left: [], lost: 0, duplicated: 0, errors: 0, clusterVersion }
+      const changeTo = async (version: string, ...words: string[]) => {
+        const before = sent.length
+        const report = await cli.json('upgrade', ...words, '--rate', '20')
+        expect(report).toMatchObject({ ...unharmed, nodes: Array(9).fill({ version }) })
+        console.log(
+          `  to ${version}: ${sent.length - before} messages in ${report.seconds} s; longest gap ${report.longestGapMs} ms`
+        )
+      }
+      const rollback = ['--rollback', resolve(previous!, 'dist/bin/ringset.js')]
+      expect((await cli.run('roll')).stderr).toContain('`roll` only restarts')
+      await changeTo(version)
+      await changeTo(nodes[0]!.version, ...rollback)
+      await changeTo(version)
+      expect(await cli.json('upgrade')).toMatchObject({ nodes: [], clusterVersion })
+      await cli.json('upgrade', '--finalize')
+      expect((await status()).level).toBe(highestLevel)
+      expect((await cli.run('upgrade', ...rollback)).stderr).toContain('cannot roll back')
       const { msgid } = sentIn(team).at(-1)!
       await expect.poll(() => hasExpired(msgid), patiently).toBe(true)
     } finally {

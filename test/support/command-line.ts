@@ -46,7 +46,8 @@ export class CommandLine {
   /** The JSON output of a command. Throws if it does not exit with 0. */
   async json<T = Record<string, unknown>>(...words: readonly string[]): Promise<T> {
     const { code, stdout, stderr } = await this.run(...words, '--json')
-    if (code !== 0) throw new Error(`ringset ${words.join(' ')} ended with ${code}: ${stderr}`)
+    if (code !== 0)
+      throw new Error(`ringset ${words.join(' ')} ended with ${code}: ${stderr}${stdout}`)
     return JSON.parse(stdout) as T
   }
 

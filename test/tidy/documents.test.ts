@@ -112,7 +112,7 @@ describe('docs/reference/cli.md', () => {
       }
       for (const option of command.options) {
         const { long, short } = option
-        if (sharedOptions.includes(long ?? '')) continue
+        if (option.hidden || sharedOptions.includes(long ?? '')) continue
         if (row!.includes('[SITE OPTIONS]') && siteOptions.includes(long ?? '')) continue
         if (row!.includes('--SETTING') && option.attributeName() in groupChoices) continue
         expect(row!.includes(`${long}`) || row!.includes(`${short} `), `${name} ${long}`).toBe(true)

@@ -99,18 +99,16 @@ export function withRisk(command: Command): Command {
 }
 
 export function withProgramChoice(command: Command): Command {
-  return withRisk(withSsh(command))
-    .option('--archive <file>', 'the program for the machines (default: the archive that runs)')
-    .option('--downgrade', 'also replace a newer version')
+  return withRisk(withSsh(command)).option(
+    '--archive <file>',
+    'the program for the machines (default: the archive that runs)'
+  )
 }
 
 export function withSite(command: Command): Command {
-  return withProgramChoice(withJson(command)).option(
-    '--timeout <seconds>',
-    'limit of each wait',
-    seconds,
-    600
-  )
+  return withProgramChoice(withJson(command))
+    .option('--downgrade', 'also replace a newer version')
+    .option('--timeout <seconds>', 'limit of each wait', seconds, 600)
 }
 
 /** Runs `work` while no other command changes the deployment. */

@@ -271,6 +271,17 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
     })
     return isRecent ? [] : [['cluster', 'There is no backup from the last 26 hours.']]
   }),
+  UpgradeNotFinalized: rule(
+    'warning',
+    0,
+    'Run `ringset upgrade --finalize`, or roll the upgrade back.',
+    ({ sample }) =>
+      sample.nodes.some(
+        ({ status }) => (status?.metrics.upgrade_unfinalized_ms ?? 0) > 14 * 24 * hourMs
+      )
+        ? [['cluster', 'An upgrade has not been finalized for two weeks.']]
+        : []
+  ),
   PromiseBroken: rule(
     'critical',
     15,

@@ -114,6 +114,22 @@ describe('alerts', () => {
     expect(own).toEqual(shipped)
   })
 
+  it.each([
+    [13, 0],
+    [15, 1]
+  ])('of an upgrade that is not finalized after %i days: %i', (days, count) => {
+    const sample = sampleOf(3)
+    Object.assign(sample.nodes[1]!.status!.metrics, { upgrade_unfinalized_ms: days * 86_400_000 })
+    const seen = {
+      sample,
+      status: clusterStatus(sample),
+      history: new ClusterHistory(),
+      rates: new Map()
+    }
+    const config = loadConfig('cluster-configs/local.yaml')
+    expect(alertRules.UpgradeNotFinalized!.cases(seen, config)).toHaveLength(count)
+  })
+
   it('fire after their delay, are shared by entry points, and end once', async () => {
     const config = loadConfig('cluster-configs/local.yaml')
     const records = new Records(new MemoryRecords(Date.now))

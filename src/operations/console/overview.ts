@@ -11,6 +11,7 @@ import {
   type GroupView,
   historyStepMs,
   listedSets,
+  openUpgrade,
   type SetView
 } from '@ringset/server/services/control'
 import { advise, connectionsWatermark } from '../autoscale/measured-load.ts'
@@ -94,7 +95,11 @@ function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
   const status = clusterStatus(sample)
   const promises = promiseChecks(sample)
   const { problems, warnings } = attentionOf(sample)
-  const texts = { problems: problems.map(withoutSecrets), warnings: warnings.map(withoutSecrets) }
+  const upgrade = openUpgrade(status)?.text ?? []
+  const texts = {
+    problems: problems.map(withoutSecrets),
+    warnings: warnings.map(withoutSecrets).concat(upgrade)
+  }
   const verdict = (level: Verdict['level'], title: string, detail: string) => {
     return { level, title, detail, ...texts }
   }

@@ -91,7 +91,7 @@ describe('the checks of a cluster', () => {
         'damage',
         'clocks'
       ],
-      ...['event-loops', 'invariants', 'versions', 'feature-level']
+      ...['event-loops', 'invariants', 'versions']
     ])
   })
 

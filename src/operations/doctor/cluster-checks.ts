@@ -11,7 +11,8 @@ import {
   type GroupView,
   type IssuedTable,
   listedSets,
-  pendingLevel,
+  nodeVersions,
+  openUpgrade,
   problemsOf,
   scrubView
 } from '@ringset/server/services/control'
@@ -101,8 +102,7 @@ export function clusterChecks(
     eventLoops(sample),
     ...modeChecks(sample),
     ...invariants(sample),
-    ...versions(sample),
-    featureLevel(sample)
+    versions(sample)
   ]
 }
 
@@ -446,22 +446,10 @@ function invariants({ nodes: all }: ClusterSample): Finding[] {
   return orOk(found, 'invariants', 'none is broken')
 }
 
-function versions({ nodes: all }: ClusterSample): Finding[] {
-  const known = new Set(all.flatMap(({ status }) => status?.version || []))
-  if (known.size <= 1) return [ok('versions', [...known].join())]
-  const text = `nodes run ${[...known].sort().join(' and ')}`
-  return [warn('versions', text, 'complete the upgrade: ringset roll')]
-}
-
-function featureLevel(sample: ClusterSample): Finding {
+function versions(sample: ClusterSample): Finding {
   const status = clusterStatus(sample)
-  const pending = pendingLevel(status)
-  if (pending === undefined) return ok('feature-level', `${status.level}`)
-  const { level, waitsFor } = pending
-  const text = `the cluster has level ${status.level}, so the features of level ${level} are disabled`
-  const remedy =
-    waitsFor.length > 0
-      ? `upgrade and start ${waitsFor.join(', ')}, or roll the others back`
-      : '`ringset roll --finalize` enables them; after that, no downgrade is possible'
-  return warn('feature-level', text, remedy)
+  const open = openUpgrade(status)
+  return open
+    ? warn('versions', open.text, open.remedy)
+    : ok('versions', nodeVersions(status).join())
 }

@@ -21,6 +21,7 @@ export {
 } from './machines.ts'
 export { FileMove } from './move-files.ts'
 export type { Request } from './plan.ts'
+export { PreviousProgram } from './previous-program.ts'
 export { pullDeployment } from './pull.ts'
 export {
   checkOnMachines,
@@ -34,4 +35,9 @@ export { defaultSsh, isThisMachine, openShell } from './shell.ts'
 export { type Site, withNodes } from './site.ts'
 export { replicate } from './store.ts'
 export { changeLines, surveyOwn } from './survey.ts'
-export { backUpForUpgrade, hasBackups, planInstallation } from './upgrade-machines.ts'
+export {
+  backUpForUpgrade,
+  hasBackups,
+  mustHaveInstalled,
+  planInstallation
+} from './upgrade-machines.ts'

@@ -20,6 +20,7 @@ const fresh: Survey = {
     nodes: '',
     backups: '',
     command: '',
+    processes: '',
     serviceFiles: '',
     weed: ''
   },

@@ -34,6 +34,7 @@ const questions = {
   backups: `find ${installed.data}/repository -name index`,
   version: 'ringset --version',
   command: `readlink ${installed.command}`,
+  processes: `find /proc/[0-9]*/exe -lname '${installed.programs}/*' -printf '%p %l\\n'`,
   serviceFiles:
     'cd /etc/ringset && find store turn ../systemd/system/ringset-proxy.service -type f -exec sha256sum {} +',
   weed: 'command -v weed',
@@ -157,22 +158,26 @@ export function archiveFor({ archive }: Site, found: Survey): Archive | undefine
   return isNeeded ? archive : undefined
 }
 
+/** What an installation would change on one machine. */
+export function changesOn(site: Site, found: Survey): string[] {
+  const next = readSources(site.directory)
+  const before = parseSources(found.sources) ?? {
+    ...next,
+    'cluster.yaml': Buffer.from(found.config).toString('base64')
+  }
+  const archive = archiveFor(site, found)
+  return [
+    ...(archive ? [`the program: ${found.version.trim() || 'none'} → ${archive.id}`] : []),
+    ...(found.config === '' ? ['a new installation'] : differences(before, next)),
+    ...restartLines(site, found)
+  ]
+}
+
 /** What an installation would change. Machines with the same changes are named together. */
 export function changeLines(site: Site, surveys: readonly Survey[]): string[] {
-  const next = readSources(site.directory)
   const hostsByText = new Map<string, string[]>()
   for (const found of surveys) {
-    const before = parseSources(found.sources) ?? {
-      ...next,
-      'cluster.yaml': Buffer.from(found.config).toString('base64')
-    }
-    const archive = archiveFor(site, found)
-    const lines = [
-      ...(archive ? [`the program: ${found.version.trim() || 'none'} → ${archive.id}`] : []),
-      ...(found.config === '' ? ['a new installation'] : differences(before, next)),
-      ...restartLines(site, found)
-    ]
-    const text = lines.join('\n') || 'none'
+    const text = changesOn(site, found).join('\n') || 'none'
     hostsByText.set(text, [...(hostsByText.get(text) ?? []), found.host])
   }
   return [...hostsByText].flatMap(([text, hosts]) => [

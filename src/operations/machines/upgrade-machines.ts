@@ -1,16 +1,20 @@
-import { RingsetError } from '@ringset/core/base'
+import { dirname } from 'node:path'
+import { compareVersions, RingsetError } from '@ringset/core/base'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf } from '../deploy/deploy-folder.ts'
 import { installAll, mustBeSafe, prepareInstall } from './install.ts'
 import { runOnMachine } from './repositories.ts'
 import type { Site } from './site.ts'
-import { archiveFor, changeLines, survey } from './survey.ts'
+import { changeLines, changesOn, type Survey, survey } from './survey.ts'
 
 /** The part of an upgrade that changes the machines of a deployment. */
 export interface Installation {
-  /** The changes that the installation makes. Empty if the machines have the archive already. */
+  /** The changes that the installation makes. */
   readonly changes: readonly string[]
-  run(): Promise<void>
+  /** Whether the machine changes, or this process on it runs from another archive. */
+  needsRestart(host: string, pid: number): boolean
+  /** Installs on the machines that change, and on those whose nodes will be restarted. */
+  run(restarted: readonly string[]): Promise<void>
 }
 
 /**
@@ -34,12 +38,37 @@ export async function planInstallation(
   if (!first?.config) return undefined
   const without = hostsOf(config, setup).filter(host => hosts?.includes(host) === false)
   const prepared = await prepareInstall({ ...site, onProgress: () => {} }, without, mustBeSafe)
-  const isNeeded = prepared.surveys.some(found => archiveFor(site, found))
+  const isOutdated = (found: Survey, pid: number): boolean => {
+    const program = found.processes.split('\n').find(line => line.startsWith(`/proc/${pid}/`))
+    // An interrupted upgrade may have installed the archive without restarting the node.
+    const isReplaced = program?.includes(`${dirname(found.command.trim())}/`) === false
+    return isReplaced || changesOn(site, found).length > 0
+  }
   return {
-    changes: isNeeded ? changeLines(site, prepared.surveys) : [],
-    async run() {
-      if (isNeeded) await installAll(site, prepared, false)
+    changes: changeLines(site, prepared.surveys),
+    needsRestart: (host, pid) =>
+      prepared.surveys.some(found => found.host === host && isOutdated(found, pid)),
+    async run(restarted) {
+      const surveys = prepared.surveys.filter(
+        found => restarted.includes(found.host) || changesOn(site, found).length > 0
+      )
+      if (surveys.length > 0) await installAll(site, { ...prepared, surveys }, false)
     }
+  }
+}
+
+/**
+ * Throws MACHINE_UNFIT if the nodes of a machine would not start again with this cluster version,
+ * as after an interrupted rollback. Machines without ssh, such as those of Compose, are not
+ * checked.
+ */
+export async function mustHaveInstalled(site: Site, clusterVersion: string): Promise<void> {
+  for (const host of hostsOf(readDeployment(site.directory).config)) {
+    const found = await survey(site.shell, host).catch(() => undefined)
+    if (!found?.config || !found.version || compareVersions(found.version, clusterVersion) >= 0)
+      continue
+    const text = `${host} would restart with version ${found.version.trim()}: run \`ringset upgrade\` first`
+    throw new RingsetError('MACHINE_UNFIT', text)
   }
 }
 
@@ -54,10 +83,10 @@ export async function backUpForUpgrade(site: Site): Promise<void> {
   try {
     if (!hasBackups(site)) throw new RingsetError('USAGE', '`backup.to` is not configured')
     site.onProgress('making a backup')
-    site.onProgress((await runOnMachine(site, [])).trim())
+    site.onProgress((await runOnMachine(site, [])).split('\n')[0]!)
   } catch (error) {
     if (!(error instanceof RingsetError)) throw error
-    const text = `there is no backup from before the new feature level: ${error.message}`
+    const text = `there is no backup from before the finalization: ${error.message}`
     if (!site.acceptsRisk) throw new RingsetError('BACKUP_NEEDED', text, {}, error)
     site.onWarning(text)
   }

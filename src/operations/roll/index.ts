@@ -5,13 +5,13 @@ export {
   Roll,
   type RolledCluster,
   type RolledNode,
+  type RollOptions,
   type RollProgress,
   rolledCluster
 } from './roll.ts'
 export {
-  commonLevel,
   finalizeUpgrade,
-  planUpgrade,
-  type UpgradePlan,
-  versionsOf
+  finalLevel,
+  mustAllowRollback,
+  mustAllowUpgrade
 } from './upgrade.ts'

@@ -67,6 +67,8 @@ export interface RollOptions extends RestartOptions {
   readonly sets?: readonly string[] | undefined
   /** Restart only nodes on these machines. Undefined: on all. */
   readonly hosts?: readonly string[] | undefined
+  /** The version that each node must have after its restart. Undefined: any. */
+  readonly version?: string | undefined
   /** Also restarts a cluster without redundancy, whose users then wait. */
   readonly mayPause?: boolean
   /** Aborted: stop after the present node. */
@@ -91,9 +93,9 @@ export class Roll {
   readonly #restarts: Restarts
   readonly #operator: TransferOperator
   readonly #options: RollOptions
-  readonly #total: number
+  #total: number
   /** Nodes that were not restarted yet. */
-  readonly #left: NodeConfig[]
+  #left: NodeConfig[]
   #pauseMs = 0
 
   /** Throws SET_UNKNOWN, and USAGE for an unknown host. */
@@ -115,6 +117,12 @@ export class Roll {
     return [...new Set(this.#left.map(({ host }) => host))]
   }
 
+  /** Leaves out the nodes that need no restart. Call it before `run`. */
+  keepOnly(isNeeded: (node: NodeConfig) => boolean): void {
+    this.#left = this.#left.filter(isNeeded)
+    this.#total = this.#left.length
+  }
+
   /** After `check`: how long users will wait for each node. 0 if they will not. */
   get pauseMs(): number {
     return this.#pauseMs
@@ -123,10 +131,11 @@ export class Roll {
   /**
    * Throws, with the name of the group, when the cluster is not healthy or one of the nodes must
    * not stop.
+   * @param withinMs time for the cluster to become healthy.
    */
-  async check(): Promise<void> {
+  async check(withinMs = checkMs): Promise<void> {
     const getsSignal = (this.#options.local ?? this.#options.command) !== undefined
-    await this.#whole(checkMs, (sample, config) => {
+    await this.#whole(withinMs, (sample, config) => {
       this.#pauseMs =
         this.#options.mayPause && lacksRedundancy(sample) ? expectedPauseMs(sample, getsSignal) : 0
       const faults = this.#left.map(({ id }) => {
@@ -141,7 +150,7 @@ export class Roll {
 
   /**
    * Restarts the nodes. After an abort it stops when the present node is complete. Throws when a
-   * node does not stop or start.
+   * node does not stop, or does not start with the expected version.
    */
   async run(): Promise<void> {
     while (this.#left.length > 0 && !this.#options.signal?.aborted) {
@@ -152,6 +161,11 @@ export class Roll {
       const ms = Math.round(performance.now() - startMs)
       this.#tell(node.id, 'done', startMs)
       this.#options.onNode({ id: node.id, ms, versionBefore: before.version, version })
+      const { version: expected = version } = this.#options
+      if (version !== expected) {
+        const text = `node ${node.id} has started with version ${version}: install ${expected} on ${node.host} first, or use --exec`
+        throw new RingsetError('USAGE', text)
+      }
     }
   }
 

@@ -1,25 +1,28 @@
+import { compareVersions, version } from '@ringset/core/base'
+import { clusterVersionOf, highestLevel } from '@ringset/core/protocol/table'
 import { expect, it } from 'vitest'
-import { planUpgrade } from './upgrade.ts'
+import { mustAllowRollback, mustAllowUpgrade } from './upgrade.ts'
 
-const older = { version: '2.0.0', knownLevel: 4 }
-const newer = { version: '2.1.0', knownLevel: 5 }
-const nodes = [
-  { id: 'm1', ...newer },
-  { id: 'm2', ...older },
-  { id: 'm3', ...older }
-]
-
-it('a higher level is possible only when the last node is upgraded', () => {
-  expect(planUpgrade({ level: 4, nodes }, ['m1', 'm2'], newer)).toEqual({
-    versions: [{ id: 'm2', from: '2.0.0', to: '2.1.0' }],
-    level: 4,
-    knownLevelBefore: 4,
-    knownLevel: 4
-  })
-  expect(planUpgrade({ level: 4, nodes }, ['m2', 'm3'], newer).knownLevel).toBe(5)
+it('the newest level is named after a version that this program has reached', () => {
+  const newest = clusterVersionOf(highestLevel)
+  expect(compareVersions(newest, clusterVersionOf(highestLevel - 1))).toBeGreaterThan(0)
+  expect(compareVersions(newest, version)).toBeLessThanOrEqual(0)
 })
 
-it('a downgrade is refused once the upgrade is final', () => {
-  expect(planUpgrade({ level: 4, nodes }, ['m1'], older).versions).toHaveLength(1)
-  expect(() => planUpgrade({ level: 5, nodes }, ['m1'], older)).toThrow(/knows only level 4/)
+it('an upgrade never installs an older version', () => {
+  const from = (level: number, version: string) => () =>
+    mustAllowUpgrade({ level, nodes: [{ id: 'm1', version }] })
+  expect(from(7, '2.2.0')).not.toThrow()
+  expect(from(highestLevel, '10.0.0')).toThrow('--rollback')
+  expect(from(highestLevel + 1, '10.0.0')).toThrow('the cluster version is above')
+})
+
+it('a rollback cannot go below the cluster version', () => {
+  const to = (previous: string, level: number) => () => mustAllowRollback({ level }, previous)
+  expect(to('2.2.0', 7)).not.toThrow()
+  expect(to('2.2.0', 8)).toThrow('finalized at version 3.0')
+  expect(to('2.1.1', 7)).toThrow('finalized at version 2.2')
+  expect(to('2.2.0', highestLevel + 1)).toThrow('finalized')
+  expect(to('2.2.0', 0)).toThrow(expect.objectContaining({ code: 'NO_TABLE' }))
+  for (const other of [version, '10.0.0']) expect(to(other, 7)).toThrow('needs a version before')
 })

@@ -1,110 +1,84 @@
-/* What a restart with another program means for a cluster, and the step that makes it final. */
+/* The versions to which a cluster can change, and the step that makes an upgrade final. */
 
-import { RingsetError } from '@ringset/core/base'
+import { compareVersions, RingsetError, version } from '@ringset/core/base'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { levelFault } from '@ringset/core/protocol/table'
+import { clusterVersionOf, highestLevel, levelFault } from '@ringset/core/protocol/table'
 import {
   ArbiterCalls,
   type ClusterControl,
-  type ClusterSample,
   type ClusterStatus,
   clusterStatus,
   operatorTimeoutMs,
   pendingLevel
 } from '@ringset/server/services/control'
 
-export interface Program {
-  readonly version: string
-  /** The highest feature level that the program knows. */
-  readonly knownLevel: number
-}
-
-interface Versions {
-  /** The feature level of the cluster. */
-  readonly level: number
-  readonly nodes: readonly (Program & { readonly id: string })[]
+type Versions = Pick<ClusterStatus, 'level'> & {
+  readonly nodes: readonly { readonly id: string; readonly version: string }[]
 }
 
 /**
- * The feature level of the cluster and the versions of its nodes. Nodes that do not respond are
- * omitted.
+ * Checks that the nodes can be upgraded to this program. Throws NO_TABLE, the `levelFault`, and
+ * USAGE if that would be a rollback.
  */
-export function versionsOf({ table, nodes }: ClusterSample): Versions {
-  return {
-    level: table?.level ?? 0,
-    nodes: nodes.flatMap(({ id, status }) =>
-      status ? { id, version: status.version, knownLevel: status.knownLevel } : []
-    )
-  }
-}
-
-export interface UpgradePlan {
-  /** The nodes whose version changes. Undefined if the program of the next start is unknown. */
-  readonly versions: readonly { id: string; from: string; to: string }[] | undefined
-  /** The present feature level. */
-  readonly level: number
-  /** The level that all nodes know now, and after the restarts if `versions` is known. */
-  readonly knownLevelBefore: number
-  readonly knownLevel: number | undefined
-}
-
-/**
- * Changes nothing. Throws VERSION_TOO_OLD if the restarted nodes would not start.
- * @param restarted the ids of these nodes.
- * @param program with which they start; undefined if a supervisor or a command chooses it.
- */
-export function planUpgrade(
-  { level, nodes }: Versions,
-  restarted: readonly string[],
-  program: Program | undefined
-): UpgradePlan {
-  const present = { level, knownLevelBefore: commonLevel(nodes) }
-  if (program === undefined) return { ...present, versions: undefined, knownLevel: undefined }
-  const fault = levelFault(level, program.knownLevel)
+export function mustAllowUpgrade({ level, nodes }: Versions): void {
+  if (level === 0) throw new RingsetError('NO_TABLE')
+  const fault = levelFault(level, highestLevel)
   if (fault !== undefined) throw fault
-  const versions = nodes
-    .filter(({ id, version }) => restarted.includes(id) && version !== program.version)
-    .map(({ id, version }) => ({ id, from: version, to: program.version }))
-  const knownLevel = commonLevel(nodes.map(node => (restarted.includes(node.id) ? program : node)))
-  return { ...present, versions, knownLevel }
+  const newer = nodes.find(node => compareVersions(node.version, version) > 0)
+  if (newer === undefined) return
+  const text = `node ${newer.id} has the newer version ${newer.version}: to roll back, run \`upgrade --rollback\` of that version`
+  throw new RingsetError('USAGE', text)
 }
 
-/** The highest feature level that all these programs know. */
-export const commonLevel = (programs: readonly Program[]): number =>
-  Math.min(...programs.map(({ knownLevel }) => knownLevel))
+/**
+ * Checks that nodes can start with the version `previous`. Throws NO_TABLE, USAGE, and
+ * VERSION_TOO_OLD once the upgrade from that version is finalized.
+ */
+export function mustAllowRollback({ level }: Pick<Versions, 'level'>, previous: string): void {
+  if (level === 0) throw new RingsetError('NO_TABLE')
+  if (previous === version || compareVersions(previous, version) > 0) {
+    const text = `--rollback needs a version before ${version}, and that program has ${previous}`
+    throw new RingsetError('USAGE', text)
+  }
+  const clusterVersion = clusterVersionOf(level)
+  if (level <= highestLevel && compareVersions(previous, clusterVersion) >= 0) return
+  const text = `cannot roll back to ${previous}: the cluster was finalized at version ${clusterVersion}`
+  throw new RingsetError('VERSION_TOO_OLD', text, { clusterVersion })
+}
+
+/** The level after a finalization. Throws NO_TABLE, and USAGE while a node is down or older. */
+export function finalLevel(status: ClusterStatus): number {
+  if (status.level === 0) throw new RingsetError('NO_TABLE')
+  const { level = status.level, waitsFor = [] } = pendingLevel(status) ?? {}
+  if (waitsFor.length === 0) return level
+  const text = `cluster version ${clusterVersionOf(level)} needs all nodes: first upgrade and start ${waitsFor.join(', ')}`
+  throw new RingsetError('USAGE', text)
+}
 
 const pollMs = 200
 
 /**
  * Raises the feature level to the one that all nodes know. Older versions no longer start
  * afterwards. Resolves with the level of the cluster, also if it was the highest already. Throws
- * FEATURE_DISABLED while a node is down or not upgraded, TIMEOUT, and the errors of `backUp`.
+ * TIMEOUT, and the errors of `finalLevel` and `backUp`.
  * @param backUp runs before the level rises.
  */
 export async function finalizeUpgrade(
   control: ClusterControl,
   backUp: () => Promise<void>
 ): Promise<number> {
-  const look = async (): Promise<ClusterStatus> => {
-    const status = clusterStatus(await control.sample())
-    if (status.level === 0) throw new RingsetError('NO_TABLE')
-    const { level, waitsFor = [] } = pendingLevel(status) ?? {}
-    if (waitsFor.length === 0) return status
-    const text = `feature level ${level} needs all nodes: first upgrade and start ${waitsFor.join(', ')}`
-    throw new RingsetError('FEATURE_DISABLED', text)
-  }
-  const before = await look()
-  const level = pendingLevel(before)?.level
-  if (level === undefined) return before.level
+  const before = clusterStatus(await control.sample())
+  const level = finalLevel(before)
+  if (level === before.level) return level
   await backUp()
   const arbiters = new ArbiterCalls(control, operatorTimeoutMs)
   const raise = async (isLast: boolean) => {
-    if ((await look()).level >= level) return level
+    if (clusterStatus(await control.sample()).level >= level) return level
     if (isLast) {
-      const text = `the cluster does not have level ${level} yet: \`arbiter.level_waits\` in the log of the leading arbiter names the nodes that it cannot reach`
+      const text = `the cluster version is not ${clusterVersionOf(level)} yet: \`arbiter.finalization_waits\` in the log of the leading arbiter names the nodes that it cannot reach`
       throw new RingsetError('TIMEOUT', text)
     }
-    // The permission is not stored, so a new leader needs it again.
+    // The permission expires, and a new leader does not have it.
     await arbiters.ask(({ calls }) => calls.permitLevel({ level }))
     return undefined
   }

@@ -91,6 +91,8 @@ export interface DataFolder {
   lastBackupFile(nodeId: string): string
   /** The daily use of the disk, for its forecast. */
   diskHistoryFile(nodeId: string): string
+  /** The start of an upgrade that is not finalized. */
+  upgradeFile(nodeId: string): string
 }
 
 /** Paths only; creates nothing. */
@@ -124,6 +126,7 @@ export function dataFolder(directory: string): DataFolder {
     nodeFolder,
     restoredTableFile: nodeId => join(nodeFolder(nodeId), 'restored-table'),
     lastBackupFile: nodeId => join(nodeFolder(nodeId), 'last-backup'),
+    upgradeFile: nodeId => join(nodeFolder(nodeId), 'upgrade'),
     diskHistoryFile: nodeId => join(nodeFolder(nodeId), 'disk-history.json'),
     placementFile: nodeId => join(nodeFolder(nodeId), 'placement.json'),
     nodeLogFile: nodeId => join(nodeFolder(nodeId), 'node.log')

@@ -46,6 +46,7 @@ import { DiskGuard } from './guards/disk-guard.ts'
 import { LagGuard, lagGuardOptions } from './guards/lag-guard.ts'
 import { RepairGuard } from './guards/repair-guard.ts'
 import { ShortageGuard } from './guards/shortage-guard.ts'
+import { UpgradeTimer } from './guards/upgrade-timer.ts'
 import { refuseHiddenLoopback } from './listen-address.ts'
 import { LiveSettings } from './live-settings.ts'
 import { shareMemory } from './memory.ts'
@@ -465,10 +466,18 @@ export class Node implements RunningNode {
   #startGuards(roles: NodeRoles, history: History): Periodic {
     const repairGuard = this.#guardRepairs()
     const rotation = this.#rotateLog()
+    const { node, knownLevel, clock, log } = this.#parts
+    const upgradeTimer = new UpgradeTimer({
+      path: dataFolder(this.#options.dataDirectory).upgradeFile(node.id),
+      knownLevel,
+      log,
+      onMeasured: ms => this.#metrics.gauge('upgrade_unfinalized_ms', ms)
+    })
     let checks = 0
     return new Periodic(guardMs, () => {
       repairGuard.check()
       history.check()
+      void upgradeTimer.check(this.#keeper.view().table?.level, clock.wallMs())
       this.#parts.shortages.check()
       this.#checkStatistics?.()
       void this.#parts.forecast.check(() => retainedBytes(this.#parts, roles))

@@ -363,7 +363,7 @@ class RoleBuilder implements NodeRoles {
       founders: arbiterFounders(config),
       keeper,
       knownLevel: this.#parts.knownLevel,
-      holdsLevel: !config.arbiter.finalizesUpgrades,
+      holdsLevel: true,
       nodes: config.nodes.map(({ id }) => id),
       announceMs: config.arbiter.announceMs,
       downAfterMs: config.arbiter.downAfterMs,

@@ -80,7 +80,7 @@ admin 'bash -e' <<END
 cp -a ${archive%.tar.gz} next
 sed -i 's/"$version\\b/"99.0.0/g' next/archive.json next/dist/bin/*.cjs
 END
-admin next/ringset roll --rate 20 | tee rolled.txt
+admin next/ringset upgrade --rate 20 | tee rolled.txt
 [[ $(grep -c "$version → 99.0.0" rolled.txt) == 3 ]]
 refused 'has the newer version' admin "${archive%.tar.gz}/ringset deploy install"
 check_traffic

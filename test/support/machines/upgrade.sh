@@ -5,6 +5,7 @@ export RINGSET_DATA=deploy
 ringset() { archives/next/ringset "$@"; }
 fact() { ringset status --json | node -p "const status = JSON.parse(fs.readFileSync(0)); $1"; }
 upgraded() { fact "status.nodes.filter(node => node.knownLevel > $level).length"; }
+proxy() { ssh a.example.com sha256sum /etc/ringset/proxy/nginx.conf; }
 backups() { ringset backup list --json | node -p 'JSON.parse(fs.readFileSync(0)).backups.length'; }
 
 mkdir -m 777 /mnt/files
@@ -13,29 +14,58 @@ archives/previous/ringset deploy init --hosts a.example.com,b.example.com,c.exam
 archives/previous/ringset deploy install
 healthy
 level=$(fact status.level)
+version=$(fact status.clusterVersion)
+previous_proxy=$(proxy)
 ringset profile set ann --name Ann
 start_traffic
 
 echo '== The plan changes nothing'
 program=$(ssh a.example.com readlink /usr/local/bin/ringset)
-archives/next/ringset roll --dry-run | tee plan.txt
+ringset upgrade --dry-run | tee plan.txt
 grep 'the program: ' plan.txt
-grep "the feature level rises from $level to .* after a backup" plan.txt
+grep "the cluster version stays $version" plan.txt
 [[ $(ssh a.example.com readlink /usr/local/bin/ringset) == "$program" ]]
 
-echo '== One machine goes first'
-archives/next/ringset roll --machines b.example.com --rate 5
-[[ $(upgraded) == 1 && $(ssh a.example.com readlink /usr/local/bin/ringset) == "$program" ]]
-refused 'first upgrade and start m1, m3' archives/next/ringset roll --finalize
-
-echo '== All machines, and back'
-archives/next/ringset roll --hold --rate 5
-[[ $(upgraded) == 3 && $(fact status.level) == "$level" ]]
-archives/previous/ringset roll --downgrade --rate 5
+echo '== roll only restarts'
+ringset roll --machines a.example.com --rate 5
 [[ $(upgraded) == 0 ]]
+
+echo '== One machine goes first'
+ringset upgrade --machines b.example.com --rate 5
+[[ $(upgraded) == 1 && $(ssh a.example.com readlink /usr/local/bin/ringset) == "$program" ]]
+healthy | grep "cluster version $version"
+refused 'first upgrade and start m1, m3' ringset upgrade --finalize
+
+echo '== A rollback also repairs a node that is down'
+ssh b.example.com systemctl stop ringset
+ringset upgrade --rollback archives/previous --rate 5
+healthy
+[[ $(upgraded) == 0 ]]
+
+echo '== The other machines follow the first, which is not restarted again'
+ringset upgrade --machines b.example.com --rate 5
+ringset upgrade --rate 5 | tee report.txt
+grep '^2 nodes restarted' report.txt
+[[ $(upgraded) == 3 && $(fact status.clusterVersion) == "$version" ]]
+ringset upgrade 2>&1 | grep 'no node needs a restart'
+
+echo '== All machines return'
+ringset upgrade --rollback archives/previous --dry-run
+[[ $(ssh a.example.com readlink /usr/local/bin/ringset) != "$program" ]]
+ringset upgrade --rollback archives/previous --rate 5
+[[ $(upgraded) == 0 && $(proxy) == "$previous_proxy" ]]
+
+echo '== An interrupted rollback prevents the finalization'
+ringset upgrade --rate 5
+archives/previous/ringset deploy install --downgrade
+refused 'would restart with version' ringset upgrade --finalize
+ringset upgrade --rate 5
 
 echo '== The upgrade becomes final after a backup'
 before=$(backups)
-archives/next/ringset roll --rate 5 | grep "feature level raised from $level"
+ringset upgrade --finalize --dry-run | grep "rises from $version to .* after a backup"
+ringset upgrade --finalize | grep "cluster version raised from $version"
 (($(backups) > before))
+refused 'cannot roll back' ringset upgrade --rollback archives/previous --dry-run
+healthy
 check_traffic

@@ -41,7 +41,7 @@ export const requestErrors = {
   FEATURE_DISABLED: refusal(
     19,
     'This feature needs a newer cluster version.',
-    'Upgrade all nodes, then run `ringset roll --finalize`. `ringset doctor` names the nodes that are missing.'
+    'Upgrade all nodes, then run `ringset upgrade --finalize`. `ringset doctor` names the nodes that are missing.'
   ),
   FRAME_TOO_LARGE: refusal(
     20,

@@ -30,6 +30,25 @@ export const featureLevels = {
 /** The highest feature level that this program knows. */
 export const highestLevel: number = Math.max(...Object.values(featureLevels))
 
+/** The release that has introduced each level. */
+const clusterVersions: Readonly<Record<number, string>> = {
+  3: '1.1',
+  4: '2.0',
+  5: '2.1',
+  6: '2.1.1',
+  7: '2.2',
+  8: '3.0'
+}
+
+/**
+ * The name of a level for operators, who never see its number: the oldest version that can run in
+ * such a cluster.
+ */
+export function clusterVersionOf(level: number): string {
+  if (level > highestLevel) return `above ${clusterVersions[highestLevel]}`
+  return clusterVersions[level] ?? 'unknown'
+}
+
 /** Whether all nodes can process what `level` has introduced. */
 export function hasLevel(table: Pick<RoutingTable, 'level'> | undefined, level: number): boolean {
   return level <= (table?.level ?? oldestLevel)
@@ -42,6 +61,6 @@ export function levelFault(level: number, knownLevel: number): RingsetError | un
     return new RingsetError('FORMAT_TOO_OLD', text, { level, oldestLevel })
   }
   if (level <= knownLevel) return undefined
-  const text = `the cluster has feature level ${level}, but this program knows only level ${knownLevel}`
+  const text = `the cluster version is ${clusterVersionOf(level)}, which this program does not support`
   return new RingsetError('VERSION_TOO_OLD', text, { level, knownLevel })
 }

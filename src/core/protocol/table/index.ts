@@ -14,7 +14,14 @@ export {
 export { clusterTagOf, compileTable, emptyTableView } from './compile-table.ts'
 export { createTableKeeper } from './create-table-keeper.ts'
 export { explainRoute } from './explain-route.ts'
-export { featureLevels, hasLevel, highestLevel, levelFault, oldestLevel } from './feature-level.ts'
+export {
+  clusterVersionOf,
+  featureLevels,
+  hasLevel,
+  highestLevel,
+  levelFault,
+  oldestLevel
+} from './feature-level.ts'
 export { InstanceChoice } from './handlers/instance-choice.ts'
 export { outlineOf } from './handlers/outline.ts'
 export { stableChangesMax } from './handlers/stable-changes.ts'

@@ -10,7 +10,12 @@ import {
   priorities
 } from '#protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '#protocol/role.ts'
-import { hasLevel, highestLevel, oldestLevel } from '#protocol/table/feature-level.ts'
+import {
+  clusterVersionOf,
+  hasLevel,
+  highestLevel,
+  oldestLevel
+} from '#protocol/table/feature-level.ts'
 import { resumptionOf } from '#protocol/table/lineage.ts'
 import type { ReplicaEntry, RoutingTable } from '#protocol/table/table.ts'
 import { encodeTable } from '#protocol/table/table-codec.ts'
@@ -566,7 +571,7 @@ export class Arbiter implements Role {
     if (table === undefined || this.#lostState.lost) return
     const level = this.#levelPoll.poll(table, nowMs)
     if (level === undefined) return
-    this.#env.log.info('arbiter.raising_level', { from: table.level, to: level })
+    this.#env.log.info('arbiter.finalizing_upgrade', { clusterVersion: clusterVersionOf(level) })
     this.#enqueue({ endpoint: 'level', command: { type: 'level', level }, caller: undefined })
   }
 

@@ -15,6 +15,8 @@ interface LevelPollOptions {
 
 /** Far above the sequences of the other requests of an arbiter. */
 const firstSequence = 2 ** 46
+/** A permission lasts this long, unless the operator's command renews it. */
+const permittedRounds = 10
 
 /**
  * Finds the feature level that all nodes know. While the leader knows and may raise a higher level
@@ -30,6 +32,7 @@ export class LevelPoll {
   #askedMs = Number.NEGATIVE_INFINITY
   #loggedNodes = ''
   #permittedLevel = 0
+  #permittedUntilMs = 0
 
   constructor(env: RoleEnv, options: LevelPollOptions) {
     this.#env = env
@@ -45,14 +48,19 @@ export class LevelPoll {
     this.#permittedLevel = 0
   }
 
-  /** An operator finalizes the upgrade. This holds until leadership changes. */
+  /**
+   * An operator finalizes the upgrade. The permission expires, so that a command which has failed
+   * does not take effect days later, when a missing node returns.
+   */
   permit(level: number): void {
     this.#permittedLevel = level
+    this.#permittedUntilMs = this.#env.nowMs() + permittedRounds * this.#options.roundMs
   }
 
   /** Starts a round if one is due. Returns the level to which the cluster can be raised, if any. */
   poll(table: RoutingTable, nowMs: number): number | undefined {
     const { knownLevel, holdsLevel, roundMs } = this.#options
+    if (nowMs > this.#permittedUntilMs) this.#permittedLevel = 0
     const wantedLevel = holdsLevel ? Math.min(knownLevel, this.#permittedLevel) : knownLevel
     if (table.level >= wantedLevel) return undefined
     const nodes = [...new Set([...this.#options.nodes, ...nodesInUse(table).keys()])]
@@ -80,6 +88,6 @@ export class LevelPoll {
     const nodes = missing.join(' ')
     if (nodes === this.#loggedNodes) return
     this.#loggedNodes = nodes
-    this.#env.log.info('arbiter.level_waits', { nodes })
+    this.#env.log.info('arbiter.finalization_waits', { nodes })
   }
 }

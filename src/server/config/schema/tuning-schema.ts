@@ -209,9 +209,8 @@ export const arbiter = z.strictObject({
   }),
   finalizesUpgrades: yesOrNo(false, {
     about:
-      'Whether the arbiters raise the [feature level](../operate/operations.md#feature-level) as soon as all nodes are upgraded, instead of waiting for `ringset roll`.',
-    tradeOff:
-      'Upgrades by other tools then need no further step, but cannot be rolled back, and no backup precedes the new level.'
+      'Has no effect: only `ringset upgrade --finalize` raises the [cluster version](../operate/operations.md#cluster-version).',
+    tradeOff: 'It is accepted so that a configuration of version 2.2 stays valid. Remove it.'
   })
 })
 

@@ -1,3 +1,4 @@
+import { clusterVersionOf } from '@ringset/core/protocol/table'
 import type { CallName, RequestOf } from '#services/control/control-source.ts'
 import type { AuditLog } from '#services/foundation/audit/audit-log.ts'
 
@@ -29,7 +30,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   undrainTransfer: ({ transfer }) => `End the drain of ${transfer}`,
   drainZone: ({ zone }) => `Drain zone ${zone}`,
   undrainZone: ({ zone }) => `End the drain of zone ${zone}`,
-  permitLevel: ({ level }) => `Finalize the upgrade to feature level ${level}`,
+  permitLevel: ({ level }) => `Finalize the upgrade to version ${clusterVersionOf(level)}`,
   moveSlots: ({ to }) => `Move slots to ${to}`,
   abortMoves: () => 'Abort moves of slots',
   changeSet: ({ set, change }) => `${capital(change)} set ${set}`,

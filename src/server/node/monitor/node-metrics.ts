@@ -1,5 +1,5 @@
 import { version } from '@ringset/core/base'
-import { isDrained, type RoutingTable } from '@ringset/core/protocol/table'
+import { clusterVersionOf, isDrained, type RoutingTable } from '@ringset/core/protocol/table'
 import type { ReplicaApi } from '@ringset/core/raft'
 import type { NodeParts } from '../node-parts.ts'
 import { Exposition, type Labels } from '../observe/exposition.ts'
@@ -27,6 +27,7 @@ export function nodeMetrics(
   const out = new Exposition({ cluster: config.cluster.name, node: node.id }, metricHelp)
   const { epoch, table } = keeper.view()
   out.gauge('build_info', 1, { version })
+  if (table) out.gauge('cluster_version_info', 1, { version: clusterVersionOf(table.level) })
   out.gauge('ready', isReady)
   out.gauge('time_ms', clock.wallMs())
   out.gauge('table_epoch', epoch)

@@ -1,5 +1,7 @@
+import { compareVersions } from '@ringset/core/base'
 import {
   type ClusterMode,
+  clusterVersionOf,
   isDrained,
   modeOf,
   ownersOf,
@@ -157,6 +159,8 @@ export interface NodeView {
    */
   readonly state: string
   readonly pid: number
+  /** The version of its program; empty while it does not respond. */
+  readonly version: string
   /** The highest feature level that its program knows; 0 while it does not respond. */
   readonly knownLevel: number
   readonly epoch: number
@@ -181,6 +185,8 @@ export interface ClusterStatus {
   readonly epoch: number
   /** Feature level of the cluster; 0 without a table. */
   readonly level: number
+  /** The name of that level for operators, such as `3.0`. */
+  readonly clusterVersion: string
   readonly arbiter: GroupView
   readonly sets: readonly SetView[]
   /** Slots that are moving between sets, ascending. */
@@ -228,6 +234,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
     mode,
     epoch: table?.epoch ?? 0,
     level: table?.level ?? 0,
+    clusterVersion: clusterVersionOf(table?.level ?? 0),
     arbiter: groupView(
       answered.flatMap(status => status.arbiters.map(own => ({ status, own }))),
       table?.arbiters ?? [],
@@ -295,6 +302,29 @@ export function pendingLevel({
   if (level === 0 || highest <= level) return undefined
   const waitsFor = nodes.filter(({ knownLevel }) => knownLevel < highest).map(({ id }) => id)
   return { level: highest, waitsFor }
+}
+
+/** The different versions of the nodes that respond, oldest first. */
+export function nodeVersions({ nodes }: Pick<ClusterStatus, 'nodes'>): string[] {
+  return [...new Set(nodes.flatMap(({ version }) => version || []))].sort(compareVersions)
+}
+
+/** Describes an upgrade that is incomplete or not finalized, with the next step. */
+export function openUpgrade(status: ClusterStatus): { text: string; remedy: string } | undefined {
+  const versions = nodeVersions(status)
+  const pending = pendingLevel(status)
+  const running = `nodes run ${versions.join(' and ')}`
+  if (pending === undefined) {
+    const remedy = 'complete the upgrade with `ringset upgrade`'
+    return versions.length > 1 ? { text: running, remedy } : undefined
+  }
+  return {
+    text: `the upgrade is not finalized: ${running}, and the cluster version is ${status.clusterVersion}`,
+    remedy:
+      pending.waitsFor.length > 0
+        ? `upgrade or start ${pending.waitsFor.join(', ')}, or roll back`
+        : '`ringset upgrade --finalize` enables the new features; until then you can roll back'
+  }
 }
 
 /** Node id → zone, from the configurations of the nodes. */
@@ -535,6 +565,7 @@ function nodeView(
     zone: zones.get(id) ?? '',
     state: status?.state ?? (error === 'WRONG_NODE' ? error : 'unreachable'),
     pid: status?.pid ?? 0,
+    version: status?.version ?? '',
     knownLevel: status?.knownLevel ?? 0,
     epoch: status?.epoch ?? 0,
     uptimeMs: status?.uptimeMs ?? 0,

@@ -59,7 +59,7 @@ export const machineErrors = {
   BACKUP_NEEDED: refusal(
     767,
     'An upgrade of a deployment becomes final only after a backup.',
-    'The cluster keeps its feature level. Repair the backup, then run `ringset roll --finalize`. If you have another backup, add `--accept-risk`.'
+    'The cluster version has not changed. Repair the backup, then run `ringset upgrade --finalize`. If you have another backup, add `--accept-risk`.'
   ),
   CHANGE_WITHOUT_EFFECT: refusal(
     766,

@@ -256,8 +256,8 @@ export const operationErrors = {
   ),
   VERSION_TOO_OLD: refusal(
     210,
-    'The cluster has a feature level that this version of ringset does not know.',
-    'Install the version that the other nodes run. The level of a cluster cannot be lowered.'
+    'This version of ringset is older than the cluster version.',
+    'Use the version that the nodes run. A finalized upgrade can be undone only by restoring an earlier backup.'
   ),
   FORMAT_TOO_OLD: refusal(
     212,

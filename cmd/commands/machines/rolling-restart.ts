@@ -1,0 +1,177 @@
+/* What `roll` and `upgrade` share: restarts under test traffic, with their plan and report. */
+
+import { counted } from '@ringset/core/base'
+import {
+  isLaunched,
+  openCluster,
+  type RunningCluster,
+  withRollLock
+} from '@ringset/operations/launch'
+import {
+  Roll,
+  type RolledCluster,
+  type RolledNode,
+  type RollOptions,
+  restartTimeoutMs,
+  rolledCluster
+} from '@ringset/operations/roll'
+import { dataFolder } from '@ringset/server/config'
+import {
+  type ClusterControl,
+  type ClusterSample,
+  clusterStatus
+} from '@ringset/server/services/control'
+import { Probe } from '@ringset/verify/traffic'
+import type { Command } from 'commander'
+import { exitCodes } from '../../failure.ts'
+import { type ClusterOptions, seconds, withRate } from '../../options.ts'
+import { RollView, rollLines, rollReport } from '../../output/roll-view.ts'
+import { upgradeLines } from '../../output/status-lines.ts'
+import { clean, note, print, printJson } from '../../output/terminal.ts'
+import { StopSignals } from '../../stop-signals.ts'
+import { withControl } from '../../target.ts'
+import { hostList } from './site-options.ts'
+
+export interface RestartOptions extends ClusterOptions {
+  readonly sets?: readonly string[]
+  readonly machines?: readonly string[]
+  readonly exec?: string
+  readonly timeout: number
+  readonly rate?: number
+  readonly dryRun?: true
+}
+
+export function withRestartOptions(command: Command): Command {
+  return withRate(command)
+    .option('--sets <ids...>', 'only the nodes of these sets')
+    .option('--machines <hosts>', 'only the nodes on these machines, with commas', hostList)
+    .option(
+      '--exec <command>',
+      'shell command that restarts the node $RINGSET_NODE on $RINGSET_HOST (default: the node exits, and its supervisor starts it)'
+    )
+    .option(
+      '--timeout <seconds>',
+      'time for a node to start, and to catch up',
+      seconds,
+      restartTimeoutMs / 1_000
+    )
+    .option('--dry-run', 'only check the cluster, and show what would change')
+}
+
+/** The cluster on which the command works. */
+export interface Target {
+  readonly control: ClusterControl
+  /** The processes of `up`, if any. */
+  readonly local: RunningCluster | undefined
+  /** Whether `--data` is the folder of a deployment. */
+  readonly isDeployment: boolean
+  /** Runs `work` while no other command changes the cluster from this folder. */
+  exclusively(work: () => Promise<void>): Promise<void>
+}
+
+export function atTarget(command: Command, work: (target: Target) => Promise<void>): Promise<void> {
+  const options = command.opts<RestartOptions>()
+  const { data, connect } = options
+  const isDeployment = command.getOptionValueSource('connect') === 'implied'
+  const exclusively: Target['exclusively'] = inner =>
+    isDeployment || connect === undefined ? withRollLock(dataFolder(data), inner) : inner()
+  return withControl(options, async control => {
+    const local = connect === undefined && isLaunched(data) ? openCluster(data) : undefined
+    try {
+      await work({ control, local, isDeployment, exclusively })
+    } finally {
+      local?.close()
+    }
+  })
+}
+
+export class RollingRestart {
+  readonly roll: Roll
+  readonly #cluster: RolledCluster
+  readonly #options: RestartOptions
+  readonly #view = new RollView()
+  readonly #nodes: RolledNode[] = []
+  readonly #stop = new AbortController()
+  #probe: Probe | undefined
+
+  constructor(
+    { control, local }: Target,
+    sample: ClusterSample,
+    options: RestartOptions & Pick<RollOptions, 'version'>
+  ) {
+    this.#cluster = rolledCluster(control, sample, local?.config)
+    this.#options = options
+    this.roll = new Roll(this.#cluster, {
+      sets: options.sets,
+      hosts: options.machines,
+      local,
+      command: options.exec,
+      version: options.version,
+      mayPause: true,
+      timeoutMs: options.timeout * 1_000,
+      signal: this.#stop.signal,
+      onProgress: progress => this.#view.show(progress, this.#probe),
+      onNode: node => this.#nodes.push(node)
+    })
+  }
+
+  /**
+   * Shows the plan. Without `--dry-run`, then restarts the nodes, prints the report, and sets the
+   * exit code. `roll.check` must have passed.
+   * @param changes the first lines of the plan.
+   * @param install runs before the first restart, under test traffic because users may notice it.
+   */
+  async run(changes: readonly string[], install?: () => Promise<void>): Promise<void> {
+    const { json, dryRun } = this.#options
+    const { left, pauseMs } = this.roll
+    const plan = [...changes, pauseText(this.roll)].map(clean)
+    if (dryRun) return json ? printJson({ changes, left, pauseMs }) : plan.forEach(print)
+    if (!json) plan.forEach(note)
+    const startMs = performance.now()
+    if (left.length === 0) await install?.()
+    const proof = left.length === 0 ? undefined : await this.#restart(install)
+    const seconds = Math.round(performance.now() - startMs) / 1_000
+    const status = clusterStatus(await this.#cluster.control.sample())
+    const report = rollReport({ nodes: this.#nodes, left: this.roll.left, seconds }, proof)
+    if (json) printJson({ ...report, clusterVersion: status.clusterVersion })
+    else [...(proof ? rollLines(report) : []), ...upgradeLines(status)].forEach(print)
+    if (report.effect === 'failures' || report.left.length > 0) process.exitCode = exitCodes.refused
+  }
+
+  async #restart(install: (() => Promise<void>) | undefined) {
+    const signals = new StopSignals()
+    signals.stop.addEventListener('abort', () => {
+      this.#stop.abort()
+      this.#view.stopping()
+    })
+    // The second Ctrl-C exits immediately. The node that is being restarted may stay down.
+    signals.hurry.addEventListener('abort', () => process.exit(exitCodes.refused))
+    try {
+      this.#probe = await Probe.start(this.#cluster)
+      await this.#probe.pace(this.#options.rate)
+      if (install && !this.#stop.signal.aborted) await install()
+      await this.roll.run()
+      this.#view.judging()
+      return await this.#probe.end()
+    } catch (error) {
+      this.#view.end()
+      const { left } = this.roll
+      const done = this.#nodes.length
+      if (done > 0 && left.length > 0) {
+        note(`${done} of ${done + left.length} nodes were restarted, left: ${left.join(' ')}`)
+      }
+      throw error
+    } finally {
+      this.#view.end()
+      await this.#probe?.close()
+      signals.release()
+    }
+  }
+}
+
+function pauseText({ left, pauseMs }: Roll): string {
+  if (left.length === 0) return 'no node needs a restart'
+  if (pauseMs === 0) return `${counted(left.length, 'node')} can be restarted without a pause`
+  const each = left.length > 1 ? ` for each of ${left.length} nodes` : ''
+  return `no other replica can take over: users will wait about ${Math.ceil(pauseMs / 1_000)} s${each}`
+}

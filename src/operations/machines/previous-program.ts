@@ -1,0 +1,55 @@
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { text as readAll } from 'node:stream/consumers'
+import { RingsetError } from '@ringset/core/base'
+import { quoted } from '../deploy/templates.ts'
+
+/**
+ * The `ringset` of the version to which a cluster is rolled back. It installs and starts itself,
+ * because only it can generate the units and the proxy configuration that its nodes need.
+ */
+export class PreviousProgram {
+  readonly version: string
+  readonly #path: string
+
+  /** Throws USAGE. @param path of the command, or of the unpacked archive that contains it. */
+  constructor(path: string) {
+    this.#path = resolve(existsSync(join(path, 'archive.json')) ? join(path, 'ringset') : path)
+    const { status, stdout } = spawnSync(this.#path, ['--version'], { encoding: 'utf8' })
+    if (status !== 0 || !/^\d+\.\d+\.\d+\S*\n$/.test(stdout)) {
+      throw new RingsetError(
+        'USAGE',
+        `${path} is neither an unpacked archive nor a ringset command`
+      )
+    }
+    this.version = stdout.trim()
+  }
+
+  /** The `RestartOptions.command` for the nodes that `up` has started. */
+  restartCommand(dataDirectory: string): string {
+    const node = (verb: string) =>
+      `${quoted(this.#path)} node ${verb} "$RINGSET_NODE" --data ${quoted(dataDirectory)} >/dev/null`
+    return `${node('stop')} && ${node('start')}`
+  }
+
+  /**
+   * Runs its `deploy install`, which locks the folder, and starts nodes that are down. Running
+   * nodes are not restarted. Throws MACHINE_FAILED.
+   * @param isQuiet show its progress only as part of an error.
+   */
+  async install(directory: string, options: readonly string[], isQuiet: boolean): Promise<void> {
+    const words = ['deploy', 'install', directory, '--downgrade', ...options]
+    const child = spawn(this.#path, words, {
+      stdio: ['inherit', 'ignore', isQuiet ? 'pipe' : 'inherit']
+    })
+    const [output, [code]] = await Promise.all([
+      child.stderr ? readAll(child.stderr) : '',
+      once(child, 'close')
+    ])
+    if (code === 0) return
+    const text = `\`deploy install\` of version ${this.version} has failed\n${output}`
+    throw new RingsetError('MACHINE_FAILED', text.trim())
+  }
+}
