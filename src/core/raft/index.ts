@@ -13,7 +13,7 @@ export {
 export { jointVote } from './quorum.ts'
 export type { RaftConfig, RaftStatus, Refusal } from './raft-api.ts'
 export { createReplica } from './replica/replica.ts'
-export type { LineageStatus, ReplicaApi } from './replica/replica-api.ts'
+export type { ReplicaApi } from './replica/replica-api.ts'
 export { rowContent, storedRow } from './replica/row-format.ts'
 export type { Attempt, Rows, StateMachine } from './replica/state-machine.ts'
 export type {

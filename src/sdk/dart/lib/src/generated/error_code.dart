@@ -576,6 +576,12 @@ extension type const ErrorCode(String name) {
   /// follow.
   static const survivorBehind = ErrorCode('SURVIVOR_BEHIND');
 
+  /// Replicas of a group have different histories, because some were started from older folders.
+  static const historiesDiverged = ErrorCode('HISTORIES_DIVERGED');
+
+  /// The command cannot be undone and needs a confirmation.
+  static const planUnconfirmed = ErrorCode('PLAN_UNCONFIRMED');
+
   /// The command may lose acknowledged messages and needs explicit consent.
   static const lossNotAccepted = ErrorCode('LOSS_NOT_ACCEPTED');
 
@@ -625,7 +631,7 @@ extension type const ErrorCode(String name) {
   /// The replica is the only voter of its group.
   static const lastVoter = ErrorCode('LAST_VOTER');
 
-  /// The cluster has a feature level that this version of ringset does not know.
+  /// This version of ringset is older than the cluster version.
   static const versionTooOld = ErrorCode('VERSION_TOO_OLD');
 
   /// The data is from a version of ringset before 2.2.0, or its upgrade to 2.2.0 was not
