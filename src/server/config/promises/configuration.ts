@@ -1,6 +1,11 @@
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { declaredTenants, type RoutingTable, reserveSlots } from '@ringset/core/protocol/table'
+import {
+  declaredTenants,
+  featureLevels,
+  type RoutingTable,
+  reserveSlots
+} from '@ringset/core/protocol/table'
 import { parse } from 'yaml'
 import { missingFileStore } from '../rules/file-rules.ts'
 import { sinksOf } from '../schema/events-schema.ts'
@@ -14,6 +19,8 @@ import { advice } from './supervisors.ts'
 /** The fields that were fixed at the first start of the cluster, or of a set. */
 export interface Foundation extends Pick<RoutingTable, 'slotCount' | 'tenants'> {
   readonly sets: readonly { readonly id: string; readonly weight: number }[]
+  /** The present feature level; undefined for a cluster that has not started yet. */
+  readonly level?: number
 }
 
 export interface ConfigurationFacts {
@@ -112,7 +119,11 @@ interface Dependency {
   /** The names of the fields among which `field` is matched. Default: `settableFields`. */
   readonly among?: readonly string[]
   /** Returns what the field lacks to have an effect, if anything. */
-  missing(config: ClusterConfig, tenants: readonly string[]): string | false | undefined
+  missing(
+    config: ClusterConfig,
+    tenants: readonly string[],
+    level?: number
+  ): string | false | undefined
 }
 
 function unknown(kind: string, named: readonly (string | undefined)[], known: readonly string[]) {
@@ -136,6 +147,12 @@ const dependencies: readonly Dependency[] = [
         retention.quotas.map(({ tenant }) => tenant),
         tenants
       )
+  },
+  {
+    field: 'retention.quotas',
+    isSerious: true,
+    missing: (_config, _tenants, level = featureLevels.tenantBytes) =>
+      level < featureLevels.tenantBytes && 'it needs `ringset upgrade --finalize` first'
   },
   {
     field: 'retention.tenants',
@@ -213,7 +230,7 @@ const dependencies: readonly Dependency[] = [
 export function idleSettings(config: ClusterConfig, foundation: Foundation = foundationOf(config)) {
   const tenants = foundation.tenants.map(({ id }) => id)
   return dependencies.flatMap(({ field: start, isSerious, among = settableFields, missing }) => {
-    const reason = missing(config, tenants)
+    const reason = missing(config, tenants, foundation.level)
     if (!reason) return []
     return among
       .filter(name => name.startsWith(start))
