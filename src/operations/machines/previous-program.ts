@@ -21,7 +21,7 @@ export class PreviousProgram {
     if (status !== 0 || !/^\d+\.\d+\.\d+\S*\n$/.test(stdout)) {
       throw new RingsetError(
         'USAGE',
-        `${path} is neither an unpacked archive nor a ringset command`
+        `${path} is neither an unpacked archive nor a ringset command, such as dist/bin/ringset.js of a built clone`
       )
     }
     this.version = stdout.trim()
