@@ -384,7 +384,7 @@ export const kinds = {
        * Present after a resumption of either set. `epoch`: see `channelEpoch`. A target that has
        * had no batch of that epoch continues after the position `acked`.
        */
-      restart: added(optional(struct({ epoch: uint(), acked: uint() })), undefined)
+      restart: added(optional(record({ epoch: uint(), acked: uint() })), undefined)
     })
   ),
   /** Everything up to `position` is applied at the target. */

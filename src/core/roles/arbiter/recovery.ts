@@ -84,7 +84,13 @@ export function judgeRecovery(
   return { newest, arbiters }
 }
 
-/** Whether a replica leads, or is a voter that has heard from its leader recently. */
-export function hasLeader({ id, leader, quarantined, membership }: RaftStatus): boolean {
-  return leader !== 0 && !quarantined && membership.voters.includes(id)
+/**
+ * Whether a replica leads a majority that has its data, or is a voter that has heard from its
+ * leader recently.
+ */
+export function hasLeader({ id, leader, quarantined, membership, progress }: RaftStatus): boolean {
+  const { voters } = membership
+  const lost = progress.filter(peer => peer.quarantined && voters.includes(peer.id))
+  if (leader === id && 2 * lost.length >= voters.length) return false
+  return leader !== 0 && !quarantined && voters.includes(id)
 }

@@ -32,7 +32,7 @@ export interface StoppedGroup {
   /**
    * - `diverged`: its replicas have different histories.
    * - `outdated`: another group, or the routing table, knows a state that all replicas lack.
-   * - `minority`: too few replicas have kept their data to elect a leader.
+   * - `minority`: too few replicas have kept their data to form a majority.
    */
   readonly cause: 'diverged' | 'outdated' | 'minority'
   readonly copies: readonly Copy[]
@@ -97,19 +97,26 @@ function causeOf(
   const [leader] = current
     .filter(({ raft }) => raft.role === 'leader')
     .sort((a, b) => b.raft.term - a.raft.term)
+  const lost = copies.flatMap(({ raft, lineage }) => (lineage.needsHealing ? raft.replica : []))
   if (leader !== undefined) {
-    const { router, arbiter } = leader
+    const { raft, router, arbiter } = leader
+    // Replicas may vote before they learn of their loss. Their leader can then commit nothing.
+    const distrusted = raft.peers.flatMap(peer => (peer.quarantined ? peer.replica : []))
+    if (lacksMajority(raft, id => lost.includes(id) && distrusted.includes(id))) return 'minority'
     return router?.fence || router?.history?.contradictsTable || arbiter?.stateLost
       ? 'outdated'
       : undefined
   }
   const [furthest] = current.toSorted((a, b) => b.raft.commit - a.raft.commit)
   if (furthest === undefined || furthest.raft.lastIndex === 0) return undefined
-  const lost = copies.flatMap(({ raft, lineage }) => (lineage.needsHealing ? raft.replica : []))
-  const lacksMajority = (voters: readonly number[]): boolean =>
-    voters.length > 0 &&
-    2 * voters.filter(id => lost.includes(id) || !listed.includes(id)).length >= voters.length
-  return [furthest.raft.voters, furthest.raft.outgoing].some(lacksMajority) ? 'minority' : undefined
+  const isLost = (id: number): boolean => lost.includes(id) || !listed.includes(id)
+  return lacksMajority(furthest.raft, isLost) ? 'minority' : undefined
+}
+
+function lacksMajority(raft: ReplicaStatus, isLost: (replica: number) => boolean): boolean {
+  return [raft.voters, raft.outgoing].some(
+    voters => voters.length > 0 && 2 * voters.filter(isLost).length >= voters.length
+  )
 }
 
 /** Whether `a` is a better copy of the history of `b`. Of two equal ones, exactly one is better. */

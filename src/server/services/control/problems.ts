@@ -42,7 +42,12 @@ export function fencedGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter' | 
     }
     const text = router.stopped?.text ?? (fence && state === 'fenced' && fenceText(id, fence))
     if (!text) return []
-    return { id, text, remedy: 'put the newest folders back, or run: ringset resume' }
+    // The nodes' table may also be from arbiters that ran on older folders for a while.
+    const remedy =
+      id === '' && router.stopped?.cause === 'outdated'
+        ? 'if they have their newest folders, or those are lost, run: ringset resume'
+        : 'put the newest folders back, or run: ringset resume'
+    return { id, text, remedy }
   })
 }
 
