@@ -25,6 +25,13 @@ describe('the simulation', () => {
     expect(told.length).toBeGreaterThan(20)
   })
 
+  it('resumes sets after nodes went back in time', () => {
+    const swarm = mutantNamed('forks-unmerged').world!
+    const verdict = simulate({ seed: 2, faultMs, swarm })
+    expect(verdict.text).toBeUndefined()
+    expect(Object.keys(verdict.marks).join()).toContain('group stopped')
+  })
+
   it('finds nothing wrong in the pinned seeds', () => {
     let acked = 0
     let received = 0

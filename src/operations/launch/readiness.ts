@@ -48,14 +48,16 @@ export function readiness(config: ClusterConfig, sample: ClusterSample): Readine
 }
 
 /**
- * Whether all nodes run, and a group has stopped without a leader. `ringset resume` needs these
- * nodes running.
+ * Whether all nodes run, and a group has stopped without a working leader. `ringset resume` needs
+ * these nodes running.
  */
 export function needsOperator({ arbiter, sets, nodes }: ClusterStatus): boolean {
   const groups = [arbiter, ...sets.map(({ router }) => router)]
   return (
     nodes.every(({ state }) => state === 'running') &&
-    groups.some(({ stopped, leader }) => stopped && leader === null)
+    groups.some(
+      ({ stopped, leader }) => stopped && (leader === null || stopped.cause === 'minority')
+    )
   )
 }
 

@@ -190,12 +190,15 @@ export class RunningCluster {
    */
   async waitReady(options: WaitOptions = {}): Promise<Readiness> {
     const { timeoutMs = this.#readyTimeoutMs, onProgress, signal } = options
+    let stoppedPolls = 0
     const look = async (isLast: boolean) => {
       const sample = await this.control.sample({ isBrief: true })
       const unlisted = unlistedSets(this.config, sample)
       const progress = readiness(withoutRolesOf(this.config, unlisted), sample)
       onProgress?.(progress)
-      if (progress.ready || needsOperator(progress.status)) return progress
+      // Nodes respond at different moments, so one sample of a starting group may mislead.
+      stoppedPolls = needsOperator(progress.status) ? stoppedPolls + 1 : 0
+      if (progress.ready || stoppedPolls > 1) return progress
       for (const { id } of this.config.nodes) await this.#mustLive(id)
       if (signal?.aborted) throw new RingsetError('CANCELLED', 'stopped while starting')
       await this.#mustAgree(sample)
