@@ -290,11 +290,11 @@ inline endFaults() {
   assert(ok || rollbacks > 0);
   if
   :: !ok && AGREE(SET) && AGREE(ARB) && !wroteAfterRollback ->
-    /* The set is not the newest if it lacks a message, or what all witnesses have confirmed. */
+    /* The newest data has each message, each resumption, and what all witnesses have confirmed. */
     assert(rivals[ARB] + rivals[SET] + rivals[SET + 1] == 0);
     d_step {
       ok = !HAS(logs[a], messages);
-      for (j : 1 .. 2) { readMarks(j); ok = ok || (lacking & confirmed) }
+      for (j : 1 .. 2) { readMarks(j); ok = ok || (lacking & (confirmed | refoundings)) }
       assert(ok)
     }
   :: else
