@@ -187,7 +187,7 @@ function lossTexts(plan: GroupPlan): string[] {
       `It lacks ${counted(missingSlots.length, 'slot')}: ${slotsText(missingSlots)}. Everything of their users and groups is lost, except for copies in other sets. To keep it, restore a backup instead.`,
     returningSlots.length > 0 && `These slots return to the set: ${slotsText(returningSlots)}.`,
     silent.length > 0 &&
-      `These nodes do not respond, and may have more: ${silent.join(', ')}. Their data is replaced when they start.`
+      `These nodes do not respond, and may have more: ${silent.join(', ')}. Their data is replaced when they start, unless it has been resumed too.`
   ].filter(text => text !== false)
 }
 

@@ -41,21 +41,20 @@ export class ResumeOperator {
         ? sample
         : undefined
     }
-    const { nodes, table } = (await waitUntil(look, { timeoutMs: settleMs, intervalMs: pollMs }))!
+    const sample = (await waitUntil(look, { timeoutMs: settleMs, intervalMs: pollMs }))!
+    const { nodes, table } = sample
     if (table === undefined) throw new RingsetError('NO_TABLE', 'no node that responds has a table')
-    if (!hasLevel(table, featureLevels.lineage)) {
+    const reports = nodes.flatMap(({ status }) => status ?? [])
+    const groups = planResume(reports, table, from)
+    const { sets } = clusterStatus(sample)
+    // Nodes of version 2.2.0 report a fence, but no lineage.
+    const isNeeded = groups.length > 0 || sets.some(({ state }) => state === 'fenced')
+    if (isNeeded && !hasLevel(table, featureLevels.lineage)) {
       const text =
         'resuming needs a finalized upgrade; until then, use `ringset set recover` and `ringset arbiter recover`'
       throw new RingsetError('FEATURE_DISABLED', text)
     }
-    return {
-      table,
-      groups: planResume(
-        nodes.flatMap(({ status }) => status ?? []),
-        table,
-        from
-      )
-    }
+    return { table, groups }
   }
 
   /** Continues the arbiters. @returns those that have not got their votes back. */

@@ -46,13 +46,13 @@ export function mustAllowRollback({ level }: Pick<Versions, 'level'>, previous: 
   throw new RingsetError('VERSION_TOO_OLD', text, { clusterVersion })
 }
 
-/** The level after a finalization. Throws NO_TABLE, and USAGE while a node is down or older. */
+/** The level after a finalization. Throws NO_TABLE, and FEATURE_DISABLED for a missing node. */
 export function finalLevel(status: ClusterStatus): number {
   if (status.level === 0) throw new RingsetError('NO_TABLE')
   const { level = status.level, waitsFor = [] } = pendingLevel(status) ?? {}
   if (waitsFor.length === 0) return level
   const text = `cluster version ${clusterVersionOf(level)} needs all nodes: first upgrade and start ${waitsFor.join(', ')}`
-  throw new RingsetError('USAGE', text)
+  throw new RingsetError('FEATURE_DISABLED', text)
 }
 
 const pollMs = 200
