@@ -152,7 +152,7 @@ export function printReport(report: ChaosReport, isVerbose: boolean): void {
   const { wrongOnlineMs, usersBackMs, sealedMs, operations, processors } = report
   if (usersBackMs.count > 0) {
     printText(
-      `${counted(usersBackMs.count, 'connection')} ended with their gateways; the devices reconnected after ${halfAndMost(usersBackMs)} (p50 / p99)`
+      `${counted(usersBackMs.count, 'connection')} ended during faults of their gateways; the devices reconnected after ${halfAndMost(usersBackMs)} (p50 / p99)`
     )
   }
   if (wrongOnlineMs.count > 0) {
@@ -260,6 +260,11 @@ export function printSuite(report: SuiteReport): void {
   printText(
     `${paint(verdict, verdictColours[verdict])}: ${passed} of ${rows.length} scenarios passed${ofRuns} in ${seconds} s${left}`
   )
+  if (verdict === 'inconclusive' && passed < rows.length) {
+    printText(
+      'No check failed, but not all could be judged. `ringset chaos run NAME --seed N` says why; on a busy machine, use --safety-only.'
+    )
+  }
 }
 
 function passedOf(runs: readonly { readonly verdict: string }[]): number {

@@ -428,6 +428,7 @@ async function suite(options: SuiteCommandOptions, junit: PendingJunit): Promise
         noteText(`[${i + 1}/${count}] ${name}, seed ${own}: ${proves}`),
       onRun: ({ scenario, verdict, failures }) => {
         junit.keep()
+        eraseLine()
         noteText(`  ${scenario}: ${[verdict, ...failures].join(', ')}`)
       },
       onProgress: progress => {

@@ -231,7 +231,7 @@ export function longestWaitText(report: ChaosReport): string | undefined {
   const acknowledgement = longestWait.for === 'acknowledgement'
   const what = acknowledgement
     ? `for the acknowledgement of a message to ${peer}`
-    : `to receive a message in the conversation with ${peer}`
+    : `to receive an acknowledged message in the conversation with ${peer}`
   const why = causeText(longestWait, report)
   const others =
     waitedOverSecond === 0
