@@ -12,7 +12,7 @@ const unmarked = {
     ...words(`ownership division counters gaps outbox inbox targets change-count branches transfers
       journal-settings journal-limits journal-aside clock counts-bytes record-due record-count
       record-writes era former-logs expiry slot-retention archive-use restriction-count sequence
-      erasures postponed-erasures history witnessed`),
+      erasures postponed-erasures history witnessed inbox-epoch branch-counts resumption`),
     ...records(`informed-set index-change file-store file-sweep sms-budget stopped-task bot-cursor
       bot-delivery push-keys local-push-keys`)
   ],
@@ -39,7 +39,7 @@ const unmarked = {
   'They are other forms of marked data: for large sizes, imports, the archive or recovery.': [
     ...words(`group-bucket group-staged replaced-buckets replaced-bucket restatements base
       thread-blocks thread-block order order-position order-time order-filter late-amendments
-      late-session imported-copy`),
+      late-session imported-copy diverged`),
     ...records(`handle wanted-handle stream-chunk import-user import-conversation import-progress
       import-member import-index import-root import-write`)
   ]
