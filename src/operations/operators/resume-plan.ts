@@ -137,8 +137,8 @@ function headOn(
 }
 
 /** The histories that lack no message of another one. One that was fenced is known to be old. */
-function completeHeads({ heads }: StoppedGroup): Copy[] {
-  const complete = heads.filter(head => heads.every(other => messagesLacking(head, other) === 0))
+function completeHeads({ heads, copies }: StoppedGroup): Copy[] {
+  const complete = heads.filter(head => copies.every(other => messagesLacking(head, other) === 0))
   const unfenced = complete.filter(({ router }) => router?.fence === undefined)
   return unfenced.length > 0 ? unfenced : complete
 }
@@ -159,13 +159,13 @@ function addsNothing(copy: Copy, chosen: Copy): boolean {
 
 function lackedBy(
   chosen: Copy,
-  { set, heads }: StoppedGroup,
+  { set, copies }: StoppedGroup,
   nodes: readonly NodeHistories[]
 ): number {
   const witnessed = nodes
     .flatMap(({ arbiters }) => arbiters.flatMap(({ history }) => history?.witnessed ?? []))
     .flatMap(known => (known.set === set ? known.messages - messagesOf(chosen) : []))
-  const ofOthers = heads.map(head => messagesLacking(chosen, head))
+  const ofOthers = copies.map(other => messagesLacking(chosen, other))
   return Math.max(chosen.router?.fence?.messages ?? 0, ...witnessed, ...ofOthers)
 }
 

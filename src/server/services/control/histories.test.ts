@@ -1,6 +1,6 @@
 import type { RoutingTable } from '@ringset/core/protocol/table'
 import { expect, it } from 'vitest'
-import { type NodeHistories, stoppedGroups } from './histories.ts'
+import { type Copy, messagesLacking, type NodeHistories, stoppedGroups } from './histories.ts'
 
 const voters = [1, 2, 3, 4, 5]
 const table = { arbiters: voters.map(replicaId => ({ replicaId })), sets: [] }
@@ -25,4 +25,22 @@ it.each([
 ])('reports the loss of a majority in a group %s', (_, leader) => {
   expect(causeWith([4, 5], leader)).toBeUndefined()
   expect(causeWith([3, 4, 5], leader)).toBe('minority')
+})
+
+it('counts the messages of a history that began before a resumption', () => {
+  /** Both logs have two messages up to index 5, and then a branch of their own. */
+  const forked = (id: number, messages: number, refoundedAt: number) => {
+    const branches = [
+      { id: 1, term: 1, firstIndex: 1 },
+      { id, term: 2, firstIndex: 6 }
+    ]
+    const lastIndex = refoundedAt + 20
+    return {
+      lineage: { branches, commit: lastIndex, lastIndex, refoundedAt },
+      router: { history: { messages, counts: [{ index: 7, messages: 2 }] } }
+    } as unknown as Copy
+  }
+  const [resumed, older] = [forked(2, 6, 2e9), forked(3, 7, 0)]
+  expect(messagesLacking(resumed, older)).toBe(5)
+  expect(messagesLacking(older, resumed)).toBe(4)
 })

@@ -135,7 +135,7 @@ export function contains(a: Copy, b: Copy): boolean {
 
 /** The number of messages that the set has accepted in the history of `other`, and `copy` lacks. */
 export function messagesLacking(copy: Copy, other: Copy): number {
-  if (relationOf(copy.lineage, other.lineage) !== 'diverged') return 0
+  if (relationOf(copy.lineage, other.lineage) === 'compatible') return 0
   // In at least one of the two logs, a branch begins at the fork.
   const common = commonIndex(copy.lineage, other.lineage)
   const afterFork = (of: Copy): number =>
@@ -161,7 +161,7 @@ export function stoppedText(group: StoppedGroup): string {
   const name = set === '' ? 'the arbiters have stopped' : `set ${set} is fenced`
   if (cause === 'minority') {
     const lost = copies.flatMap(({ node, lineage }) => (lineage.needsHealing ? node.nodeId : []))
-    const best = heads[0] === undefined ? '' : `, and ${heads[0].node.nodeId} has the most`
+    const best = heads[0] === undefined ? '' : `, and ${survivorText(heads[0], copies)}`
     return `${set === '' ? 'the arbiters' : `set ${set}`} cannot elect a leader: ${lost.join(', ') || 'its replicas'} lost data${best}`
   }
   if (cause === 'outdated') {
@@ -178,6 +178,14 @@ export function stoppedText(group: StoppedGroup): string {
     return `one on ${nodesWith(group, head)} ${has}`
   })
   return `${name}: the replicas have ${heads.length} histories, ${texts.join(', and ')}`
+}
+
+/** Replicas that went back to before a resumption may have accepted messages since. */
+function survivorText(head: Copy, copies: readonly Copy[]): string {
+  const lacking = Math.max(...copies.map(other => messagesLacking(head, other)))
+  return lacking === 0
+    ? `${head.node.nodeId} has the most`
+    : `${head.node.nodeId} has the resumed history, which lacks ${counted(lacking, 'message')} of theirs`
 }
 
 /** Describes a set that a witness has fenced. */
