@@ -28,6 +28,11 @@ export class TransferWatch {
     copies: { first: 0, repeated: 0 }
   }
   readonly #seen = new Set<string>()
+  /**
+   * The slot of each SLOT_READ, by its caller and sequence. Moves are independent, so a session
+   * between two moving slots may be copied for each of them. That is not a retry.
+   */
+  readonly #slotsRead = new Map<string, number>()
 
   raft(group: string, message: RaftMessage): void {
     const follower = `${group} ${message.to}`
@@ -41,7 +46,7 @@ export class TransferWatch {
     }
   }
 
-  sent(from: EndpointId, to: EndpointId, { kind, payload }: Packet): void {
+  sent(from: EndpointId, to: EndpointId, { kind, payload, sequence }: Packet): void {
     if (kind === 'MOVE_REPORT' && payload.outcome === 'stuck') {
       throw new SimFailure('progress', `${from} cancels the move of slot ${payload.slot}`)
     }
@@ -52,9 +57,12 @@ export class TransferWatch {
         const key = `${payload.sourceSet} ${set} ${payload.firstPosition + i}`
         this.#count('channels', key, session.length + message.length)
       }
+    } else if (kind === 'SLOT_READ') {
+      this.#slotsRead.set(`${from} ${sequence}`, payload.slot)
     } else if (kind === 'SLOT_READ_OK') {
-      for (const { session, message } of payload.messages) this.#copied(set, session, message)
-      for (const { session, base } of payload.bases ?? []) this.#base(set, session, base)
+      const move = `${set} ${this.#slotsRead.get(`${to} ${sequence}`)}`
+      for (const { session, message } of payload.messages) this.#copied(move, session, message)
+      for (const { session, base } of payload.bases ?? []) this.#base(move, session, base)
     } else if (kind === 'HISTORY_READ_OK') {
       for (const message of payload.messages) this.#copied(set, payload.session, message)
       if (payload.base !== undefined) this.#base(set, payload.session, payload.base)
@@ -69,12 +77,12 @@ export class TransferWatch {
     }
   }
 
-  #copied(set: string, session: string, message: Message): void {
-    this.#count('copies', `${set} ${session} ${message.msgid}`, messageBytes(message))
+  #copied(reader: string, session: string, message: Message): void {
+    this.#count('copies', `${reader} ${session} ${message.msgid}`, messageBytes(message))
   }
 
-  #base(set: string, session: string, base: Buffer): void {
-    this.#count('copies', `${set} ${session} base ${crc32(base)}`, base.length)
+  #base(reader: string, session: string, base: Buffer): void {
+    this.#count('copies', `${reader} ${session} base ${crc32(base)}`, base.length)
   }
 
   #count(transfer: Transfer, item: string, sizeBytes: number): void {
