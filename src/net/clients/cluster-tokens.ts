@@ -8,6 +8,8 @@ export interface TokenCluster {
   readonly tokenKeys: { readonly value: readonly Buffer[] }
   /** No back end signs with these secrets, so a token without an origin is also from a cluster. */
   readonly isOnlyIssuer?: boolean
+  /** `readToken` accepts an expired token, and its caller checks `expiresAtMs`. */
+  readonly ignoresExpiry?: boolean
   readonly clock: Pick<Clock, 'wallMs'>
   table(): TableView
 }
@@ -40,7 +42,13 @@ export function signToken(cluster: TokenCluster, token: NewToken): string {
 export function readToken(cluster: TokenCluster, token: string): VerifiedToken | ErrorCode {
   const { table } = cluster.table()
   const family = table === undefined ? [] : familyOf(table)
-  const claim = verifyToken(cluster.tokenKeys.value, token, cluster.clock.wallMs(), family)
+  const claim = verifyToken(
+    cluster.tokenKeys.value,
+    token,
+    cluster.clock.wallMs(),
+    family,
+    cluster.ignoresExpiry
+  )
   if (typeof claim === 'string' || table?.replacedAtMs === undefined) return claim
   const { origin, clusterId, issuedAtMs } = claim
   const isOfBackEnd = (origin ?? clusterId) === undefined && !cluster.isOnlyIssuer

@@ -62,12 +62,14 @@ export function createToken(
  * @param secrets the accepted secrets.
  * @param family the ids of this cluster and of its ancestors; empty while they are unknown. The
  *   result for a token that names a cluster is then NO_TABLE.
+ * @param ignoresExpiry the caller checks `expiresAtMs` itself.
  */
 export function verifyToken(
   secrets: readonly (Buffer | string)[],
   token: string,
   nowMs: number,
-  family: readonly string[] = []
+  family: readonly string[] = [],
+  ignoresExpiry = false
 ): VerifiedToken | ErrorCode {
   if (token.length > 1_024) return 'BAD_TOKEN'
   const parts = token.split('.')
@@ -86,7 +88,7 @@ export function verifyToken(
   if (uid === undefined) return 'BAD_TOKEN'
   const issuedAtMs = Number(issuedPart)
   const expiresAtMs = Number(expiryPart)
-  if (nowMs >= expiresAtMs) return 'TOKEN_EXPIRED'
+  if (nowMs >= expiresAtMs && !ignoresExpiry) return 'TOKEN_EXPIRED'
   // A sign-out revokes by the time of issue.
   if (issuedAtMs > nowMs + clockLeadMs) return 'BAD_TOKEN'
   // As after an expiry, the client gets another token, or signs in again.

@@ -7,7 +7,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { silentLog } from '@ringset/core/base'
+import { RingsetError, silentLog } from '@ringset/core/base'
 import { Certificate } from '@ringset/net'
 import { verifyToken } from '@ringset/net/clients'
 import { certificateFiles, testAuthorities } from '@ringset/test/support/certificates.ts'
@@ -114,6 +114,20 @@ describe('a sign-in', () => {
     own.notBeforeMs = () => Promise.reject(new Error('the set is down'))
     const { token } = (await post(`${url}/v1/token`, { renewal })).body
     expect(verifyToken([own.secret], token, own.wallMs)).toMatchObject({ issuedAtMs })
+  })
+
+  it('reports its revocation also after its expiry, and no expiry while that is unknown', async () => {
+    const own = new EntryHarness()
+    onTestFinished(() => own.close())
+    const url = await own.start({ signIn: 'demo' })
+    const { renewal } = (await post(`${url}/v1/login`, { user: 'ann' })).body
+    const renew = async () => (await post(`${url}/v1/token`, { renewal })).body.code
+    own.wallMs += 400 * 86_400_000
+    expect(await renew()).toBe('TOKEN_EXPIRED')
+    own.notBeforeMs = async () => own.wallMs
+    expect(await renew()).toBe('TOKEN_REVOKED')
+    own.notBeforeMs = () => Promise.reject(new RingsetError('TIMEOUT'))
+    expect(await renew()).toBe('TIMEOUT')
   })
 
   it('is impossible at an entry point that only serves tokens of others', async () => {

@@ -153,13 +153,13 @@ export class Devices {
   }
 
   /**
-   * Rejects with BAD_TOKEN, TOKEN_EXPIRED and TOKEN_REVOKED. Like `signIn`, it continues if the set
-   * does not respond.
+   * Rejects with BAD_TOKEN, TOKEN_EXPIRED, TOKEN_REVOKED and BANNED. Like `signIn`, it continues if
+   * the set does not respond, unless the secret has expired.
    * @param rotates the client stores the next secret.
    */
   async renew(renewal: string, request: DeviceRequest, rotates = false): Promise<SignInClaim> {
     const { settings, clock } = this.#options
-    const given = this.claimOf(renewal)
+    const given = await this.#unexpiredClaimOf(renewal)
     const { uid, signInId, generation } = given
     const access = await this.#options.accessOf(uid).catch(() => undefined)
     const isGuest = access ? access.guest && true : given.isGuest
@@ -239,12 +239,30 @@ export class Devices {
 
   /** Throws BAD_TOKEN and TOKEN_EXPIRED. It does not check whether the sign-in has ended. */
   claimOf(renewal: string): SignInClaim & { readonly generation: Generation } {
-    const { clock, settings } = this.#options
-    const claim = readToken(this.#ofRenewals(), renewal)
+    const claim = this.#readRenewal(renewal)
+    if (this.#options.clock.wallMs() >= claim.untilMs) throw new RingsetError('TOKEN_EXPIRED')
+    return claim
+  }
+
+  /**
+   * Like `claimOf`, but it reports a revocation before an expiry. A device deletes its data only
+   * after a revocation, so the answer must not depend on how long the device was off. If the set
+   * does not respond, this rejects with the set's error, and the device asks again.
+   */
+  async #unexpiredClaimOf(renewal: string) {
+    const claim = this.#readRenewal(renewal)
+    if (this.#options.clock.wallMs() < claim.untilMs) return claim
+    requireValid({ ...(await this.#options.accessOf(claim.uid)), bannedSinceMs: 0 }, claim.signInId)
+    throw new RingsetError('TOKEN_EXPIRED')
+  }
+
+  /** The content of a renewal secret, which may have expired. */
+  #readRenewal(renewal: string): SignInClaim & { readonly generation: Generation } {
+    const { settings } = this.#options
+    const claim = readToken({ ...this.#ofRenewals(), ignoresExpiry: true }, renewal)
     if (typeof claim === 'string') throw new RingsetError(claim)
     const { uid, issuedAtMs: signInId, expiresAtMs, origin } = claim
     const untilMs = Math.min(expiresAtMs, signInId + settings.signInMaxMs)
-    if (clock.wallMs() >= untilMs) throw new RingsetError('TOKEN_EXPIRED')
     return { uid, signInId, untilMs, ...parseRenewalOrigin(origin) }
   }
 
