@@ -71,6 +71,8 @@ export const clientAddressOf = (transferId: string): string => `tcp://${transfer
 
 /** All client connections of the world. */
 export class SimGates {
+  /** When the last packet that is on its way to a client arrives. Slow readers have a backlog. */
+  lastArrivalMs = 0
   readonly #world: SimContext
   readonly random: Prng
   readonly #gates = new Map<string, Gate>()
@@ -352,6 +354,7 @@ export class Gate implements ClientLinks {
     const { readsEveryMs } = connection.end
     const behindMs = Math.min(connection.toClientMs + readsEveryMs, arrivesMs + backlogMaxMs)
     connection.toClientMs = Math.max(arrivesMs, behindMs, connection.toClientMs + 1e-6)
+    this.#gates.lastArrivalMs = Math.max(this.#gates.lastArrivalMs, connection.toClientMs)
     kernel.schedule(connection.toClientMs - nowMs, event)
   }
 }

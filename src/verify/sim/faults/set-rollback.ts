@@ -176,7 +176,8 @@ export class SetRollback {
     const { kernel } = world
     const view = this.#view()
     for (const node of this.#nodes) node.crash('killed', 0)
-    kernel.runUntil(kernel.nowMs() + downMs)
+    // An acknowledgement that arrives later would be taken for one of the outdated set.
+    kernel.runUntil(Math.max(kernel.nowMs(), world.gates.lastArrivalMs) + downMs)
     // The restart after an earlier fault may have been due in the meantime.
     for (const node of this.#nodes) node.crash('killed', 0)
     for (const setId of world.topology.setIds) if (setId !== this.setId) this.#noteCopies(setId)
