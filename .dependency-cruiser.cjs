@@ -271,6 +271,7 @@ const layers = {
     'operations/doctor'
   ],
   'operations/backup': [
+    'operations/operators',
     'core/base',
     'net',
     'core/protocol/table',

@@ -79,6 +79,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/backups/backup.ts')).configureTakeover
   },
   {
+    name: 'open',
+    summary: 'admit users after a restore or a recovery',
+    load: async () => (await import('./commands/backups/open.ts')).configureOpen
+  },
+  {
     name: 'resume',
     summary: 'continue after nodes were started from older folders',
     load: async () => (await import('./commands/backups/resume.ts')).configureResume

@@ -14,6 +14,7 @@ export const commandNames = [
   'backup',
   'restore',
   'takeover',
+  'open',
   'resume',
   'archive',
   'deploy',

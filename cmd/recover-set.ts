@@ -1,4 +1,5 @@
 import { counted, RingsetError } from '@ringset/core/base'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import {
   isBeyond,
   type LogEnd,
@@ -16,7 +17,9 @@ export interface RecoverOptions extends JsonOptions {
 }
 
 export const undoneRemovals =
-  'Bans, deactivations, erasures, removals from groups, and changes of guests, roles and passwords that the replica lacks may be undone, so that users regain their access. Repeat these actions after the recovery: the audit log of the console, and `operator_action` in the logs of the nodes, list those of operators. Ask the owners of groups to check their members.'
+  'Bans, erasures, and changes of guests, roles and passwords that the data lacks are undone. So the users of these slots are kept out until you run `ringset open`, which repeats the revocations that survive elsewhere.'
+const unclosedRemovals =
+  'The upgrade is not finalized, so the slots could not be closed, and their users are admitted now. Repeat the recent bans, erasures and resets: the audit log of the console lists those of operators.'
 const folders =
   'never start them again, but keep their folders: they may hold data that the other sets lack'
 
@@ -53,11 +56,12 @@ export async function recoverSet(
   note(`set ${id} is lost; its data is read from ${placeText(survivor)}, ${endsText(survivor)}`)
   for (const text of missingTexts(plan)) note(text)
   const carried = await slowOperator.recover(plan, work)
+  const isClosed = hasLevel(await operator.table(), featureLevels.accessRules)
   const again = `ringset set recover ${id} --from ${survivor.replica} --accept-loss`
   const facts = { survivor, others, missingSlots }
   await leaveCluster(scene, id, { startMs, again, carried, facts, folders }, options)
   if (!json) for (const text of missingTexts(plan)) print(text)
-  note(undoneRemovals)
+  note(isClosed ? undoneRemovals : unclosedRemovals)
 }
 
 /** What a recovery of the set would do and lose. @param nodes the nodes that would be stopped. */

@@ -416,6 +416,19 @@ tests:
         exp_samples:
           - { value: 1, labels: '{cluster="c",set="s2",severity="critical"}' }
 
+  - name: AccessClosed
+    interval: 1m
+    input_series:
+      - series: ringset_access_closed{cluster="c",node="n1"}
+        values: 0 1x19
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetAccessClosed",alertstate="firing"}
+        eval_time: 0m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetAccessClosed",alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",severity="critical"}' }
+
   - name: InvariantViolated
     interval: 1m
     input_series:

@@ -208,6 +208,13 @@ groups:
           summary: Set {{ $labels.set }} runs on older copies of its folders, and refuses its users.
           description: Put its newest folders back, or run `ringset resume`.
 
+      - alert: RingsetAccessClosed
+        expr: max by (cluster) (ringset_access_closed) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: Users are kept out after a restore or a recovery.
+          description: Review who has access with `ringset open`.
+
       - alert: RingsetInvariantViolated
         expr: |
           max by (cluster, node) (

@@ -227,6 +227,7 @@ it('the timeline that a takeover abandons returns only if its cluster takes the 
   const copy = await start(backup)
   expect((await copy.cli.run('takeover', '--yes')).stderr).toContain('TAKEOVER_REFUSED')
   await copy.cli.json('takeover', '--from', backup, '--yes')
+  await copy.cluster.open()
   await ann.send(team, 'fenced')
   await (await copy.client('ann')).group('team').remove(['bob'])
   await archiveAll(team, copy)
@@ -238,5 +239,6 @@ it('the timeline that a takeover abandons returns only if its cluster takes the 
     'ARCHIVE_NOT_OWNED'
   )
   await site.cli.json('takeover', '--yes')
+  await site.cluster.open()
   await poll(() => textsOf('ann', team)).toEqual(['', 'about bob', 'fenced'])
 })

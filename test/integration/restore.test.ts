@@ -28,7 +28,7 @@ async function replace(original: TestCluster, backupDirectory: string): Promise<
   await restoreBackup({ backupDirectory, configFile, dataDirectory, secretsDirectory })
   const restored = await TestCluster.startIn(dataDirectory, configFile)
   onTestFinished(() => restored.close())
-  return restored
+  return await restored.open(original.directory)
 }
 
 it('a backup during slot moves has every acknowledged message for all members', async () => {
@@ -94,7 +94,7 @@ it('a backup during slot moves has every acknowledged message for all members', 
   expect(received[0]!.get('group/team')!.length).toBeGreaterThan(before.reduce((a, b) => a + b))
 })
 
-it('a sign-in counts in another cluster only if its issuer was the one in production', async () => {
+it('a sign-in counts in another cluster only if it precedes the backup', async () => {
   const layout = async () => {
     const [config, [httpPort]] = await Promise.all([
       layoutConfig({ layout: 'single' }),
@@ -113,6 +113,9 @@ it('a sign-in counts in another cluster only if its issuer was the one in produc
   const original = await TestCluster.start(first.config)
   onTestFinished(() => original.close())
   const [backupDirectory, dataDirectory] = [temporaryFolder(), temporaryFolder()]
+  const signIn = ({ call }: typeof first) => call('login', { user: 'ann' })
+  const earlier = signIn(first)
+  await earlier
   await createBackup(original.cluster.control, backupDirectory)
   const configFile = join(temporaryFolder(), 'trial.yaml')
   writeFileSync(configFile, JSON.stringify(second.config))
@@ -120,14 +123,14 @@ it('a sign-in counts in another cluster only if its issuer was the one in produc
   await restoreBackup({ backupDirectory, configFile, dataDirectory, secretsDirectory })
   const trial = await TestCluster.startIn(dataDirectory, configFile)
   onTestFinished(() => trial.close())
+  await trial.open(original.cluster.control)
 
-  const signIn = ({ call }: typeof first) => call('login', { user: 'ann' })
   const codesOf = async (signedIn: ReturnType<typeof signIn>, { call }: typeof first) => {
     const { token, renewal } = await signedIn
     const answers = [await call('profiles', { uids: [] }, token), await call('token', { renewal })]
     return answers.map(({ code }) => code)
   }
-  expect(await codesOf(signIn(first), second)).toEqual([undefined, undefined])
+  expect(await codesOf(earlier, second)).toEqual([undefined, undefined])
   expect(await codesOf(signIn(second), second)).toEqual([undefined, undefined])
   expect(await codesOf(signIn(second), first)).toEqual(['TOKEN_EXPIRED', 'TOKEN_EXPIRED'])
   const { token } = await trial.cluster.control.api.issueToken({ uid: 'ann' })
@@ -137,9 +140,9 @@ it('a sign-in counts in another cluster only if its issuer was the one in produc
   await trial.client('ann', { token }).connect()
 
   // The clusters share no store, so the original does not notice the takeover.
-  const earlier = signIn(first)
-  await earlier
   await (await planTakeover(trial.cluster.control)).run()
+  expect(await codesOf(earlier, second)).toEqual(['SET_UNAVAILABLE', 'SET_UNAVAILABLE'])
+  await trial.open(original.cluster.control)
   expect(await codesOf(earlier, second)).toEqual([undefined, undefined])
   expect(await codesOf(signIn(second), second)).toEqual([undefined, undefined])
   expect(await codesOf(signIn(first), second)).toEqual(['TOKEN_EXPIRED', 'TOKEN_EXPIRED'])
@@ -162,15 +165,16 @@ it('an open chat page continues in the restored cluster without a reload', async
   const say = (cluster: TestCluster, uid: string, body: string) =>
     cluster.logicClient().append({ uid, to: 'bob', body })
   await say(original, 'ann', 'kept')
-  const backup = temporaryFolder()
-  await createBackup(original.cluster.control, backup)
-  await Promise.all([say(original, 'ann', 'lost'), say(original, 'carl', 'also lost')])
 
   const page = await browser.newPage()
   await page.goto((await original.status()).entries[0]!.url)
   await page.getByLabel('Name').fill('bob')
   await page.getByRole('button', { name: 'Sign in' }).click()
   const list = page.getByRole('navigation', { name: 'Conversations' })
+  await list.getByRole('link', { name: /ann/ }).waitFor()
+  const backup = temporaryFolder()
+  await createBackup(original.cluster.control, backup)
+  await Promise.all([say(original, 'ann', 'lost'), say(original, 'carl', 'also lost')])
   await list.getByRole('link', { name: /carl/ }).waitFor()
   await list.getByRole('link', { name: /ann/ }).click()
   const shows = (texts: string[]) =>

@@ -109,6 +109,7 @@ it('is restored from a backup', { timeout: timeoutMs }, async () => {
   await cli.json('restore', backup, '-c', configFile, '--data', data)
   await cluster.close()
   cluster = await TestCluster.startIn(data, configFile)
+  await cluster.open()
   backend = cluster.logicClient()
 
   const [staying, former] = await Promise.all([deviceOf(reader), deviceOf(removed)])

@@ -42,6 +42,7 @@ const replacements: Readonly<Record<string, string>> = {
   up: 'up --data deploy',
   restore: 'restore backups/monday -c deploy/cluster.yaml --data deploy',
   takeover: 'takeover',
+  open: 'open',
   roll: 'roll --dry-run',
   'set add': 'set add --dry-run',
   'chaos run': 'chaos run observe --attach --duration 2',

@@ -80,6 +80,7 @@ describe('a set that permanently loses two of its three routers', () => {
   it('continues in the other set, with all acknowledged messages', async () => {
     const done = await ringset.run('set', 'recover', 's1', '--accept-loss')
     expect(done.code, done.stderr).toBe(0)
+    await cluster.open()
     const { sets } = await cluster.newestTable()
     expect(sets.map(({ id }) => id)).toEqual(['s2'])
     const lines = await history(bob, ann)

@@ -7,6 +7,7 @@ import type { z } from 'zod'
 import { ChoiceRules } from '../../src/server/services/entry/choice-rules.ts'
 import { type EntryServer, startEntryServer } from '../../src/server/services/entry/entry-server.ts'
 import { accountService } from '../../src/server/services/foundation/accounts/account-service.ts'
+import { Accounts } from '../../src/server/services/foundation/accounts/accounts.ts'
 import { Budgets } from '../../src/server/services/foundation/budgets/budgets.ts'
 import type { EntryService } from '../../src/server/services/foundation/routes/service.ts'
 import { imTable } from './fake-im-table.ts'
@@ -37,6 +38,11 @@ export class EntryHarness {
   notBeforeMs = (_uid: string): Promise<number> => Promise.resolve(0)
   readonly guests = new Set<string>()
   readonly store = new MemoryRecords(() => this.wallMs)
+  readonly accounts = new Accounts(
+    this.store.records,
+    () => this.wallMs,
+    () => this.#table
+  )
   readonly logged: LogFacts[] = []
   readonly gauges = new Map<string, number>()
   readonly #ended = new Map<string, number[]>()
@@ -80,7 +86,14 @@ export class EntryHarness {
       log,
       metrics: { ...noMetrics, gauge: (name, value) => this.gauges.set(name, value) },
       services: [
-        accountService({ settings: parsed, cluster: 'test', clock, log, tokenKeys }),
+        accountService({
+          settings: parsed,
+          cluster: 'test',
+          clock,
+          log,
+          tokenKeys,
+          table: () => this.#table
+        }),
         ...this.services
       ],
       guestScopes: { requireReadable: () => Promise.reject(new Error('there are no guests')) },
@@ -88,7 +101,11 @@ export class EntryHarness {
         bannedSinceMs: 0,
         guest: this.guests.has(uid) ? 'active' : undefined,
         notBeforeMs: await this.notBeforeMs(uid),
-        endedSignIns: this.#ended.get(uid)
+        endedSignIns: this.#ended.get(uid),
+        accountId: await this.accounts.get(uid).then(
+          account => account?.id ?? '',
+          () => undefined
+        )
       }),
       endSignIns: async (uid, ids) => {
         this.#ended.set(uid, [...(this.#ended.get(uid) ?? []), ...ids])

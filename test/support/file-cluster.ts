@@ -70,13 +70,14 @@ export async function startFileCluster(
     await restoreBackup({ backupDirectory, configFile, dataDirectory })
   }
   const test = await TestCluster.startIn(dataDirectory, config)
+  if (backupDirectory !== undefined) await test.open()
   const urlOf = (port: number): string => `http://127.0.0.1:${port}`
   return {
     test,
     entries: [urlOf(first), urlOf(second)],
     apiUrl: urlOf(httpPort),
     async user(uid, entry = urlOf(first)) {
-      const client = test.client(uid, { entry })
+      const client = test.client(uid, { entry, token: () => test.token(uid) })
       await client.connect()
       return { uid, client, files: new Files(client) }
     }

@@ -60,12 +60,14 @@ export async function takeoverStory(
   await sendFile(user)
 
   await takeover.run()
+  await copy.test.open()
   for (const one of deleted) expect(await canRead(one)).toBe(true)
   await sendFile(tester)
   await expect.poll(() => JSON.stringify(events), patience).toContain('during the trial')
   await expectReplaced(original, user)
 
   await (await planTakeover(original.test.cluster.control, { backupDirectory })).run()
+  await original.test.open()
   await sendFile(user)
   await expectReplaced(copy, tester)
   expect((await original.test.status()).mode).toBe('production')

@@ -6,6 +6,7 @@ import { isWebSocket } from '@ringset/core/base'
 import { p2pSession, parseSession } from '@ringset/core/protocol'
 import type { RoutingTable } from '@ringset/core/protocol/table'
 import { createToken } from '@ringset/net/clients'
+import { prepareOpening } from '@ringset/operations/backup'
 import {
   freePorts,
   logTail,
@@ -22,7 +23,7 @@ import {
   dataFolder,
   readSecrets
 } from '@ringset/server/config'
-import type { ClusterStatus } from '@ringset/server/services/control'
+import type { ClusterControl, ClusterStatus } from '@ringset/server/services/control'
 import type { SpawnOptions } from '../../src/operations/launch/running-cluster.ts'
 import type { LogicClientOptions } from '../../src/sdk/backend/node-links.ts'
 import { eventually } from './eventually.ts'
@@ -241,6 +242,15 @@ export class TestCluster {
     const dead = this.cluster.config.nodes.filter(({ id }) => !this.cluster.isRunning(id))
     await Promise.all(dead.map(({ id }) => this.cluster.startNode(id)))
     await this.cluster.waitReady()
+  }
+
+  /**
+   * Admits users after a restore, a takeover or a recovery, and does nothing otherwise.
+   * @param newer see `ringset open --newer`. Without it, earlier tokens become void.
+   */
+  async open(...newer: (ClusterControl | string)[]): Promise<this> {
+    await (await prepareOpening(this.cluster.control, { newer }))?.run()
+    return this
   }
 
   /** The newest routing table of any node. */

@@ -135,6 +135,7 @@ async function runRestore(directory: string, options: RestoreOptions): Promise<v
   print(`The new cluster has the id ${clusterId}, and never joins the original.`)
   print('It is a trial, which changes no other system. When it runs, put it into')
   print(`production with: ${withProgram(`ringset takeover --from ${directory} --data ${data}`)}`)
+  print(`It admits no users until you run: ${withProgram(`ringset open --data ${data}`)}`)
   if (node !== undefined) return print('Restore the other nodes with the same id, then start all.')
   print(`Start it on this machine with: ${withProgram(`ringset up --data ${data}`)}`)
   print('For several machines, see docs/operate/backup.md.')
@@ -151,7 +152,9 @@ function runTakeover(options: TakeoverOptions): Promise<void> {
     }
     if (yes) await run()
     if (json) printJson({ ...plan, done: yes })
-    else if (yes) print('The cluster is in production. Create a backup of it now.')
+    else if (yes && (await control.sample()).table?.closure) {
+      print('The cluster is in production, but admits no users until `ringset open`.')
+    } else if (yes) print('The cluster is in production. Create a backup of it now.')
     else print('Nothing was changed. Add --yes to take over.')
   })
 }

@@ -67,6 +67,9 @@ async function resume(control: ClusterControl, options: ResumeOptions): Promise<
   if (options.json) printJson({ groups, isResumed: groups.length > 0 })
   else if (groups.length > 0) print(`resumed: ${groups.map(({ set }) => nameOf(set)).join(', ')}`)
   else print('no running group waits to be resumed')
+  if (!options.json && (await control.sample()).table?.closure) {
+    print('Users are kept out until you run `ringset open`.')
+  }
 }
 
 function refusalOf(

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { hostsOf, readDeployment } from '@ringset/operations/deploy'
 import {
   isThisMachine,
@@ -130,8 +131,14 @@ async function restore(site: Site, backup: string, options: RestoreOptions): Pro
     return yes
   })
   if (json) printJson({ ...plan, done: yes })
-  else if (yes) print(`The restored cluster runs${isTrial ? ' as a trial' : ''}.`)
-  else print(unchanged)
+  else if (yes) {
+    const newer = existsSync(plan!.copy) ? ` --newer ${plan!.copy}` : ''
+    print(
+      `The restored cluster runs${isTrial ? ' as a trial' : ''}. It admits no users until you run:`
+    )
+    print(`  ringset open --data ${site.directory}${newer}`)
+    if (newer) print('That folder has the former messages. Delete it afterwards.')
+  } else print(unchanged)
 }
 
 async function remove(site: Site, options: UninstallOptions): Promise<void> {

@@ -13,7 +13,6 @@ import { addTraceCommand } from './user-trace.ts'
 
 const changes: readonly { readonly change: UserChange; readonly about: string }[] = [
   { change: 'kick', about: 'close all connections of a user; the user may reconnect' },
-  { change: 'sign-out', about: 'close all connections of a user and revoke earlier tokens' },
   { change: 'ban', about: 'sign a user out and reject new connections' },
   { change: 'unban', about: 'allow a banned user to connect again' }
 ]
@@ -35,6 +34,13 @@ export function configureUser(command: Command): void {
     withCluster(sub, `ringset user ${change} ann`)
     sub.action((uid: string, options: ClusterOptions) => changeUser(uid, change, options))
   }
+  const signOut = command
+    .command('sign-out [uid]')
+    .description('close all connections of a user, or of many, and revoke earlier tokens')
+    .option('--tenant <id>', 'sign out all users of this tenant')
+    .option('--all', 'sign out all users of the cluster')
+  withCluster(signOut, 'ringset user sign-out ann', 'ringset user sign-out --all')
+  signOut.action(signOutUsers)
   const show = command
     .command('show <uid>')
     .description('show whether a user is banned and the number of online devices')
@@ -56,14 +62,30 @@ export function configureUser(command: Command): void {
  * The cluster refuses a change for a mistaken uid. This adds a warning for an unknown one, and
  * covers the commands that only read. Rejects with USER_UNKNOWN.
  */
-async function checkUser(uid: string, options: UidOptions) {
-  if (options.exact) return
+async function checkUser(uid: string | undefined, options: UidOptions) {
+  if (options.exact || uid === undefined) return
   const found = await withApi(options, api => api.checkUser({ uid })).catch(() => undefined)
   if (!found?.unknown) return
   const text = `${clean(uid)} has no account and no profile`
   if (found.similarUid === undefined) return note(`warning: ${text}; see \`ringset user list\``)
   const advice = `did you mean ${clean(found.similarUid)}? If not, add --exact`
   throw new RingsetError('USER_UNKNOWN', `${text}; ${advice}`)
+}
+
+async function signOutUsers(
+  uid: string | undefined,
+  options: UidOptions & { readonly tenant?: string; readonly all?: true }
+): Promise<void> {
+  const { tenant, all, json } = options
+  if ([uid, tenant, all].filter(given => given !== undefined).length !== 1) {
+    throw new RingsetError('USAGE', 'name exactly one of a uid, --tenant and --all')
+  }
+  if (uid !== undefined) return await changeUser(uid, 'sign-out', options)
+  const { signOutAll } = await import('@ringset/operations/backup')
+  const pending = await withControl(options, control => signOutAll(control, tenant))
+  if (json) return printJson({ tenant: tenant ?? null, change: 'sign-out', pending })
+  print(`all users of ${tenant === undefined ? 'the cluster' : `tenant ${tenant}`} are signed out`)
+  note('Passwords, links, API keys and the keys of bots still work.')
 }
 
 async function changeUser(uid: string, change: UserChange, options: UidOptions): Promise<void> {

@@ -73,6 +73,7 @@ export {
   ordinalOf
 } from './eras.ts'
 export { checkedFilesMax, fileIdPattern, fileLimits, isFileId } from './files.ts'
+export type { GroupSettings } from './group-settings.ts'
 export { defaultGroupSettings, groupChoiceFacts, mapChoices, readersOf } from './group-settings.ts'
 export { guestLimits } from './guests/guest-kinds.ts'
 export { type GuestScope, scopeQuestion, scopeRefusal, withinScope } from './guests/guest-rules.ts'

@@ -32,9 +32,6 @@ export const guestOrigin = 'guest'
 /** The origin of the tokens that the server API issues for a guest. */
 export const issuedGuestOrigin = 'guest-issued'
 
-/**
- * Whether a token counts only while its user is a guest. Otherwise a restore from before the
- * invitation would make its holder an ordinary user.
- */
+/** Whether the user was a guest when the token was issued. */
 export const isGuestOrigin = (origin: string | undefined): boolean =>
   origin === guestOrigin || origin === issuedGuestOrigin

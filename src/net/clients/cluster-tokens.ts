@@ -1,5 +1,6 @@
 import type { Clock, ErrorCode } from '@ringset/core/base'
-import { familyOf, type TableView } from '@ringset/core/protocol/table'
+import { isGuestOrigin } from '@ringset/core/protocol'
+import { familyOf, noAccountId, type TableView } from '@ringset/core/protocol/table'
 import { createToken, type VerifiedToken, verifyToken } from './token.ts'
 
 /** What a node needs to issue and verify the tokens of its cluster. */
@@ -20,6 +21,7 @@ interface NewToken {
   readonly expiresAtMs: number
   readonly issuedAtMs?: number
   readonly origin?: string | undefined
+  readonly accountId?: string | undefined
 }
 
 /**
@@ -28,28 +30,40 @@ interface NewToken {
  * Throws BAD_UID.
  */
 export function signToken(cluster: TokenCluster, token: NewToken): string {
-  const { uid, expiresAtMs, issuedAtMs, origin } = token
+  const { uid, expiresAtMs, issuedAtMs, origin, accountId } = token
   const { table } = cluster.table()
   const clusterId = table?.origin === undefined ? undefined : table.clusterId
-  return createToken(cluster.tokenKeys.value[0]!, uid, expiresAtMs, issuedAtMs, origin, clusterId)
+  return createToken(
+    cluster.tokenKeys.value[0]!,
+    uid,
+    expiresAtMs,
+    issuedAtMs,
+    origin,
+    clusterId,
+    accountId
+  )
 }
 
 /**
  * The content of a token that this cluster accepts, or BAD_TOKEN, TOKEN_EXPIRED or NO_TABLE. An
  * ancestor that still runs knows of no later password, link or key. So a sign-in there counts only
- * if it precedes the takeover (ADR 401).
+ * if it precedes the backup. `credentialRefusal` decides whether the token still counts.
  */
 export function readToken(cluster: TokenCluster, token: string): VerifiedToken | ErrorCode {
   const { table } = cluster.table()
   const family = table === undefined ? [] : familyOf(table)
-  const claim = verifyToken(
+  const verified = verifyToken(
     cluster.tokenKeys.value,
     token,
     cluster.clock.wallMs(),
     family,
     cluster.ignoresExpiry
   )
-  if (typeof claim === 'string' || table?.replacedAtMs === undefined) return claim
+  if (typeof verified === 'string') return verified
+  // The sign-in to a built-in account always names that account, even if it has no id.
+  const isOfAccount = verified.origin === 'accounts' || isGuestOrigin(verified.origin)
+  const claim = isOfAccount ? { accountId: noAccountId, ...verified } : verified
+  if (table?.replacedAtMs === undefined) return claim
   const { origin, clusterId, issuedAtMs } = claim
   const isOfBackEnd = (origin ?? clusterId) === undefined && !cluster.isOnlyIssuer
   // The oldest ancestor was never restored, so its tokens do not name it.

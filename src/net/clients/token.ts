@@ -6,11 +6,14 @@ import { checkUid, readUid, tokenLayout } from '@ringset/core/protocol'
 const originLayout = 'rs2'
 /** `rs3.<uid>.<issued>.<expiry>.<origin>.<cluster id>.<mac>`. The origin may be empty. */
 const clusterLayout = 'rs3'
+/** Like `rs3`, with the account id before the MAC. The cluster id may be empty. */
+const accountLayout = 'rs4'
 /** The layouts by the number of their parts before the MAC. */
 const layouts: Readonly<Record<number, string>> = {
   4: tokenLayout,
   5: originLayout,
-  6: clusterLayout
+  6: clusterLayout,
+  7: accountLayout
 }
 /** The clock of an issuer may be ahead by this time. */
 const clockLeadMs = 30_000
@@ -28,6 +31,8 @@ export interface VerifiedToken {
   readonly origin?: string
   /** The restored cluster that has issued the token. */
   readonly clusterId?: string
+  /** The account for which the token was issued. */
+  readonly accountId?: string
 }
 
 /**
@@ -37,6 +42,7 @@ export interface VerifiedToken {
  * @param origin without dots: the sign-in method, `operatorOrigin` or `apiOrigin`. A back end that
  *   signs its own tokens states none.
  * @param clusterId limits the token to this cluster, and to those that are restored from it.
+ * @param accountId limits the token to this account of the uid.
  */
 export function createToken(
   secret: Buffer | string,
@@ -44,12 +50,14 @@ export function createToken(
   expiresAtMs: number,
   issuedAtMs = Date.now(),
   origin?: string,
-  clusterId?: string
+  clusterId?: string,
+  accountId?: string
 ): string {
   checkUid(uid)
   const uidPart = Buffer.from(uid, 'utf8').toString('base64url')
   const parts = [uidPart, Math.floor(issuedAtMs), Math.floor(expiresAtMs)]
-  if (clusterId) parts.push(origin ?? '', clusterId)
+  if (accountId) parts.push(origin ?? '', clusterId ?? '', accountId)
+  else if (clusterId) parts.push(origin ?? '', clusterId)
   else if (origin) parts.push(origin)
   const claim = [layouts[parts.length + 1], ...parts].join('.')
   return `${claim}.${mac(secret, claim)}`
@@ -74,7 +82,8 @@ export function verifyToken(
   if (token.length > 1_024) return 'BAD_TOKEN'
   const parts = token.split('.')
   const macPart = parts.pop()!
-  const [layout, uidPart = '', issuedPart = '', expiryPart = '', origin, clusterId] = parts
+  const [layout, uidPart = '', issuedPart = '', expiryPart = '', origin, clusterId, accountId] =
+    parts
   if (layout === undefined || layout !== layouts[parts.length]) return 'BAD_TOKEN'
   if (!/^\d{1,15}$/.test(issuedPart) || !/^\d{1,16}$/.test(expiryPart)) return 'BAD_TOKEN'
   // As text: several texts decode to the same bytes, and only one of them is valid.
@@ -99,7 +108,8 @@ export function verifyToken(
     issuedAtMs,
     expiresAtMs,
     ...(origin && { origin }),
-    ...(clusterId && { clusterId })
+    ...(clusterId && { clusterId }),
+    ...(accountId && { accountId })
   }
 }
 

@@ -3,7 +3,9 @@ import {
   createTableKeeper,
   encodeTable,
   handlersScope,
-  outlineOf
+  isClosed,
+  outlineOf,
+  refusalError
 } from '@ringset/core/protocol/table'
 import { hashOfApiKey } from '../clients/token.ts'
 import type { Principal } from '../tls/credential.ts'
@@ -79,6 +81,7 @@ export class KeyLinks {
   #refusalOf(hash: string): RingsetError | undefined {
     const { table } = this.#network.keeper.view()
     if (table === undefined) return new RingsetError('NO_TABLE')
+    if (isClosed(table)) return refusalError('SET_UNAVAILABLE')
     const key = table.apiKeys?.find(key => key.hash === hash)
     if (key === undefined) return new RingsetError('API_KEY_INVALID')
     if (key.expiresAtMs !== 0 && this.#clock.wallMs() >= key.expiresAtMs) {

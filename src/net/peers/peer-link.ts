@@ -17,7 +17,7 @@ import {
   type PayloadOf,
   packet
 } from '@ringset/core/protocol'
-import { LinkUse, type TableView } from '@ringset/core/protocol/table'
+import { isClosed, LinkUse, refusalError, type TableView } from '@ringset/core/protocol/table'
 import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'
 import { PacketStream, type StreamOwner, type WriteTurn } from '../packet-stream.ts'
 import { identityOf, type Principal } from '../tls/credential.ts'
@@ -200,6 +200,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
 
   /** Handles timeouts and pings. `graceMs`: delay of this process itself. */
   sweep(nowMs: number, graceMs: number): void {
+    if (this.open && this.#failIfClosed()) return
     const { limits } = this.#host
     this.#sinceMs += graceMs
     this.#heardAtMs += graceMs
@@ -305,6 +306,13 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.sendBare(packet('HELLO', { nodeId, bootId, purpose, endpoints, secretIds }))
   }
 
+  /** A restored cluster admits no back end until its operator opens it. */
+  #failIfClosed(): boolean {
+    if (this.peer?.role !== 'backend' || !isClosed(this.#host.view().table)) return false
+    this.fail('SET_UNAVAILABLE', refusalError('SET_UNAVAILABLE').message)
+    return true
+  }
+
   #onHello(hello: PayloadOf<'HELLO'>): void {
     const host = this.#host
     const { nodeId, bootId } = host
@@ -320,6 +328,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
       this.fail(refusal)
       return
     }
+    if (this.#failIfClosed()) return
     host.faults?.named(this.stream, purpose === 'node' ? hello.nodeId : clientPeer)
     const endpoints = host.announced()
     this.announced = endpoints.length

@@ -27,7 +27,7 @@ export interface Cut {
 const attemptsMax = 8
 const pauseMs = 1_000
 export const unanswered: readonly ErrorCode[] = ['TIMEOUT', 'UNREACHABLE', 'CANCELLED']
-const temporary: readonly ErrorCode[] = [
+export const temporary: readonly ErrorCode[] = [
   ...unanswered,
   'BACKUP_INTERRUPTED',
   'NOT_LEADER',

@@ -1,5 +1,8 @@
 /** The interface of backups: creating, verifying and restoring them. */
 
+export type { Ending } from './access/comparison.ts'
+export { type Opening, prepareOpening, signOutAll } from './access/open-cluster.ts'
+export type { PasswordReset } from './access/opening-plan.ts'
 export { ArchiveOperator, type ArchiveState, isInPast, sizeOf } from './archive-operator.ts'
 export type { Manifest } from './backup-folder.ts'
 export { type BackupOptions, createBackup } from './create-backup.ts'

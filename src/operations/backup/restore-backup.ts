@@ -1,7 +1,12 @@
 import { mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { noMetrics, RingsetError, silentLog } from '@ringset/core/base'
-import { encodeTable, ownersOf, type RoutingTable } from '@ringset/core/protocol/table'
+import {
+  clusterVersionOf,
+  encodeTable,
+  ownersOf,
+  type RoutingTable
+} from '@ringset/core/protocol/table'
 import { storedRow } from '@ringset/core/raft'
 import { tableFormat, tableRow } from '@ringset/core/roles/arbiter'
 import { encodeEra, eraKey } from '@ringset/core/roles/router/state'
@@ -94,6 +99,11 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
   replaceFile(folder.configFile, readYaml(options.configFile))
   const warnings = [
     ...exclusionsOf(manifest).map(text => `the backup lacks ${text}`),
+    ...(table.level > backup.table.level
+      ? [
+          `the restored cluster has version ${clusterVersionOf(table.level)}: to downgrade, restore with the older program`
+        ]
+      : []),
     ...idle.map(id => `the backup has no set ${id}, so its roles stay idle`),
     ...(manifest.files === undefined ? [] : storeWarnings(config, isOwnStore ? undefined : store))
   ]

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { hostPort, RingsetError } from '@ringset/core/base'
-import { isProduction } from '@ringset/core/protocol/table'
+import { modeOf } from '@ringset/core/protocol/table'
 import {
   type ClusterConfig,
   type DataFolder,
@@ -64,7 +64,7 @@ export async function restoreMachine(request: MachineRestore): Promise<RestoredM
   if (done.includes(clusterId)) return unchanged
   const { nodes, table } = await sampleOf(config, secretsDirectory)
   // This machine is new, or has lost its disk since. The other replicas have newer data.
-  if (table?.clusterId === clusterId && isProduction(table)) return unchanged
+  if (table?.clusterId === clusterId && modeOf(table) === 'production') return unchanged
   const running = nodes.find(({ id, status }) => nodeIds.includes(id) && status !== undefined)
   if (running !== undefined)
     throw new RingsetError('ALREADY_RUNNING', `first stop node ${running.id}`)

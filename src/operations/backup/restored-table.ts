@@ -5,7 +5,9 @@ import {
   clusterTagOf,
   declaredTenants,
   familyOf,
-  type RoutingTable
+  featureLevels,
+  type RoutingTable,
+  withAncestorsReplaced
 } from '@ringset/core/protocol/table'
 import { firstTable } from '@ringset/core/roles/arbiter'
 import type { ClusterConfig } from '@ringset/server/config'
@@ -22,8 +24,8 @@ export function newClusterId(original: string): string {
 
 /**
  * The first table of a restored cluster: slots, rules and settings of the backup, with the nodes of
- * the configuration. It has no address of the original. Equal arguments give equal tables. Throws
- * CONFIG_INVALID, USAGE.
+ * the configuration. It is closed, and has no address of the original. Equal arguments give equal
+ * tables. Throws CONFIG_INVALID, USAGE.
  */
 export function restoredTable(
   { table, reader, era }: VerifiedBackup,
@@ -49,7 +51,13 @@ export function restoredTable(
     declaredTenants(of).map(({ id, prefix, count }) => ({ id, prefix, slots: count }))
   mustMatch('cluster.slotCount', fresh.slotCount, table.slotCount)
   mustMatch('cluster.tenants', tenantsOf(fresh), tenantsOf(table))
-  return withNodesOf(fresh, table, { era, backupAtMs: reader.manifest.atMs })
+  const backupAtMs = reader.manifest.atMs
+  const restored = withAncestorsReplaced(withNodesOf(fresh, table, { era, backupAtMs }), backupAtMs)
+  // A backup of closed data also lacks what that data lacked.
+  const sinceMs = table.closure === undefined ? backupAtMs : table.closure.sinceMs
+  // Only this program runs the new cluster, and an older table has no room for the closure.
+  const level = Math.max(table.level, featureLevels.accessRules)
+  return { ...restored, level, closure: { sinceMs, epoch: restored.epoch } }
 }
 
 /**

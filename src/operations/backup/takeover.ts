@@ -75,7 +75,8 @@ function modePlan({ mode, sinks }: ClusterStatus): Pick<StorePlan, 'steps' | 'wa
       ...sinks.map(
         ({ id, waiting }) => `start sink ${id}, with ${counted(waiting, 'waiting event')}`
       ),
-      'put the cluster into production, which starts push notifications and waiting deletions'
+      'put the cluster into production, which starts push notifications and waiting deletions',
+      'keep users out, and hold sinks and notifications, until `ringset open`'
     ],
     warnings: [
       'all changes in this cluster become final, also recalls and erasures that were only tests',

@@ -3,6 +3,7 @@ import type { ClusterConfig } from '@ringset/server/config'
 import {
   ackQuantileMs,
   behindEntriesMax,
+  closedTexts,
   fencedGroups,
   type NodeStatus
 } from '@ringset/server/services/control'
@@ -218,6 +219,12 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
     0,
     'Put its newest folders back, or run `ringset resume`.',
     ({ status }) => fencedGroups(status).map(({ id, text }) => [id || 'arbiters', sentence(text)])
+  ),
+  AccessClosed: rule(
+    'critical',
+    0,
+    'Review who has access with `ringset open`.',
+    ({ status: { closed } }) => (closed ? [['cluster', sentence(closedTexts[closed])]] : [])
   ),
   InvariantViolated: rule(
     'critical',

@@ -169,8 +169,9 @@ export class Tasks {
 
 const isRunning = ({ state }: Task): boolean => state === 'running'
 
-function taskOf({ updatedAtMs, action, ...entry }: AuditEntry): Task {
+function taskOf({ updatedAtMs, action, call: _, isAbandoned, ...entry }: AuditEntry): Task {
   const isSilent = entry.state === 'running' && Date.now() - updatedAtMs > silenceMs
   const again = entry.state === 'done' ? undefined : (action as Action | undefined)
-  return { ...entry, state: isSilent ? 'interrupted' : entry.state, again }
+  const title = isAbandoned ? `${entry.title} (abandoned history)` : entry.title
+  return { ...entry, title, state: isSilent ? 'interrupted' : entry.state, again }
 }

@@ -18,7 +18,7 @@ import {
 } from '@ringset/server/services/control'
 import { workIn } from '../zones/zone-work.ts'
 import { clientPorts, relayChecks } from './client-checks.ts'
-import { modeChecks } from './copy-checks.ts'
+import { closureChecks, modeChecks } from './copy-checks.ts'
 import { deletionChecks, wrongClockMs } from './deletion-checks.ts'
 import { type Finding, fail, type Level, ok, orOk, warn } from './finding.ts'
 import { handlerChecks } from './handlers/handler-checks.ts'
@@ -101,6 +101,7 @@ export function clusterChecks(
     clockSkew(clocks),
     eventLoops(sample),
     ...modeChecks(sample),
+    ...closureChecks(sample),
     ...invariants(sample),
     versions(sample)
   ]

@@ -1,6 +1,6 @@
 import { modeOf, modeTexts } from '@ringset/core/protocol/table'
 import { type ClusterConfig, type DataFolder, readPlacement } from '@ringset/server/config'
-import type { ClusterSample } from '@ringset/server/services/control'
+import { type ClusterSample, closedTexts } from '@ringset/server/services/control'
 import { type Finding, fail, ok, warn } from './finding.ts'
 
 /** Empty unless folders of nodes on this machine were copied or moved. */
@@ -45,4 +45,11 @@ export function modeChecks({ table }: ClusterSample): Finding[] {
   if (mode === 'trial') return [warn('mode', text, 'to serve users, run `ringset takeover`')]
   const remedy = 'send its users to the other cluster and stop it, or run `ringset takeover` here'
   return [fail('mode', text, remedy)]
+}
+
+/** Empty while all users are admitted. */
+export function closureChecks({ table }: ClusterSample): Finding[] {
+  if (table?.closure === undefined) return []
+  const text = `${closedTexts[table.closure.slots ? 'slots' : 'cluster']}, because revocations may be undone`
+  return [fail('access', text, 'review who has access with `ringset open`')]
 }

@@ -1,5 +1,5 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { RingsetError } from '@ringset/core/base'
 import { dataFolder, installed, readCredential } from '@ringset/server/config'
 import type { Manifest } from '../backup/backup-folder.ts'
@@ -9,7 +9,7 @@ import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf, pathsOf, write } from '../deploy/deploy-folder.ts'
 import { awaitNodes, installAll, prepareInstall } from './install.ts'
 import { type FetchRequest, fetchDeployedBackup } from './repositories.ts'
-import { send } from './shell.ts'
+import { send, withTar } from './shell.ts'
 import { persist, type Site, withNodes } from './site.ts'
 
 /** A request to restore a deployment. Here `backup` may also be the folder of a backup. */
@@ -25,6 +25,8 @@ export interface RestorePlan {
   readonly hosts: readonly string[]
   /** On each machine, the folder that gets its present data. */
   readonly aside: string
+  /** The local folder that gets a copy of the present nodes, for `ringset open --newer`. */
+  readonly copy: string
   readonly warnings: readonly string[]
 }
 
@@ -73,7 +75,8 @@ export async function restoreDeployment(
       )
     }
     const aside = `${installed.data}/replaced-${new Date().toISOString().replaceAll(':', '-')}`
-    if (!confirm({ manifest: restored.manifest, hosts, aside, warnings })) return
+    const copy = join(directory, basename(aside))
+    if (!confirm({ manifest: restored.manifest, hosts, aside, copy, warnings })) return
 
     if (secretsDirectory !== directory) {
       write(dataFolder(directory).secretFile, readCredential(data.secretFile))
@@ -102,22 +105,38 @@ export async function restoreDeployment(
     for (const host of hosts) await shell(host, swap)
     await installAll(site, prepared, false)
     await awaitNodes(site, [])
+    await copyFormerNodes(site, hosts, aside, copy)
     if (request.isTrial) return
-    site.onProgress('taking over')
-    await withNodes(site, [], async control => {
-      const { acceptsLoss } = request
-      const takeOver = async () =>
-        (await planTakeover(control, { backupDirectory, acceptsLoss })).run()
-      // A refusal is final, but a store may still be starting.
-      const refusal = await persist(site, () =>
-        takeOver().catch(error => {
-          if (error.code !== 'TAKEOVER_REFUSED') throw error
-          return error
-        })
-      )
-      if (refusal) throw refusal
-    })
+    await takeOver(site, { backupDirectory, acceptsLoss: request.acceptsLoss })
   } finally {
     rmSync(work, { recursive: true, force: true })
   }
+}
+
+/** The former nodes know what was revoked after the backup. No folder is left if there are none. */
+async function copyFormerNodes(site: Site, hosts: readonly string[], aside: string, copy: string) {
+  mkdirSync(copy, { mode: 0o700 })
+  const script = `cd ${aside} 2>/dev/null || cd /; { ls -d nodes/*/db nodes/*/table.bin 2>/dev/null || true; } | tar -c -T -`
+  for (const host of hosts) {
+    site.onProgress(`copying the former data from ${host}`)
+    await withTar(['-x', '-f', '-', '-C', copy], ({ stdin }) =>
+      site.shell(host, script, '', stdin)
+    ).catch(error => site.onWarning(`${aside} was not copied from ${host}: ${error.message}`))
+  }
+  if (readdirSync(copy).length === 0) rmSync(copy, { recursive: true })
+}
+
+async function takeOver(site: Site, options: Parameters<typeof planTakeover>[1]): Promise<void> {
+  site.onProgress('taking over')
+  await withNodes(site, [], async control => {
+    const attempt = async () => (await planTakeover(control, options)).run()
+    // A refusal is final, but a store may still be starting.
+    const refusal = await persist(site, () =>
+      attempt().catch(error => {
+        if (error.code !== 'TAKEOVER_REFUSED') throw error
+        return error
+      })
+    )
+    if (refusal) throw refusal
+  })
 }

@@ -69,7 +69,15 @@ export class ResumeOperator {
         epoch: null
       } as const
     })
-    return (await recoverArbiters(this.#cluster, { ...order, arbiters })).learners
+    const { learners } = await recoverArbiters(this.#cluster, { ...order, arbiters })
+    // The abandoned table may have revoked API keys, or signed all users out.
+    if (!plan.isComplete && plan.group.heads.length > 1) await this.#close([])
+    return learners
+  }
+
+  async #close(sets: string[]): Promise<void> {
+    const arbiters = new ArbiterCalls(this.#cluster, settleMs)
+    await arbiters.ask(({ calls }) => calls.changeAccess({ change: 'close', sets }))
   }
 
   /**
@@ -79,6 +87,10 @@ export class ResumeOperator {
   async resumeSets({ groups, table }: ResumePlan): Promise<void> {
     const sets = resumeOrderOf(groups, table)
     const arbiters = new ArbiterCalls(this.#cluster, settleMs)
+    // The abandoned histories may have revocations. Slots can pass between the resumed sets.
+    if (groups.some(({ isComplete }) => !isComplete)) {
+      await this.#close(sets.map(({ setId }) => setId))
+    }
     const { epoch } = await arbiters.ask(({ calls }) => calls.resumeSets({ sets }))
     await arbiters.table(epoch)
   }

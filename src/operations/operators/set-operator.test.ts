@@ -40,6 +40,7 @@ class FakeCluster implements SetCluster {
 
   node(): ReturnType<SetCluster['node']> {
     const calls: ReturnType<SetCluster['node']>['calls'] = {
+      changeAccess: async () => ({ epoch: 1 }),
       measureSlots: async () => ({ slots: [], sizesBytes: [] }),
       moveSlots: async ({ slots, to }) => {
         const known = this.table.moves.map(({ slot }) => slot)

@@ -1,6 +1,8 @@
 import { ignoring, RingsetError } from '@ringset/core/base'
 import { waitUntil } from '@ringset/core/base/wait.ts'
 import {
+  featureLevels,
+  hasLevel,
   ownersOf,
   pinName,
   placementText,
@@ -33,7 +35,9 @@ import {
 
 /** The part of `ClusterControl` that changes of sets need. */
 export type SetCluster = TableCluster<
-  Callable<'moveSlots' | 'abortMoves' | 'measureSlots' | 'changeSet' | 'drainTransfer'>
+  Callable<
+    'moveSlots' | 'abortMoves' | 'measureSlots' | 'changeSet' | 'changeAccess' | 'drainTransfer'
+  >
 >
 
 /** A set to add to the routing table. */
@@ -182,6 +186,15 @@ export class SetOperator {
     const { set, survivor, avoided } = plan
     const routers = [{ replica: survivor.replica, node: survivor.node, address: '' }]
     await this.#change({ set, change: 'lose', zone: '', weightHundredths: 0, routers })
+    // The slots serve nobody until they have moved, so the closure is in time.
+    if (hasLevel(await this.table(), featureLevels.accessRules)) {
+      const order = {
+        change: 'close',
+        sets: [set],
+        sinceMs: plan.fence ? undefined : survivor.appliedAtMs
+      }
+      await this.#arbiters.ask(({ calls }) => calls.changeAccess(order))
+    }
     return this.#carry(async () => drainOf(withClosed(await this.table(), avoided), set), work)
   }
 

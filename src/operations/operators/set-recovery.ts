@@ -16,6 +16,8 @@ export interface LogEnd {
   readonly lastTerm: number
   /** Highest entry whose effects are in the database. */
   readonly applied: number
+  /** The wall clock in that entry, if the process has applied it since its start. */
+  readonly appliedAtMs?: number | undefined
 }
 
 /** The recovery of a set that has lost its majority, or is fenced. */
@@ -49,7 +51,14 @@ export class ReplicaReports {
   /** The fence of the set, if it is fenced. */
   fence: SetFence | undefined
   readonly #set: SetEntry
-  readonly #said = new Map<number, { readonly node: string; readonly raft: ReplicaStatus }>()
+  readonly #said = new Map<
+    number,
+    {
+      readonly node: string
+      readonly raft: ReplicaStatus
+      readonly appliedAtMs?: number | undefined
+    }
+  >()
   /** Replica → the slots that it lacks according to the table of this epoch. */
   readonly #missing = new Map<number, { readonly epoch: number; readonly slots: Set<number> }>()
 
@@ -63,9 +72,9 @@ export class ReplicaReports {
    */
   add({ nodes }: ClusterSample): void {
     for (const { status } of nodes) {
-      for (const { set, raft, fence, missingSlots } of status?.routers ?? []) {
+      for (const { set, raft, fence, missingSlots, appliedAtMs } of status?.routers ?? []) {
         if (set !== this.#set.id || raft === undefined) continue
-        this.#said.set(raft.replica, { node: status!.nodeId, raft })
+        this.#said.set(raft.replica, { node: status!.nodeId, raft, appliedAtMs })
         this.#missing.set(raft.replica, { epoch: status!.epoch, slots: new Set(missingSlots) })
         if (raft.role === 'leader' || this.fence === undefined) this.fence = fence
       }
@@ -149,10 +158,18 @@ export class ReplicaReports {
 
   #ends(): LogEnd[] {
     const { routers } = this.#set
-    const ends = [...this.#said.values()].map(({ node, raft }): LogEnd => {
+    const ends = [...this.#said.values()].map(({ node, raft, appliedAtMs }): LogEnd => {
       const { replica, lastIndex, lastTerm, applied, quarantined, damaged } = raft
       const doubt = damaged ? 'damaged' : 'quarantined'
-      return { replica, node, state: quarantined ? doubt : 'sound', lastIndex, lastTerm, applied }
+      return {
+        replica,
+        node,
+        state: quarantined ? doubt : 'sound',
+        lastIndex,
+        lastTerm,
+        applied,
+        appliedAtMs
+      }
     })
     for (const { replicaId: replica, nodeId: node } of routers) {
       if (this.#said.has(replica)) continue

@@ -71,7 +71,7 @@ import { EntryPoints, type StartConsole } from './services/entry-points.ts'
 import { EventExports, openRequestLog } from './services/event-exports.ts'
 import { recordStatistics, retainedBytes } from './services/set-statistics.ts'
 import { soleGroups } from './sole-groups.ts'
-import { TableCache } from './table-cache.ts'
+import { TableCache, tableFileName } from './table-cache.ts'
 
 export interface NodeOptions {
   readonly config: ClusterConfig
@@ -294,7 +294,7 @@ export class Node implements RunningNode {
     const isTooOld = () => !hasLevel(this.#keeper.view().table, oldestLevel)
     const isRestoreTooOld = isTooOld()
     const cache = new TableCache(
-      join(this.#folder, 'table.bin'),
+      join(this.#folder, tableFileName),
       tokenKeys,
       this.#keeper,
       this.#log

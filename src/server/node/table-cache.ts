@@ -1,9 +1,16 @@
 import { createHmac } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { open, rename } from 'node:fs/promises'
+import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Log } from '@ringset/core/base'
-import { oldestLevel, type TableKeeper, type TableView } from '@ringset/core/protocol/table'
+import {
+  decodeTable,
+  oldestLevel,
+  type RoutingTable,
+  type TableKeeper,
+  type TableView
+} from '@ringset/core/protocol/table'
 import type { Current } from '@ringset/net'
 
 /**
@@ -12,6 +19,7 @@ import type { Current } from '@ringset/net'
  */
 const restMs = 1_000
 const macBytes = 32
+export const tableFileName = 'table.bin'
 
 /**
  * Stores the newest table on disk, with a delay of up to a second, so that a restarted node can
@@ -82,4 +90,16 @@ export class TableCache {
 /** The signature that precedes the table in the file. */
 export function macOf(secret: Buffer, encoded: Buffer): Buffer {
   return createHmac('sha256', secret).update('ringset table cache').update(encoded).digest()
+}
+
+/**
+ * The table in the folder of a node, for tools that do not know its secret. Undefined if the file
+ * is missing or damaged.
+ */
+export function cachedTableIn(nodeFolder: string): RoutingTable | undefined {
+  try {
+    return decodeTable(readFileSync(join(nodeFolder, tableFileName)).subarray(macBytes))
+  } catch {
+    return undefined
+  }
 }

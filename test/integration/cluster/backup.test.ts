@@ -187,6 +187,10 @@ it('restores on one spare machine, and devices receive every new message', async
     original.directory
   )
   restored = await TestCluster.startIn(data, spareFile)
+  expect(await diagnose({ dataDirectory: data })).toContainEqual(
+    expect.objectContaining({ check: 'access', level: 'fail' })
+  )
+  await restored.open(original.cluster.control)
   // The credential of the original is still valid.
   const { credential } = readSecrets(original.directory)
   await restored.logicClient({ credential }).append({ uid: ann, to: bob, body: 'new' })
@@ -200,6 +204,7 @@ it('restores on one spare machine, and devices receive every new message', async
   expect(await cli.json('takeover', '--data', data)).toMatchObject({ mode: 'trial', done: false })
   expect(await cli.json('takeover', '--data', data, '--yes')).toMatchObject({ mode: 'trial' })
   expect((await restored.status()).mode).toBe('production')
+  await restored.open(original.cluster.control)
   expect(await say('undisturbed')).toMatchObject({ msgid: 3 })
   await sees(seenRunning, 'undisturbed')
 

@@ -43,7 +43,7 @@ it('two of three machines go back in time, halt, and resume with one history', a
   }
   await Promise.all(older.map(id => test.cluster.startNode(id)))
   await say('older 1', 'older 2', 'older 3')
-  const device = test.client(bob)
+  const device = test.client(bob, { token: () => test.token(bob) })
   let resets = 0
   device.on('reset', () => resets++)
   await device.connect()
@@ -71,6 +71,7 @@ it('two of three machines go back in time, halt, and resume with one history', a
     isOk: true
   })
   expect(test.pids()).toEqual(pids)
+  await test.open()
   await expect.poll(() => resets, { timeout }).toBe(1)
 
   // The other two have the chosen history on their disks, and their votes.

@@ -107,6 +107,7 @@ export const scenarios: readonly Scenario[] = [
         const leader = async () => (await stage.cluster.status()).sets[0]!.router.leader
         await expect.poll(leader).toBeNull()
         await stage.command('set', 'recover', 's1', '--accept-loss')
+        await stage.cluster.open()
       })
     }
   },
@@ -126,6 +127,7 @@ export const scenarios: readonly Scenario[] = [
         const state = async () => (await stage.cluster.status()).sets[0]!.state
         await expect.poll(state).toBe('fenced')
         await stage.command('set', 'recover', 's1', '--accept-loss')
+        await stage.cluster.open()
       })
       await each(life => life.checkWritten())
     }

@@ -165,10 +165,14 @@ export class Stage {
   }
 
   /** Restores a backup in place of the cluster. Returns the former folders of the nodes. */
-  restore(backupDirectory: string): Promise<string> {
+  async restore(backupDirectory: string): Promise<string> {
     const { directory: dataDirectory } = this.cluster
     const { configFile } = dataFolder(dataDirectory)
-    return this.#replaceNodes(() => restoreBackup({ backupDirectory, configFile, dataDirectory }))
+    const former = await this.#replaceNodes(() =>
+      restoreBackup({ backupDirectory, configFile, dataDirectory })
+    )
+    await this.cluster.open(former)
+    return former
   }
 
   /** Copies the folders of all nodes at one moment, as the snapshot of a disk does. */

@@ -433,6 +433,7 @@ it('a restored cluster continues an import, and takes new conversations', async 
   await restoreBackup({ backupDirectory, configFile, dataDirectory })
   const restored = await TestCluster.startIn(dataDirectory, configFile)
   onTestFinished(() => restored.close())
+  await restored.open()
 
   const { api } = restored.cluster.control
   const imports = [

@@ -176,6 +176,7 @@ export class Life {
     await former.erase('bob')
     const site = await this.#addSite(model.sets, directory)
     await site.cli.json('takeover', '--from', directory, '--yes')
+    await site.cluster.open()
     await expect.poll(async () => (await former.cluster.status()).mode, patiently).toBe('replaced')
     await this.#sites.shift()!.close()
     this.#model = structuredClone(model)
@@ -186,6 +187,7 @@ export class Life {
     await this.#loseRows(async () => {
       this.#archiveCopy.putBack()
       if (this.#archiveCopy.owner !== this.#site) await this.#site.cli.json('takeover', '--yes')
+      await this.#site.cluster.open()
     })
   }
 

@@ -35,14 +35,15 @@ export class Site {
     writeFileSync(configFile, JSON.stringify({ ...layout, nodes: smallNodes(layout), ...settings }))
     if (backupDirectory !== undefined)
       await restoreBackup({ backupDirectory, configFile, dataDirectory })
-    return new Site(await TestCluster.startIn(dataDirectory, configFile))
+    const cluster = await TestCluster.startIn(dataDirectory, configFile)
+    return new Site(await cluster.open())
   }
 
   async client(uid: string): Promise<BasicClient> {
     const known = this.#clients.get(uid)
     if (known !== undefined) return known
     const entry = (await entryPointsOf(this.cluster.cluster.control))!
-    const client = this.cluster.client(uid, { entry })
+    const client = this.cluster.client(uid, { entry, token: () => this.cluster.token(uid) })
     this.#clients.set(uid, client)
     await client.connect()
     return client

@@ -47,6 +47,7 @@ done
 stop
 start
 until api takeover --from /var/lib/ringset/replaced-monday/backup --yes; do sleep 1; done
+api open --yes
 history | tee restored.txt
 
 echo '== A later start does not restore again'

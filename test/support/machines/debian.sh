@@ -91,6 +91,7 @@ ssh b.example.com systemctl start ringset-backup
 admin ringset backup run
 ringset send --as ann --to bob 'after the backup'
 admin ringset deploy restore latest --yes
+admin ringset open --yes
 ringset history --as bob --with ann | tee restored.txt
 check_files files.txt
 healthy

@@ -53,6 +53,7 @@ const fromUsers = { ...fromGateways, users: true } as const
 
 /** A time and a session. */
 const place = text(hardLimits.sessionBytes + 20)
+const accountId = added(optional(text(32)), undefined)
 const users = list(
   record({
     uid,
@@ -63,13 +64,15 @@ const users = list(
     /** Both only if the request names one user. `routeSignIns`: of each route. */
     endedSignIns: added(optional(list(uint(), signInLimits.ended)), undefined),
     routeSignIns: added(optional(list(uint(), 1_000)), undefined),
-    guest: guestStatus
+    guest: guestStatus,
+    /** Only if the request names one user. */
+    accountId
   }),
   1_000
 )
 const connection = struct({ uid, route })
-/** `issuedAtMs`: of the connect token. */
-const registration = struct({ uid, route, issuedAtMs: uint(), highWaterMark })
+/** `issuedAtMs` and `accountId` are those of the connect token. */
+const registration = struct({ uid, route, issuedAtMs: uint(), highWaterMark, accountId })
 const cursors = list(cursor, hardLimits.listItems)
 const watched = list(uid, hardLimits.watchedUsers)
 const partitions = added(
@@ -235,11 +238,11 @@ export const requestKinds = {
     struct({ changed: bool(), connections: uint() }),
     fromClients
   ),
-  /** Revokes the tokens of some sign-ins of a user, and ends their connections. */
+  /** Ends these sign-ins of a user, and all before `beforeMs`, with their connections. */
   ...request(
     'END_SIGN_INS',
     146,
-    struct({ uid, ids: signInIds }),
+    struct({ uid, ids: signInIds, beforeMs: added(optional(uint()), undefined) }),
     struct({ connections: uint() }),
     fromClients
   ),

@@ -38,7 +38,16 @@ const passkey = z.object({
 
 export type Passkey = z.output<typeof passkey>
 
+/** An account keeps the times of this many changes of its credentials, and of its role. */
+export const accountChangesMax = 8
+
 const account = z.looseObject({
+  /** Random. Tokens and renewal secrets carry it, so a new one voids them. See `noAccountId`. */
+  id: z.string().optional(),
+  /** When the password or the factors have last changed, ascending. `ringset open` needs this. */
+  credentialChangesMs: z.array(z.number()).optional(),
+  /** The same for the role. */
+  roleChangesMs: z.array(z.number()).optional(),
   /** For display, from the invitation or the provider. */
   name: z.string().default(''),
   role: z.enum(userRoles).catch('none'),
@@ -58,6 +67,18 @@ const account = z.looseObject({
 })
 
 export type Account = z.output<typeof account>
+
+/** The link of an account that needs a new one after a restore. No code matches it. */
+export const voidLink = { hash: 'void', expiresAtMs: 0 } as const
+
+/** Equal for two states of an account if they have the same password and second factors. */
+export const credentialsOf = ({ passwordHash, factors = [], factorSecrets }: Account): string =>
+  JSON.stringify([
+    passwordHash,
+    factorSecrets?.epoch,
+    factorSecrets?.totp?.secret,
+    factors.map(({ id }) => id)
+  ])
 
 const ticketFacts = z.object({
   /** The ticket ends with this password. */

@@ -2,7 +2,9 @@
 
 export {
   type Account,
+  accountChangesMax,
   accountRecords,
+  credentialsOf,
   type Factor,
   type FactorSecrets,
   factor,
@@ -12,7 +14,8 @@ export {
   type StoredTicket,
   type TicketFacts,
   type UserRole,
-  userRoles
+  userRoles,
+  voidLink
 } from './account-records.ts'
 export {
   type BotCommand,
@@ -66,6 +69,7 @@ export { indexRecords } from './index-records.ts'
 export { type Alert, type AuditEntry, operatorRecords, webhookOwner } from './operator-records.ts'
 export { personalRecords, quietHours, savedMessage, savedMessagesMax } from './personal-records.ts'
 export type { Feature, OpenGroup, OwnProfile, Profile, ProfileChange } from './profile.ts'
+export { type Revocation, revocationSchema } from './revocations.ts'
 export {
   joinParts,
   partsPrefix,

@@ -16,7 +16,7 @@ const storedAlert = z.object({
 
 export type Alert = Readonly<z.output<typeof storedAlert>>
 
-const entrySchema = z.object({
+export const entrySchema = z.object({
   /** Its key. Later entries sort first. */
   id: z.string(),
   atMs: z.number(),
@@ -32,6 +32,10 @@ const entrySchema = z.object({
   text: z.string(),
   /** From 0 to 1, if it is known. */
   share: z.number().optional(),
+  /** The method of the server API, if it changed a user. `ringset open` may have to repeat it. */
+  call: z.object({ method: z.string(), uid: z.string(), role: z.string().optional() }).optional(),
+  /** The entry was copied from a history that a restore or a recovery has abandoned. */
+  isAbandoned: z.boolean().optional(),
   /** Of an action that can be stopped and continued. */
   action: z.unknown().optional()
 })

@@ -17,6 +17,8 @@ export const tableLevels = { '1.1.0': 3, '2.1.0': 5, '2.2.0': 7 } as const
  */
 export const featureLevels = {
   // Version 3.0.0.
+  /** Accounts have ids, and the routing table has a closure and cutoffs. */
+  accessRules: 8,
   /** The MQTT port accepts a PROXY header from `cluster.proxies`. */
   proxiedMqtt: 8,
   /** The daily counts leave out probes, and names that have never connected. */

@@ -1,6 +1,25 @@
 /** The interface of the routing table: its format, its rules, and the slot of a name. */
 
 export {
+  type Closure,
+  type Cutoff,
+  hasSlot,
+  isClosed,
+  isClosedTo,
+  slotSetOf
+} from './access/access-rules.ts'
+export {
+  type CredentialRefusal,
+  credentialRefusal,
+  isSignedOut,
+  noAccountId,
+  refusalError,
+  requireCredential,
+  requireOpen,
+  type UserAccess,
+  type UserCredential
+} from './access/credentials.ts'
+export {
   type ApiKey,
   apiScopes,
   dialScope,
@@ -32,7 +51,8 @@ export {
   modeOf,
   modeTexts,
   mustBeProduction,
-  resumptionOf
+  resumptionOf,
+  withAncestorsReplaced
 } from './lineage.ts'
 export { LinkUse } from './link-use.ts'
 export { pinName, pinNames, pinnedSlots, slotsOfPin } from './pins.ts'

@@ -1,5 +1,6 @@
 import { RingsetError } from '#base/errors.ts'
 import { id48, list, oneOf, optional, struct, text, u8, uint } from '#base/fields.ts'
+import { isClosed } from './access/access-rules.ts'
 import type { ClusterMode, Resumption, RoutingTable } from './table.ts'
 
 /** More restores than the ids of events have eras for. */
@@ -39,9 +40,14 @@ export function modeOf(table: Pick<RoutingTable, 'lineage'>): ClusterMode {
   return table.lineage?.mode ?? 'production'
 }
 
-/** Whether the cluster may change other systems. False while the table is unknown. */
-export function isProduction(table: Pick<RoutingTable, 'lineage'> | undefined): boolean {
-  return table !== undefined && modeOf(table) === 'production'
+/**
+ * Whether the cluster may change other systems. False while the table is unknown, and while the
+ * cluster is closed: its sinks, webhooks and subscriptions may have been revoked.
+ */
+export function isProduction(
+  table: Pick<RoutingTable, 'lineage' | 'closure'> | undefined
+): boolean {
+  return table !== undefined && modeOf(table) === 'production' && !isClosed(table)
 }
 
 /** The ids of the clusters from which this one descends by restores, the oldest first. */
@@ -72,7 +78,7 @@ export function withTakeover(table: RoutingTable, takeoverEpoch: number): Routin
   return { ...table, lineage: { mode: 'production', ancestors: ancestorsOf(table), takeoverEpoch } }
 }
 
-/** Records that all ancestors are replaced. A repeated takeover changes no time. */
+/** Completes `replacedAtMs`. An ancestor that has a time keeps it. */
 export function withAncestorsReplaced(table: RoutingTable, atMs: number): RoutingTable {
   const replacedAtMs = ancestorsOf(table).map((_, i) => table.replacedAtMs?.[i] ?? atMs)
   return replacedAtMs.length === 0 ? table : { ...table, replacedAtMs }
@@ -85,6 +91,6 @@ export function withAncestorsReplaced(table: RoutingTable, atMs: number): Routin
  */
 export function withReplacement(table: RoutingTable, knownEpoch: number): RoutingTable {
   const { lineage } = table
-  if (!isProduction(table) || knownEpoch < (lineage?.takeoverEpoch ?? 0)) return table
+  if (modeOf(table) !== 'production' || knownEpoch < (lineage?.takeoverEpoch ?? 0)) return table
   return { ...table, lineage: { ...lineage, mode: 'replaced', ancestors: ancestorsOf(table) } }
 }

@@ -11,8 +11,10 @@ import {
   struct,
   text,
   u8,
-  uint
+  uint,
+  type ValueOf
 } from '#base/fields.ts'
+import { closureField, cutoffsField } from './access/access-rules.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
 import { featureLevels, highestLevel, tableLevels } from './feature-level.ts'
 import { lineageField, replacedAtField, resumptionsField } from './lineage.ts'
@@ -357,6 +359,10 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   if (table.level >= featureLevels.lineage) {
     resumptionsField.write(writer, table.resumptions && [...table.resumptions])
   }
+  if (table.level >= featureLevels.accessRules) {
+    closureField.write(writer, table.closure as ValueOf<typeof closureField>)
+    cutoffsField.write(writer, table.cutoffs as ValueOf<typeof cutoffsField>)
+  }
   return writer
 }
 
@@ -381,6 +387,8 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const further = furtherMovesOf(pool).read(reader)
   const replacedAtMs = reader.remaining > 0 ? replacedAtField.read(reader) : undefined
   const resumptions = level >= featureLevels.lineage ? resumptionsField.read(reader) : undefined
+  const closure = level >= featureLevels.accessRules ? closureField.read(reader) : undefined
+  const cutoffs = level >= featureLevels.accessRules ? cutoffsField.read(reader) : undefined
   const moves = [...table.moves, ...further]
   return {
     ...table,
@@ -388,6 +396,8 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
     ...(recovery && { recovery }),
     ...(stableVersions && { stableVersions }),
     ...(replacedAtMs && { replacedAtMs }),
+    ...(closure && { closure }),
+    ...(cutoffs && { cutoffs }),
     ...(resumptions && { resumptions })
   }
 }

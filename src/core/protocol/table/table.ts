@@ -1,3 +1,4 @@
+import type { Closure, Cutoff } from './access/access-rules.ts'
 import type { ApiKey } from './api-keys.ts'
 
 /**
@@ -45,8 +46,8 @@ export interface RoutingTable {
   /** Missing until the cluster is restored or replaced. */
   readonly lineage?: Lineage | undefined
   /**
-   * For each ancestor in `lineage`, the time (wall clock) of the first takeover from it. Those from
-   * which no cluster has taken over yet are missing at the end.
+   * For each ancestor in `lineage`, the time (wall clock) after which its sign-ins do not count
+   * here: that of the backup. Version 2.2.0 has stored that of the takeover instead.
    */
   readonly replacedAtMs?: readonly number[] | undefined
   /** The drained zones, sorted by name; missing if there are none. */
@@ -55,6 +56,10 @@ export interface RoutingTable {
   readonly recovery?: LastRecovery | undefined
   /** The last resumption of each set that has had one, sorted by set; missing if there is none. */
   readonly resumptions?: readonly Resumption[] | undefined
+  /** Who is kept out after a restore or a recovery; missing while all users are admitted. */
+  readonly closure?: Closure | undefined
+  /** The times before which the sign-ins of many users do not count; missing if there are none. */
+  readonly cutoffs?: readonly Cutoff[] | undefined
   /** The stable versions of handlers, sorted by tenant and name; missing if there are none. */
   readonly stableVersions?: readonly StableVersion[] | undefined
 }

@@ -18,6 +18,7 @@ import { featureLevels } from '#protocol/table/feature-level.ts'
 import { stableChanges } from '#protocol/table/handlers/stable-changes.ts'
 import { tableLimits } from '#protocol/table/table-rules.ts'
 import { setMark } from '#protocol/witnesses/set-marks.ts'
+import { accessOrder } from './access/access-orders.ts'
 import { orderField } from './orders.ts'
 import { settingsRevision } from './settings.ts'
 import { resumeOrder } from './witness/resumptions.ts'
@@ -111,7 +112,8 @@ const layouts = {
   endMoves: struct({ moves: list(struct({ slot: uint(), epoch: uint() })), done: bool() }),
   /** Like `takeOver`, with the wall clock of the leader: see `withAncestorsReplaced`. */
   takeOverAt: struct({ atMs: uint() }),
-  resume: struct({ order: resumeOrder })
+  resume: struct({ order: resumeOrder }),
+  access: struct({ order: accessOrder, atMs: uint() })
 }
 const numbers = {
   settings: 40,
@@ -126,7 +128,8 @@ const numbers = {
   moves: 81,
   endMoves: 82,
   takeOverAt: 83,
-  resume: 90
+  resume: 90,
+  access: 99
 }
 const commands = list(variant(layouts, numbers))
 export const commandTypes = Object.keys(layouts)
@@ -134,7 +137,8 @@ export type ArbiterCommand = ValueOf<typeof commands>[number]
 
 /** The feature levels of the commands that version 2.2.0 does not know. */
 export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
-  resume: featureLevels.lineage
+  resume: featureLevels.lineage,
+  access: featureLevels.accessRules
 }
 
 /** First byte of every entry. */

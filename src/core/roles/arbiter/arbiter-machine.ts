@@ -13,6 +13,7 @@ import {
   storedRow
 } from '#raft/replica/row-format.ts'
 import type { Rows, StateMachine } from '#raft/replica/state-machine.ts'
+import { closedForTakeover, withAccessOrder } from './access/access-orders.ts'
 import { type KeyRefusal, withKey, withoutKey, withScopes } from './api-keys.ts'
 import {
   type AnnouncedProcess,
@@ -176,10 +177,11 @@ function applyCommand(
   if (command.type === 'stable') return withStableChanges(table, command.changes)
   if (command.type === 'takeOver') return withTakeover(table, epoch)
   if (command.type === 'takeOverAt') {
-    return withAncestorsReplaced(withTakeover(table, epoch), command.atMs)
+    return withAncestorsReplaced(withTakeover(closedForTakeover(table, epoch), epoch), command.atMs)
   }
   if (command.type === 'replaced') return withReplacement(table, command.knownEpoch)
   if (command.type === 'resume') return withResumed(table, command.order, epoch)
+  if (command.type === 'access') return withAccessOrder(table, command, epoch)
   if (command.type === 'mark') {
     applyMark(table, command.setId, command.mark, rows)
     return table

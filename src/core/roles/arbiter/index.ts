@@ -1,8 +1,9 @@
 /** The interface of the arbiter role, and of the commands that change the routing table. */
 
+export type { AccessOrder } from './access/access-orders.ts'
 export { Arbiter } from './arbiter.ts'
 export type { PlacedReplica, SetChange } from './arbiter-commands.ts'
-export { storedTable, tableFormat, tableRow } from './arbiter-machine.ts'
+export { ArbiterMachine, storedTable, tableFormat, tableRow } from './arbiter-machine.ts'
 export { codeOfRefusal } from './callers.ts'
 export { type BootstrapPlan, firstTable } from './first-table.ts'
 export { withMoves } from './moves.ts'

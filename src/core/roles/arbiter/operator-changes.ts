@@ -13,6 +13,7 @@ import {
   type Settings,
   type SlotMove
 } from '#protocol/table/table.ts'
+import { type AccessOrder, withAccessOrder } from './access/access-orders.ts'
 import { withKey, withoutKey, withScopes } from './api-keys.ts'
 import type { PlacedReplica, SetChange } from './arbiter-commands.ts'
 import { type GetRow, judgePlace } from './arbiter-machine.ts'
@@ -130,6 +131,13 @@ export class OperatorChanges {
       const command = { type: 'takeOverAt', atMs: Math.floor(this.#ports.wallMs()) } as const
       return { endpoint: 'take-over', command, caller: done }
     })
+  }
+
+  /** Closes or opens slots, or signs many users out. */
+  changeAccess(order: AccessOrder, done: Done): void {
+    const command = { type: 'access', order, atMs: Math.floor(this.#ports.wallMs()) } as const
+    const change = { endpoint: `access/${JSON.stringify(order)}`, command, caller: done }
+    this.#apply(change, table => withAccessOrder(table, command, table.epoch + 1))
   }
 
   /** The node repeats its report until the table shows the result. */

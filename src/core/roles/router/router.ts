@@ -343,6 +343,11 @@ export class Router implements Role {
     return this.#machine.ownership.missing({ get: key => this.#replica.getRow(key) }, own)
   }
 
+  /** See `RouterMachine.appliedAtMs`. */
+  appliedAtMs(): number | undefined {
+    return this.#machine.appliedAtMs
+  }
+
   history(): ReturnType<typeof historyReport> {
     return historyReport(this.#parts)
   }

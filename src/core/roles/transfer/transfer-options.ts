@@ -1,14 +1,12 @@
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import type { RecordRequest } from '#protocol/handlers/request-record.ts'
+import type { UserCredential } from '#protocol/table/access/credentials.ts'
 
 /** The user and the expiry of a valid connect token. */
-export interface TokenClaim {
-  readonly uid: string
-  /** Wall clock, like the expiry. */
-  readonly issuedAtMs: number
+export interface TokenClaim extends UserCredential {
+  /** Wall clock. */
   readonly expiresAtMs: number
-  readonly origin?: string
 }
 
 /** Checks a connect token. Returns an error code if it is refused. */

@@ -13,8 +13,8 @@ import type { Device, EvictionReason, Route } from '#protocol/packets/layouts.ts
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import { isGroup } from '#protocol/session.ts'
+import { credentialRefusal, refusalError } from '#protocol/table/access/credentials.ts'
 import { resumptionOf } from '#protocol/table/lineage.ts'
-import { isGuestOrigin } from '#protocol/token-claim.ts'
 import { RouteClient } from '../route/route-client.ts'
 import { announcementOf, loadOf, welcomeOf } from './announcement.ts'
 import { AccessChecks } from './connections/access-checks.ts'
@@ -268,6 +268,12 @@ export class Transfer implements TransferRole {
     this.#splitCount = splitCount
     for (const connection of this.#connections.all()) {
       if (connection.phase === 'new' || connection.phase === 'forwarded') continue
+      const credential = { uid: connection.uid, issuedAtMs: connection.tokenIssuedAtMs }
+      const refusal = credentialRefusal(credential, view.table)
+      if (refusal !== undefined) {
+        this.#end(connection, refusal === 'TOKEN_REVOKED' ? 'SIGNED_OUT' : refusal)
+        continue
+      }
       if (hasNewSplit) connection.slot = view.slotOf(connection.uid)
       const owner = view.owner(connection.slot)
       if (owner && owner.setId !== this.#options.setId) this.#redirect(connection, owner.setId)
@@ -357,8 +363,13 @@ export class Transfer implements TransferRole {
       this.#end(connection, 'NO_TABLE')
       return
     }
+    const refusal = credentialRefusal(admission, view.table)
+    if (refusal !== undefined) {
+      this.#end(connection, refusal, refusalError(refusal).message)
+      return
+    }
     connection.uid = uid
-    connection.isGuest = isGuestOrigin(admission.origin)
+    connection.accountId = admission.accountId
     connection.tokenIssuedAtMs = issuedAtMs
     this.#tokens.begin(connection, expiresAtMs)
     connection.slot = view.slotOf(uid)
@@ -393,13 +404,13 @@ export class Transfer implements TransferRole {
       const deadlineMs = urgency === 'impatient' ? undefined : patientRegisterMs
       const onResult = (result: LogicResult<'REGISTER'>): void => {
         onDone(!(result instanceof RingsetError && errorCodes[result.code].retry))
-        this.#registered(connection, result)
+        this.#registered(connection, admission, result)
       }
       this.#closer.open(connection, admission, onResult, deadlineMs)
     })
   }
 
-  #registered(connection: Connection, result: LogicResult<'REGISTER'>): void {
+  #registered(connection: Connection, claim: TokenClaim, result: LogicResult<'REGISTER'>): void {
     if (result instanceof RingsetError) {
       if (connection.phase === 'opening') this.#openFailed(connection, result)
       else if (result.outcome === 'unknown') this.#closer.close(connection)
@@ -421,13 +432,15 @@ export class Transfer implements TransferRole {
       return
     }
     if (current) this.#kick(current, 'same-device', connection.route)
-    const hasOutdatedToken = connection.isGuest && result.payload.guest === undefined
+    // The set has found no ban or sign-out, but does not know the origin of the token.
+    const access = { bannedSinceMs: 0, notBeforeMs: 0, guest: result.payload.guest }
+    const refusal = credentialRefusal(claim, this.#env.table().table, access)
     connection.isGuest = result.payload.guest !== undefined
     this.#connections.open(connection)
     this.#links.authenticated(connId, uid)
     // The set may have had no leader for a long time.
-    if (this.#tokens.isExpired(connection) || hasOutdatedToken) {
-      this.#end(connection, 'TOKEN_EXPIRED')
+    if (this.#tokens.isExpired(connection) || refusal !== undefined) {
+      this.#end(connection, refusal ?? 'TOKEN_EXPIRED')
       return
     }
     this.departure.opened(connection)

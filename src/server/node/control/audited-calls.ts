@@ -15,6 +15,11 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   replayEvents: ({ sink }) => `Replay the events of sink ${sink}`,
   openSnapshot: ({ set }) => `Read ${groupName(set)} for a backup`,
   takeOver: () => 'Put the cluster into production',
+  changeAccess: ({ change, sets, tenant }) =>
+    change === 'signOut'
+      ? `Sign out all users${tenant ? ` of tenant ${tenant}` : ''}`
+      : `${capital(change)} ${sets.map(groupName).join(', ') || 'the cluster'} for users`,
+  repeatRevocations: () => 'Repeat the revocations of an abandoned history',
   takeFileStore: () => 'Take over the store for files',
   setTrace: ({ uid, forMs }) => (forMs > 0 ? `Trace ${uid}` : `End the trace of ${uid}`),
   traceHops: ({ session }) => `Trace the hops of ${session}`,
@@ -54,6 +59,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
 /** One command makes many of these calls. */
 const inSteps: readonly CallName[] = [
   'moveSlots',
+  'repeatRevocations',
   'traceHops',
   'fillArchive',
   'takeArchive',

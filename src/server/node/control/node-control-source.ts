@@ -117,6 +117,11 @@ export function nodeControlSource(
     addApiKey: async key => ({ epoch: await changes.addKey(key) }),
     revokeApiKey: async ({ hash }) => ({ epoch: await changes.revokeKey(hash) }),
     takeOver: async () => ({ epoch: await changes.takeOver() }),
+    changeAccess: async request => ({ epoch: await changes.changeAccess(request) }),
+    repeatRevocations: async ({ revocations }) => {
+      const { repeatRevocations } = await import('#services/foundation/users/revocations.ts')
+      return await repeatRevocations(await context(), revocations).then(() => ({}))
+    },
     ...drillCalls(parts, steering)
   }
 }

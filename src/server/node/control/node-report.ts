@@ -102,6 +102,7 @@ export class NodeReport {
         leaving,
         routeEpoch,
         fence,
+        appliedAtMs: role.appliedAtMs(),
         missingSlots: role.missingSlots(),
         history: role.history(),
         ...role.deletions(),

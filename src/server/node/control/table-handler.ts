@@ -10,6 +10,7 @@ import {
   validStableVersion
 } from '@ringset/core/protocol/table'
 import {
+  type AccessOrder,
   type Arbiter,
   arbiterGroupId,
   type PlacedReplica,
@@ -242,6 +243,17 @@ export class TableHandler {
     return this.#parts.keeper.view().epoch
   }
 
+  /** Returns the epoch of a table with the change. */
+  async changeAccess(request: RequestOf<'changeAccess'>): Promise<number> {
+    const { changes } = this.#leading()
+    await this.#changed(
+      accessOrderOf(request),
+      (order, done) => changes.changeAccess(order, done),
+      refusal => (refusal === 'TENANT_UNKNOWN' ? `there is no tenant ${request.tenant}` : undefined)
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
   #leading(): Arbiter {
     if (this.#arbiter !== undefined) return this.#arbiter
     throw new RingsetError('UNSUPPORTED', 'this node has no arbiter')
@@ -272,6 +284,16 @@ export class TableHandler {
     this.#parts.runner.wake(this.#leading())
     await Promise.race([answer, late]).finally(() => clearTimeout(timer))
   }
+}
+
+/** Throws USAGE. */
+function accessOrderOf(request: RequestOf<'changeAccess'>): AccessOrder {
+  const { change: type, sets, sinceMs, epoch = 0, voidsSignIns = true, tenant } = request
+  const hasValidSets = sets.every(id => Buffer.byteLength(id) <= 64) && sets.length <= 256
+  if (type === 'close' && hasValidSets) return { type, sets: [...sets], sinceMs }
+  if (type === 'open') return { type, epoch, voidsSignIns }
+  if (type === 'signOut') return { type, tenant }
+  throw new RingsetError('USAGE', 'the change of access is malformed')
 }
 
 /** Throws USAGE. */

@@ -42,6 +42,7 @@ export const metricHelp: Readonly<Record<string, string>> = {
   raft_follower_reachable: 'On a leader: 1 if a follower responds.',
 
   set_slots: 'On arbiters: slots of each set in the routing table.',
+  access_closed: '1 while users are kept out after a restore or a recovery.',
   set_fenced: '1 if the set runs on older copies of its folders, and refuses all requests.',
   set_users: 'Users of the set who have a conversation.',
   set_sessions: 'Conversations that the set stores.',

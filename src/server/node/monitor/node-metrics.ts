@@ -102,6 +102,7 @@ function addPromises(out: Exposition, { promises }: NodeParts): void {
 }
 
 function addRoles(out: Exposition, roles: NodeRoles, table: RoutingTable | undefined): void {
+  out.gauge('access_closed', table?.closure !== undefined)
   for (const { setId: set, replica, role } of roles.routers) {
     if (!role.listed()) continue
     const labels = { group: routerGroup(set), set }

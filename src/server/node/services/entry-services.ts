@@ -45,6 +45,7 @@ export function entryServices(
     () => handleImportTasks(context),
     accountService({
       settings: config.entry,
+      table: context.table,
       cluster: config.cluster.name,
       clock,
       log,

@@ -54,7 +54,7 @@ export function openContext(
       isVisible: (viewer, uid) => guestScopes.isVisible(viewer, uid)
     }),
     guestScopes,
-    accounts: new Accounts(records, clock.wallMs),
+    accounts: new Accounts(records, clock.wallMs, () => keeper.view()),
     table: () => keeper.view(),
     asUser: uid => new UserCalls(gateway, uid),
     isDrained: () => isDrained(keeper.view().table, node.id),

@@ -4,6 +4,7 @@ import type { StoredBot } from '@ringset/core/protocol/records'
 import {
   type ApiKey,
   type RoutingTable,
+  requireOpen,
   rolesScope,
   type Tenant
 } from '@ringset/core/protocol/table'
@@ -248,12 +249,9 @@ export class UserCallers {
    */
   async authenticate(token: string, isConnected: boolean): Promise<KeyCaller> {
     const claim = this.#tokens.claimOf(token)
-    const { uid, issuedAtMs } = claim
+    const { uid } = claim
     if (this.#ports.table().table === undefined) throw new RingsetError('NO_TABLE')
-    if (!isConnected) {
-      await this.#tokens.check(uid, issuedAtMs)
-      await this.#tokens.checkOrigin(claim)
-    }
+    if (!isConnected) await this.#tokens.check(claim)
     const caller = this.#byUid.get(uid) ?? new UserCaller(uid, '', this.#limits)
     this.#byUid.set(uid, caller)
     return caller
@@ -284,6 +282,7 @@ export class BotCallers {
     const uid = uidOfBotKey(secret)
     const hash = hashOfApiKey(secret)
     if (uid === undefined) throw new RingsetError('API_KEY_INVALID')
+    requireOpen(this.#limits.context.table().table, uid)
     // Guessed keys must not overload the routers.
     if (!this.#byHash.has(hash)) this.#newKeys.of('').take()
     if (!this.#bots.has(hash)) this.#bots.set(hash, new Bots(this.#limits.context).active(uid))
@@ -326,6 +325,7 @@ export class KeyCallers {
   #refresh(): void {
     const { table } = this.#limits.context.table()
     if (table === undefined) throw new RingsetError('NO_TABLE')
+    requireOpen(table)
     if (table === this.#table) return
     this.#table = table
     this.#byHash = new Map(

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { type DescMethod, getOption } from '@bufbuild/protobuf'
 import { MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt'
 import { type Log, type Metrics, RingsetError, reasonOf } from '@ringset/core/base'
-import { afterEffect, prices, type RecordRequest } from '@ringset/core/protocol'
+import { afterEffect, isUid, prices, type RecordRequest } from '@ringset/core/protocol'
 import { probePrefix } from '@ringset/core/protocol/records'
 import { tenantOf } from '@ringset/core/protocol/table'
 import { FailureLog } from '@ringset/net'
@@ -338,7 +338,10 @@ export class Dispatcher {
     const title = this.#auditTitle(method, request, caller)
     if (title === undefined) return await this.#once(call, described, run)
     const { audit, nodeId: node } = this.#options
-    const facts = { actor: caller.name, via: caller.via, node, title }
+    const { uid, role } = request as { uid?: string; role?: string }
+    const isOfUser = uid !== undefined && isUid(uid) && method.audit?.of === 'all'
+    const named = isOfUser && { call: { method: described.localName, uid, role } }
+    const facts = { actor: caller.name, via: caller.via, node, title, ...named }
     return await this.#once(call, described, () => audit.record(facts, run))
   }
 

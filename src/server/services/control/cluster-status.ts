@@ -182,6 +182,8 @@ export interface ClusterStatus {
   readonly clusterId: string
   /** Only a cluster in production changes other systems. */
   readonly mode: ClusterMode
+  /** What admits no users until `ringset open`; missing if all are admitted. */
+  readonly closed?: 'cluster' | 'slots' | undefined
   readonly epoch: number
   /** Feature level of the cluster; 0 without a table. */
   readonly level: number
@@ -232,6 +234,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
     cluster: answered[0]?.cluster ?? '',
     clusterId: table?.clusterId ?? '',
     mode,
+    ...(table?.closure && { closed: table.closure.slots ? 'slots' : 'cluster' }),
     epoch: table?.epoch ?? 0,
     level: table?.level ?? 0,
     clusterVersion: clusterVersionOf(table?.level ?? 0),

@@ -51,6 +51,7 @@ const tableChanges: ReadonlySet<CallName> = new Set([
   'setApiKeyScopes',
   'revokeApiKey',
   'takeOver',
+  'changeAccess',
   'changeSettings',
   'drainZone',
   'undrainZone',
@@ -78,7 +79,7 @@ const changes: ReadonlySet<CallName> = new Set([
 ])
 export const defaultTimeoutMs = 5_000
 const changeTimeoutMs = 8_000
-/** These calls wait for a store outside the cluster. */
+/** These calls wait for a store outside the cluster, or make many changes. */
 const storeCalls: ReadonlySet<CallName> = new Set([
   'readFile',
   'checkFiles',
@@ -86,7 +87,8 @@ const storeCalls: ReadonlySet<CallName> = new Set([
   'checkPromises',
   'writeFile',
   'getFileStore',
-  'takeFileStore'
+  'takeFileStore',
+  'repeatRevocations'
 ])
 const storeTimeoutMs = 30_000
 /** Longer than the time for which a node retries a request to the routers. */

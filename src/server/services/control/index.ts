@@ -71,7 +71,7 @@ export {
 export { ackQuantileMs, ClusterHistory, type ClusterPoint, historyStepMs } from './history.ts'
 export { foreignTables, type IssuedTable, issuedTable } from './issued-tables.ts'
 export { atLeader } from './leader-calls.ts'
-export { behindEntriesMax, fencedGroups, problemsOf } from './problems.ts'
+export { behindEntriesMax, closedTexts, fencedGroups, problemsOf } from './problems.ts'
 export { proxyLockout } from './proxy-lockout.ts'
 export type { HandlerFigureView, HandlerView, RelayView, SinkView } from './service-views.ts'
 export { ownSlowdown } from './slowdown.ts'

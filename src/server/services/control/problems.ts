@@ -4,12 +4,17 @@ import { fenceText } from './histories.ts'
 /** A replica that lacks more entries than this is behind. */
 export const behindEntriesMax = 1_000
 
+export const closedTexts = {
+  cluster: 'the cluster is closed to users after a restore',
+  slots: 'recovered slots are closed to their users'
+} as const
+
 /**
  * The reasons why a cluster is degraded, most serious first: it does not serve all users, or
  * tolerates fewer failures than it should. Planned states are no problems: learners that catch up,
  * replicas that wait to be added, drains and moves.
  */
-export function problemsOf({ arbiter, sets, nodes }: ClusterStatus): string[] {
+export function problemsOf({ arbiter, sets, nodes, closed }: ClusterStatus): string[] {
   const living = listedSets({ sets }).filter(({ state }) => state !== 'lost')
   const groups = [
     { name: 'the arbiters', view: arbiter },
@@ -20,6 +25,7 @@ export function problemsOf({ arbiter, sets, nodes }: ClusterStatus): string[] {
     ...fencedGroups({ arbiter, sets }).map(({ text, remedy }) => `${text}; ${remedy}`),
     ...groups.flatMap(({ name, view }) => (view.leader === null ? `${name}: no leader` : [])),
     ...(nodes.every(({ epoch }) => epoch === 0) ? ['no node has a routing table yet'] : []),
+    ...(closed ? [`${closedTexts[closed]}; run: ringset open`] : []),
     ...living.flatMap(missingRoles),
     ...living.flatMap(set => unusedRoles(set, nodes)),
     ...nodes.flatMap(({ id, state }) => (state === 'running' ? [] : `node ${id} is ${state}`)),

@@ -78,6 +78,7 @@ export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
       uid,
       expiresAtMs: nowMs + expiresInMs,
       issuedAtMs: signInId,
+      accountId: claim.accountId,
       origin: claim.isGuest ? guestOrigin : settings.signIn
     })
     const choice = await choose(uid, body, ip)

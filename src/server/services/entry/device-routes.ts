@@ -1,16 +1,12 @@
 import { userRoles } from '@ringset/core/protocol/records'
 import { z } from 'zod'
-import { refusalOf, type UserAccess } from '../foundation/callers/connect-tokens.ts'
 import type { EntryContext } from '../foundation/routes/service.ts'
 import { deviceSchema } from '../foundation/sign-in/devices.ts'
 
 const signedOut = z.object({ devices: z.int().describe('Number of devices that were signed out.') })
 
 /** The calls with which users see and end their sign-ins. */
-export function addDeviceRoutes(
-  { routes, callers, devices, signIns }: EntryContext,
-  accessOf: (uid: string) => Promise<UserAccess>
-): void {
+export function addDeviceRoutes({ routes, callers, devices, signIns }: EntryContext): void {
   routes.add(
     {
       method: 'GET',
@@ -65,12 +61,6 @@ export function addDeviceRoutes(
       body: z.object({ renewal: z.string().max(1_024).describe('`renewal` of the sign-in.') }),
       answer: signedOut
     },
-    async ({ body }) => {
-      const { uid, signInId } = devices.claimOf(body.renewal)
-      // An ended sign-in must not cause writes, for example after the erasure of its user.
-      if (refusalOf(await accessOf(uid), signInId) !== undefined) return { devices: 0 }
-      await devices.end(uid, [signInId])
-      return { devices: 1 }
-    }
+    async ({ body }) => ({ devices: Number(await devices.logOut(body.renewal)) })
   )
 }

@@ -1,5 +1,6 @@
 import swagger from '@fastify/swagger'
 import { type Log, type Metrics, RingsetError, reasonOf } from '@ringset/core/base'
+import { requireOpen } from '@ringset/core/protocol/table'
 import { type Certificate, FailureLog, type HostPort, listenOn } from '@ringset/net'
 import { type AllowedPages, type HttpLimits, HttpServer } from '@ringset/net/clients'
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
@@ -136,12 +137,13 @@ async function addServices(
   api.addHook('onSend', async (_, reply) => {
     if (!reply.hasHeader('cache-control')) reply.header('cache-control', 'no-store')
   })
+  api.addHook('onRequest', async ({ routeOptions: { url } }) => {
+    // These two only describe the entry point.
+    if (url !== '/v1/sign-in' && url !== '/v1/openapi.json') requireOpen(options.table().table)
+  })
   const extendDeadline = ({ raw }: FastifyRequest): void => http.extend(raw.socket)
   const shared = { ...users, records: options.records, verifier: new SignIn(options) }
-  const own: EntryService[] = [
-    context => addApiRoutes(context, options),
-    context => addDeviceRoutes(context, options.accessOf)
-  ]
+  const own: EntryService[] = [context => addApiRoutes(context, options), addDeviceRoutes]
   for (const service of [...own, ...options.services]) {
     await api.register(async scope => {
       await service({ routes: new ServiceRoutes(scope, users.callers), extendDeadline, ...shared })

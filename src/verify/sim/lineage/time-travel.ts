@@ -127,7 +127,15 @@ export class TimeTravel implements Rollback {
     world.marks.hit('backup restored')
     this.#write(2_000)
     this.#until('liveness', () => {
-      atArbiter(world, ({ changes }) => changes.takeOver(() => {}))
+      const { closure } = newestView(world).table!
+      atArbiter(world, ({ changes }) => {
+        if (closure === undefined) changes.takeOver(() => {})
+        else
+          changes.changeAccess(
+            { type: 'open', epoch: closure.epoch, voidsSignIns: false },
+            () => {}
+          )
+      })
       return isProduction(newestView(world).table) ? undefined : 'the takeover does not end'
     })
     world.marks.hit('restored cluster took over')

@@ -1,6 +1,7 @@
 /** The interface of the stored state of a router, for backups and the checks of the simulation. */
 
 export { canBeStoredAgain } from './commands/recovery-commands.ts'
+export { readEntryHeader } from './commands.ts'
 export { erasedBy, voided } from './conversations/amendments.ts'
 export { decodeEra, encodeEra, eraKey, isEraKey } from './eras.ts'
 export { isPresent, latestFor, type Member } from './groups/member.ts'
@@ -13,12 +14,14 @@ export { baseFields, baseRows } from './retention/retention.ts'
 export { erasesReactions, isSenderTombstone } from './retention/tombstones.ts'
 export { RouterMachine } from './router-machine.ts'
 export { RouterState } from './router-state.ts'
-export { groupPrefix, slotPrefix, slotRowKey, slotRowName } from './rows/row-keys.ts'
+export { groupPrefix, slotPrefix, slotRowKey, slotRowName, sortable } from './rows/row-keys.ts'
 export type { RowReader } from './rows/row-table.ts'
 export { isContact } from './sessions/read-cursors.ts'
 export type { SessionRow } from './sessions/sessions.ts'
 export {
   getMessage,
+  kindInHeader,
+  messageIn,
   messagesOf,
   msgidsOf,
   readMessage,

@@ -8,6 +8,8 @@ import { applySplits } from './splits/apply-splits.ts'
 
 /** Applies log entries to the state of a set: see docs/architecture.md. */
 export class RouterMachine extends RouterState implements StateMachine {
+  /** The wall clock in the last entry that this process has applied. */
+  appliedAtMs: number | undefined
   #counted: CountedRows | undefined
 
   /**
@@ -21,6 +23,7 @@ export class RouterMachine extends RouterState implements StateMachine {
     this.index = index
     const reader = new ByteReader(data)
     const { wallMs, slotCount, count, tenants, splits } = readEntryHeader(reader)
+    this.appliedAtMs = wallMs
     this.keys.useSlotCount(slotCount)
     let space = this.ownership.spaceOfEntry(rows, slotCount, tenants)
     if (splits.length > 0) space = applySplits(this, rows, slotCount, splits)

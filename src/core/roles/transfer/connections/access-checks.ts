@@ -107,7 +107,8 @@ export class AccessChecks {
       links.charge(connection.uid, Math.max(workBytes, prices.request))
       if (connection.phase !== 'open') return
       if (!(result instanceof RingsetError)) onAnswer(result.payload as PayloadOf<`${K}_OK`>)
-      else if (['BANNED', 'TOKEN_REVOKED'].includes(result.code)) close(connection, result.code)
+      else if (['BANNED', 'TOKEN_REVOKED', 'TOKEN_EXPIRED'].includes(result.code))
+        close(connection, result.code)
     })
   }
 }

@@ -96,6 +96,8 @@ export class Connection implements WheelEntry {
   tokenAtMs = Number.NEGATIVE_INFINITY
   /** Identifies the sign-in of the newest token. */
   tokenIssuedAtMs = 0
+  /** The account that the first token names, if it names one. */
+  accountId: string | undefined
   /** See `AccessChecks`. `due`: the token is new. `checking`: the last check has no answer yet. */
   access: 'confirmed' | 'due' | 'checking' = 'confirmed'
   accessCheckAtMs = Number.POSITIVE_INFINITY

@@ -48,13 +48,13 @@ export class RouteCloser {
    */
   open(
     connection: Connection,
-    { issuedAtMs, highWaterMark }: Omit<PayloadOf<'REGISTER'>, 'uid' | 'route'>,
+    { issuedAtMs, accountId, highWaterMark }: Omit<PayloadOf<'REGISTER'>, 'uid' | 'route'>,
     onDone: (result: LogicResult<'REGISTER'>) => void,
     deadlineMs = this.#deadlineMs
   ): void {
     const { uid, route } = connection
     const sinceMs = this.#nowMs()
-    const payload = { uid, route: route!, issuedAtMs, highWaterMark }
+    const payload = { uid, route: route!, issuedAtMs, accountId, highWaterMark }
     this.#caller.request('REGISTER', payload, deadlineMs, result => {
       const nowMs = this.#nowMs()
       if (nowMs - sinceMs >= doubtMs) this.#copies.set(connection, nowMs + copyMs)

@@ -61,6 +61,9 @@ export class TokenLifetimes {
     const verdict = this.#verifyToken(request.payload.token)
     if (typeof verdict === 'string') return verdict
     if (verdict.uid !== connection.uid) return 'BAD_TOKEN'
+    // The set checks the account only when a connection begins.
+    const { accountId = verdict.accountId } = connection
+    if ((verdict.accountId ?? accountId) !== accountId) return 'TOKEN_EXPIRED'
     // An application that caches tokens has to fetch a newer one before this one expires.
     if (verdict.expiresAtMs <= connection.tokenExpiresAtMs) return 'TOKEN_EXPIRED'
     this.begin(connection, verdict.expiresAtMs)

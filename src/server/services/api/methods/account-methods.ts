@@ -1,5 +1,5 @@
 import { RingsetError, reasonOf } from '@ringset/core/base'
-import type { Account } from '@ringset/core/protocol/records'
+import { type Account, voidLink } from '@ringset/core/protocol/records'
 import { mustBeProduction, rolesScope } from '@ringset/core/protocol/table'
 import { TeamLinks } from '../../features/team/team-links.ts'
 import { type AccountGuard, accountUid } from '../../foundation/accounts/accounts.ts'
@@ -152,7 +152,8 @@ export const accountMethods = {
       // Also before, so that a crash cannot leave the old sign-ins.
       if (before?.passwordHash) await asBackend().signOut(uid)
       const link = await accounts.reset(uid, lifetimeMs, secondFactors, guard)
-      await asBackend().signOut(uid)
+      // After `ringset open`, no sign-in counts. A sign-out would only wipe the user's devices.
+      if (before?.link?.hash !== voidLink.hash) await asBackend().signOut(uid)
       return mail({ uid, ...link })
     }
   },

@@ -167,7 +167,9 @@ export const userMethods = {
       const usualOrigin = caller.via === 'control' ? operatorOrigin : apiOrigin
       const isGuest = call.config.entry.signIn === 'accounts' && (await new Guests(call).has(uid))
       const origin = isGuest ? issuedGuestOrigin : usualOrigin
-      const token = signToken(call, { uid, expiresAtMs, issuedAtMs: nowMs, origin })
+      const hasAccounts = ['accounts', 'oidc'].includes(call.config.entry.signIn)
+      const accountId = hasAccounts ? (await call.accounts.get(uid))?.id : undefined
+      const token = signToken(call, { uid, expiresAtMs, issuedAtMs: nowMs, origin, accountId })
       return { token, expiresAtMs }
     }
   },

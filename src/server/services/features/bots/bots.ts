@@ -14,6 +14,7 @@ import {
   botRecords,
   type StoredBot
 } from '@ringset/core/protocol/records'
+import { requireOpen } from '@ringset/core/protocol/table'
 import { PublicHttpClient } from '@ringset/net'
 import { hashOfApiKey } from '@ringset/net/clients'
 import type { ServiceContext } from '../../foundation/context/context.ts'
@@ -56,6 +57,7 @@ export class Bots {
 
   /** Undefined also for a bot that is banned or deactivated. */
   async active(uid: string): Promise<StoredBot | undefined> {
+    requireOpen(this.#context.table().table, uid)
     const bot = await this.#bots.get(uid, uid)
     return bot === undefined || (await this.#context.asBackend().isBanned(uid))
       ? undefined

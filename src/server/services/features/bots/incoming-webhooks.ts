@@ -8,6 +8,7 @@ import {
   teamRecords,
   webhooksPerGroup
 } from '@ringset/core/protocol/records'
+import { requireOpen } from '@ringset/core/protocol/table'
 import { hashOfApiKey } from '@ringset/net/clients'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { checkedName } from '../../foundation/directory/names.ts'
@@ -126,6 +127,7 @@ export class IncomingWebhooks {
     const { asUser, config } = this.#context
     const group = Buffer.from(encodedGroup, 'base64url').toString()
     const secretHash = hashOfApiKey(secret)
+    requireOpen(this.#context.table().table, group)
     const webhook = isUid(group) ? await this.#webhooks.get(group, idOf(secretHash)) : undefined
     if (webhook?.value.secretHash !== secretHash)
       throw new RingsetError('FORBIDDEN', 'no webhook has this address')

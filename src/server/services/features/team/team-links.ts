@@ -1,6 +1,7 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { ignoring, RingsetError } from '@ringset/core/base'
 import { type StoredTeamLink, teamRecords } from '@ringset/core/protocol/records'
+import { requireOpen } from '@ringset/core/protocol/table'
 import { accountUid, linkCode } from '../../foundation/accounts/accounts.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
@@ -120,6 +121,7 @@ export class TeamLinks {
   /** Finds a link by its code, also if the link has reached its limit. */
   async #find(code: string): Promise<{ id: string; link: StoredTeamLink }> {
     const id = code.split('.')[0]!
+    if (isId(id)) requireOpen(this.#context.table().table, this.#ownerOf(id))
     const link = isId(id) ? (await this.#links.get(this.#ownerOf(id), id))?.value : undefined
     if (link?.hash !== hashOf(code)) throw new RingsetError('INVITATION_INVALID')
     const { apiKeys = [] } = this.#context.table().table ?? {}
@@ -134,6 +136,7 @@ export class TeamLinks {
 
   async #isAdministrator(uid: string): Promise<boolean> {
     const { accounts, config } = this.#context
+    requireOpen(this.#context.table().table, uid)
     const hasRole =
       config.entry.administrators.includes(uid) ||
       (await accounts.get(uid))?.role === 'administrator'
@@ -159,6 +162,7 @@ export class TeamLinks {
   async join({ code, user, name, attempt }: Joining, check: (uid: string) => Promise<void>) {
     const { id, link } = await this.#find(code)
     const uid = this.#uidFor(link, user)
+    requireOpen(this.#context.table().table, uid)
     const secret = attempt && createHmac('sha256', code).update(`${uid} ${attempt}`).digest()
     const earlier = secret && linkCode(uid, secret)
     if (

@@ -6,7 +6,7 @@ import type { OidcOptions } from './oidc-routes.ts'
 /** The sign-in methods `accounts` and `oidc`: see docs/operate/sign-in.md. */
 export function accountService(options: BuiltInOptions & OidcOptions): EntryService {
   return async context => {
-    const accounts = new Accounts(context.records, options.clock.wallMs)
+    const accounts = new Accounts(context.records, options.clock.wallMs, options.table)
     // Also after the operator has chosen another method.
     context.records.onErase(uid => accounts.erase(uid))
     if (options.settings.signIn === 'accounts') addBuiltInAccounts(context, accounts, options)

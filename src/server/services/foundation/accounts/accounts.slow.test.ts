@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { entry } from '#config/schema/entry-schema.ts'
 import type { Caller } from '../callers/callers.ts'
 import type { SigningIn } from '../sign-in/sign-in-hooks.ts'
-import { Accounts, accountUid } from './accounts.ts'
+import { accountUid } from './accounts.ts'
 import { providerUser } from './oidc-provider.ts'
 import { checkPassword } from './passwords.ts'
 
@@ -23,7 +23,7 @@ test.services = [
     signIns.onEnd(async signIn => void ended.push(signIn))
   }
 ]
-const accounts = new Accounts(test.store.records, () => test.wallMs)
+const { accounts } = test
 const dayMs = 86_400_000
 afterAll(() => test.close())
 

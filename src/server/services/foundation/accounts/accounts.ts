@@ -3,10 +3,13 @@ import { type Clock, type Log, RingsetError, withAsciiDomain } from '@ringset/co
 import { hardLimits, readUid } from '@ringset/core/protocol'
 import {
   type Account,
+  accountChangesMax,
   accountRecords,
+  credentialsOf,
   type Passkey,
   type UserRole
 } from '@ringset/core/protocol/records'
+import { featureLevels, hasLevel, type TableView } from '@ringset/core/protocol/table'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
@@ -20,6 +23,7 @@ export interface BuiltInOptions {
   readonly cluster: string
   readonly clock: Clock
   readonly log: Log
+  table(): TableView
 }
 
 /** An account as operators see it. */
@@ -74,6 +78,8 @@ export function accountUid(userName: string): string | undefined {
     : undefined
 }
 
+export const newAccountId = (): string => randomBytes(9).toString('base64url')
+
 /** What follows `#invitation=` in the link of an account. */
 export function linkCode(uid: string, secret: Buffer): string {
   return [Buffer.from(uid), secret].map(part => part.toString('base64url')).join('.')
@@ -86,8 +92,10 @@ export class Accounts {
   readonly #accounts: Collection<Account>
   readonly #listed: SharedIndex<unknown>
   readonly #wallMs: () => number
+  readonly #table: () => TableView
 
-  constructor(records: Records, wallMs: () => number) {
+  constructor(records: Records, wallMs: () => number, table: () => TableView) {
+    this.#table = table
     this.#wallMs = wallMs
     this.#accounts = records.collection(accountRecords.account)
     this.passkeys = records.collection(accountRecords.passkey)
@@ -107,7 +115,7 @@ export class Accounts {
   ): Promise<Link> {
     const { link, secret } = this.#newLink(uid, lifetimeMs, given)
     await this.#listed.write(uid, { owner: listOwner, key: uid, value: {} })
-    await this.#accounts.update(uid, '', before => {
+    await this.#update(uid, before => {
       guard?.(before?.role, before?.link?.isReset)
       if (before?.passwordHash ?? before?.provider) throw new RingsetError('ACCOUNT_EXISTS')
       const known = before ?? {
@@ -166,7 +174,7 @@ export class Accounts {
 
   /** Sets the password, and ends the link in the same write. Rejects with INVITATION_INVALID. */
   async accept(uid: string, code: string, passwordHash: string): Promise<Account> {
-    return await this.#accounts.update(uid, '', before => {
+    return await this.#update(uid, before => {
       const { link: _, ...rest } = this.#requireLink(before, code)
       return withNewPassword(rest as Account, passwordHash)
     })
@@ -174,15 +182,15 @@ export class Accounts {
 
   /** Rejects with SIGN_IN_REFUSED if the password has changed since `oldHash` was read. */
   async changePassword(uid: string, oldHash: string, passwordHash: string): Promise<void> {
-    await this.#accounts.update(uid, '', before => {
+    await this.#update(uid, before => {
       if (before?.passwordHash !== oldHash) throw new RingsetError('SIGN_IN_REFUSED')
       return withNewPassword(before, passwordHash)
     })
   }
 
   /** Records a user of an identity provider, so that operators can find the uid. */
-  async note(uid: string, facts: Pick<Account, 'name' | 'role' | 'provider'>): Promise<void> {
-    await this.#accounts.update(uid, '', async before => {
+  async note(uid: string, facts: Pick<Account, 'name' | 'role' | 'provider'>): Promise<Account> {
+    return await this.#update(uid, async before => {
       if (before === undefined)
         await this.#listed.write(uid, { owner: listOwner, key: uid, value: {} })
       return { createdAtMs: this.#wallMs(), ...before, ...facts }
@@ -226,9 +234,26 @@ export class Accounts {
 
   /** Rejects with ACCOUNT_NOT_FOUND. */
   change(uid: string, change: (before: Account) => Account): Promise<Account> {
-    return this.#accounts.update(uid, '', before => {
+    return this.#update(uid, before => {
       if (before === undefined || before.provider) throw new RingsetError('ACCOUNT_NOT_FOUND')
       return change(before)
+    })
+  }
+
+  /** Writes an account. A new one gets its id, and a changed one notes the time of the change. */
+  #update(uid: string, change: (before?: Account) => Account | Promise<Account>): Promise<Account> {
+    return this.#accounts.update(uid, '', async before => {
+      const after = { ...(await change(before)) }
+      // Nodes of version 2.2.0 cannot read tokens with an id, and note no changes.
+      if (!hasLevel(this.#table().table, featureLevels.accessRules)) return after
+      if (before === undefined) return { ...after, id: newAccountId() }
+      const withNow = (times: readonly number[] = []): number[] =>
+        [...times, Math.floor(this.#wallMs())].slice(-accountChangesMax)
+      if (after.role !== before.role) after.roleChangesMs = withNow(before.roleChangesMs)
+      if (credentialsOf(after) !== credentialsOf(before)) {
+        after.credentialChangesMs = withNow(before.credentialChangesMs)
+      }
+      return after
     })
   }
 

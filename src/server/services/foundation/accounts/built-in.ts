@@ -47,6 +47,7 @@ export function addBuiltInAccounts(
     const issuedAtMs = clock.wallMs()
     const uid = accountUid(user)
     if (uid === undefined || given === undefined) throw new RingsetError('SIGN_IN_REFUSED')
+    context.callers.requireOpen(uid)
     const account = await verify(parts, uid, given, path)
     await factors.demand(uid, account, { issuedAtMs, deviceName, deviceKey })
     return userOf(parts, uid, account, issuedAtMs)

@@ -90,9 +90,10 @@ export function addOidcRoutes(
       const { uid, role, claims } = user
       const signIn = await sessions.signIn(user, request)
       const name = claims?.name ?? claims?.userName ?? ''
-      await accounts.note(uid, { name, role, provider: user.provider })
+      const { id: accountId } = await accounts.note(uid, { name, role, provider: user.provider })
+      context.callers.forget(uid)
       await noteAddress(context.records, uid, user.address)
-      return { uid, renewal: devices.renewalOf(signIn) }
+      return { uid, renewal: devices.renewalOf({ ...signIn, accountId }) }
     }
   )
 }

@@ -2,6 +2,7 @@ import { networkOf, RingsetError } from '@ringset/core/base'
 import { Limiter } from '@ringset/core/limits'
 import { guestOrigin } from '@ringset/core/protocol'
 import { type UserRole, userRoles } from '@ringset/core/protocol/records'
+import { requireOpen } from '@ringset/core/protocol/table'
 import { operatorOrigin } from '@ringset/net/clients'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Budgets } from '../budgets/budgets.ts'
@@ -89,8 +90,7 @@ export class Callers {
       const origin = settings.signIn === 'none' ? operatorOrigin : settings.signIn
       const isSignedIn = (claim.origin === guestOrigin ? 'accounts' : claim.origin) === origin
       caller = { uid: claim.uid, signInId: claim.issuedAtMs, isSignedIn }
-      await this.check(caller)
-      await this.#tokens.checkOrigin(claim)
+      await this.#tokens.check(claim)
     } catch (error) {
       this.limitAddress(request)
       throw error
@@ -112,7 +112,7 @@ export class Callers {
    * of the user does not respond, its last answer counts; without one, rejects with its error.
    */
   check({ uid, signInId }: Caller): Promise<void> {
-    return this.#tokens.check(uid, signInId)
+    return this.#tokens.check({ uid, issuedAtMs: signInId })
   }
 
   /** Whether an authenticated caller is a guest. A promotion takes effect within a second. */
@@ -126,14 +126,21 @@ export class Callers {
     await this.#options.guestScopes.requireReadable(caller.uid, sessions)
   }
 
+  /** Throws SET_UNAVAILABLE while the passwords and links of this user may be outdated. */
+  requireOpen(uid: string): void {
+    requireOpen(this.#options.table().table, uid)
+  }
+
   /** For a user without a token. Rejects with BANNED, and with the error of the user's set. */
   async requireUnbanned(uid: string): Promise<void> {
+    this.requireOpen(uid)
     if ((await this.#options.accessOf(uid)).bannedSinceMs > 0) throw new RingsetError('BANNED')
   }
 
   /** Whether the sign-in was signed out or its user is banned. Otherwise like `check`. */
   async hasEnded({ uid, signInId }: Caller): Promise<boolean> {
-    return (await this.#tokens.refusalOf(uid, signInId)) !== undefined
+    this.requireOpen(uid)
+    return (await this.#tokens.refusalOf({ uid, issuedAtMs: signInId })) !== undefined
   }
 
   /** This entry point has ended a sign-in of the user, which counts at once. */

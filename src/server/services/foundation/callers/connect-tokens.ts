@@ -1,21 +1,15 @@
 import { type Clock, RingsetError } from '@ringset/core/base'
-import { isGuestOrigin } from '@ringset/core/protocol'
+import {
+  type CredentialRefusal,
+  credentialRefusal,
+  isClosedTo,
+  refusalError,
+  type UserAccess,
+  type UserCredential
+} from '@ringset/core/protocol/table'
 import type { Current } from '@ringset/net'
 import { readToken, type TokenCluster } from '@ringset/net/clients'
 import { RecentAnswers } from './recent-answers.ts'
-
-/** What the set of a user knows about the validity of the user's tokens. */
-export interface UserAccess {
-  /** 0 for a user who is not banned. */
-  readonly bannedSinceMs: number
-  /** The state of a guest's access. Undefined for a user who is not a guest. */
-  readonly guest?: 'active' | 'expired' | undefined
-  /** Tokens that were issued earlier are revoked. */
-  readonly notBeforeMs: number
-  readonly endedSignIns?: readonly number[] | undefined
-  /** The sign-in of each connection; 0 if it is unknown. */
-  readonly routeSignIns?: readonly number[] | undefined
-}
 
 export interface TokenOptions extends TokenCluster {
   /** The accepted cluster secrets. The first one signs connect tokens. */
@@ -24,8 +18,6 @@ export interface TokenOptions extends TokenCluster {
   /** Rejects if the set of the user does not respond. */
   accessOf(uid: string): Promise<UserAccess>
 }
-
-type Refusal = 'BANNED' | 'TOKEN_REVOKED'
 
 /**
  * Checks connect tokens, for the routes of an entry point and for the server API. The signature
@@ -52,8 +44,11 @@ export class ConnectTokens {
    * Why the tokens of a sign-in do not count any more. While the set of the user does not respond,
    * its last answer counts; without one, this rejects with the error of the set.
    */
-  async refusalOf(uid: string, signInId: number): Promise<Refusal | undefined> {
-    return refusalOf(await this.#accessOf(uid), signInId)
+  async refusalOf(credential: UserCredential): Promise<CredentialRefusal | undefined> {
+    // An answer from before `ringset open` must not stay in the cache.
+    if (isClosedTo(this.#options.table().table, credential.uid)) return 'SET_UNAVAILABLE'
+    const access = await this.#accessOf(credential.uid)
+    return credentialRefusal(credential, this.#options.table().table, access)
   }
 
   /** Whether a user is a guest. It uses the same answer of the user's set as `refusalOf`. */
@@ -61,34 +56,23 @@ export class ConnectTokens {
     return (await this.#accessOf(uid)).guest !== undefined
   }
 
-  /** Rejects with TOKEN_EXPIRED for the token of a guest who is none any more. */
-  async checkOrigin({ uid, origin }: { uid: string; origin?: string }): Promise<void> {
-    if (isGuestOrigin(origin) && !(await this.isGuest(uid))) throw new RingsetError('TOKEN_EXPIRED')
-  }
-
   #accessOf(uid: string): Promise<UserAccess> {
     return this.#access.get(uid, async () => {
       // The cache would keep the other fields of the answer in memory.
-      const { bannedSinceMs, notBeforeMs, endedSignIns, guest } = await this.#options.accessOf(uid)
-      return { bannedSinceMs, notBeforeMs, endedSignIns, guest }
+      const { bannedSinceMs, notBeforeMs, endedSignIns, guest, accountId } =
+        await this.#options.accessOf(uid)
+      return { bannedSinceMs, notBeforeMs, endedSignIns, guest, accountId }
     })
   }
 
   /** Like `refusalOf`, but it rejects with the refusal. */
-  async check(uid: string, signInId: number): Promise<void> {
-    const code = await this.refusalOf(uid, signInId)
-    if (code !== undefined) throw new RingsetError(code)
+  async check(credential: UserCredential): Promise<void> {
+    const code = await this.refusalOf(credential)
+    if (code !== undefined) throw refusalError(code)
   }
 
   /** The next check of this user asks the set again. */
   forget(uid: string): void {
     this.#access.delete(uid)
   }
-}
-
-/** Why the tokens of a sign-in are not valid. */
-export function refusalOf(access: UserAccess, signInId: number): Refusal | undefined {
-  if (access.bannedSinceMs > 0 || access.guest === 'expired') return 'BANNED'
-  const isRevoked = signInId < access.notBeforeMs || access.endedSignIns?.includes(signInId)
-  return isRevoked ? 'TOKEN_REVOKED' : undefined
 }

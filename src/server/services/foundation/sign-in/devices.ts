@@ -1,16 +1,23 @@
 import { createHmac } from 'node:crypto'
 import { type Log, RingsetError } from '@ringset/core/base'
-import { signInLimits } from '@ringset/core/protocol'
+import { guestOrigin, signInLimits } from '@ringset/core/protocol'
 import {
   accountRecords,
   type Generation,
   type StoredSignIn,
   type UserRole
 } from '@ringset/core/protocol/records'
+import {
+  credentialRefusal,
+  noAccountId,
+  type RoutingTable,
+  requireCredential,
+  requireOpen,
+  type UserAccess
+} from '@ringset/core/protocol/table'
 import { readToken, signToken, type TokenCluster } from '@ringset/net/clients'
 import { z } from 'zod'
 import type { Caller, CallerOptions } from '../callers/callers.ts'
-import { refusalOf, type UserAccess } from '../callers/connect-tokens.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 import { deviceNameOf } from './device-name.ts'
@@ -49,6 +56,8 @@ export interface SignInClaim extends Caller {
   readonly generation?: Generation
   /** Replaces `entry.tokenMs`. */
   readonly tokenMs?: number
+  /** See `UserCredential.accountId`. */
+  readonly accountId?: string | undefined
   /** Whether the user is a guest. While the set does not answer, the renewal secret says it. */
   readonly isGuest?: boolean | undefined
 }
@@ -81,15 +90,15 @@ export class Devices {
   readonly #options: DeviceOptions
   readonly #hooks: SignInHooks
   readonly #list: Collection<StoredSignIn>
-  readonly #onEnded: (uid: string) => void
+  readonly #onChange: (uid: string) => void
   #recheck: Recheck = async () => ({})
 
-  /** @param onEnded called when this entry point has ended sign-ins of the user. */
-  constructor(options: DeviceOptions, hooks: SignInHooks, onEnded: (uid: string) => void) {
+  /** @param onChange called when this entry point has begun or ended sign-ins of the user. */
+  constructor(options: DeviceOptions, hooks: SignInHooks, onChange: (uid: string) => void) {
     const { records } = options
     this.#options = options
     this.#hooks = hooks
-    this.#onEnded = onEnded
+    this.#onChange = onChange
     this.#list = records.collection(accountRecords.signIn)
     records.onDue(this.#list, ({ owner, key }) => hooks.end({ uid: owner, signInId: Number(key) }))
   }
@@ -108,6 +117,8 @@ export class Devices {
   async signIn(user: VerifiedUser, request: DeviceRequest, name?: string): Promise<SignInClaim> {
     const claim = await this.#begin(user, request, name)
     const { uid, signInId } = claim
+    // The cached answer of the set may be older than the account.
+    this.#onChange(uid)
     this.#options.log.info('signed_in', { uid, signInId, address: request.ip })
     return claim
   }
@@ -124,17 +135,16 @@ export class Devices {
     }
     const access = await this.#options.accessOf(uid).catch(tolerate)
     // One credential can begin several sign-ins, so their ends do not revoke it.
-    if (access) requireValid({ ...access, endedSignIns: [] }, issuedAtMs)
+    requireCredential({ uid, issuedAtMs }, this.#table, access && { ...access, endedSignIns: [] })
     await this.#hooks.begin({ uid, ...user.claims })
     if (access === undefined) return unlisted
-    const isGuest = access.guest && true
     const value = { ...this.#useOf(request), role, proof, session, ...(name && { name }) }
     const signInId = await this.#add({ uid, signInId: nowMs, untilMs }, value, access).catch(
       tolerate
     )
-    if (signInId === undefined) return { ...unlisted, isGuest }
+    if (signInId === undefined) return { ...unlisted, ...this.#accountOf(access) }
     if (isStillValid === undefined || (await isStillValid(signInId))) {
-      return { uid, signInId, untilMs, isGuest }
+      return { uid, signInId, untilMs, ...this.#accountOf(access) }
     }
     await this.end(uid, [signInId])
     throw new RingsetError('SIGN_IN_REFUSED')
@@ -146,10 +156,10 @@ export class Devices {
    */
   async unusedSignIn(uid: string, signInId: number): Promise<SignInClaim | undefined> {
     const access = await this.#options.accessOf(uid)
-    if (refusalOf(access, signInId) !== undefined) return undefined
+    if (credentialRefusal({ uid, issuedAtMs: signInId }, this.#table, access)) return undefined
     const item = await this.#list.get(uid, `${signInId}`)
     if (item === undefined || hasEnded(item.value) || item.value.used) return undefined
-    return { uid, signInId, untilMs: item.dueAtMs, isGuest: access.guest && true }
+    return { uid, signInId, untilMs: item.dueAtMs, ...this.#accountOf(access) }
   }
 
   /**
@@ -165,12 +175,12 @@ export class Devices {
     const isGuest = access ? access.guest && true : given.isGuest
     const claim = { ...given, isGuest }
     const unchecked = { ...claim, tokenMs: uncheckedTokenMs }
+    this.#requireValid(given, access)
     if (access === undefined) return unchecked
-    requireValid({ ...access, bannedSinceMs: 0 }, signInId)
     const item = await this.#list.get(uid, `${signInId}`).catch(() => null)
     if (item === null) return { ...unchecked, isGuest: isGuest ?? given.isGuest }
-    // A promoted guest has the record. Without it, a restore has brought back another user.
-    if (given.isGuest && !isGuest && item === undefined) throw new RingsetError('TOKEN_REVOKED')
+    // Only the record shows that a former guest was promoted, and is not an older namesake.
+    if (given.isGuest && item === undefined) this.#requireValid(given, access, guestOrigin)
     const use = this.#useOf(request)
     const before: StoredSignIn = item?.value ?? { ...use, role: 'none' }
     if (hasEnded(before)) throw new RingsetError('TOKEN_REVOKED')
@@ -191,7 +201,7 @@ export class Devices {
     if (!isWritten) return unchecked
     // Only one request gets here: a provider may accept its refresh token only once.
     if (isDue && before.proof) await this.#confirm(claim, before.proof, request)
-    return { uid, signInId, untilMs, generation: next, isGuest }
+    return { ...claim, untilMs, generation: next }
   }
 
   async #confirm(claim: Caller, proof: string, request: DeviceRequest): Promise<void> {
@@ -224,8 +234,8 @@ export class Devices {
     await this.#list.update(uid, `${signInId}`, before => before && { ...before, ...change })
     const item = await this.#list.get(uid, `${signInId}`)
     if (!isSignedIn || item?.value.used === undefined) return undefined
-    const isGuest = (await this.#options.accessOf(uid)).guest && true
-    return this.renewalOf({ uid, signInId, untilMs: item.dueAtMs, generation, isGuest })
+    const account = this.#accountOf(await this.#options.accessOf(uid))
+    return this.renewalOf({ uid, signInId, untilMs: item.dueAtMs, generation, ...account })
   }
 
   /** Ends the sign-ins up to `untilMs`: those of one session at the identity provider, or all. */
@@ -252,7 +262,7 @@ export class Devices {
   async #unexpiredClaimOf(renewal: string) {
     const claim = this.#readRenewal(renewal)
     if (this.#options.clock.wallMs() < claim.untilMs) return claim
-    requireValid({ ...(await this.#options.accessOf(claim.uid)), bannedSinceMs: 0 }, claim.signInId)
+    this.#requireValid(claim, await this.#options.accessOf(claim.uid))
     throw new RingsetError('TOKEN_EXPIRED')
   }
 
@@ -263,17 +273,19 @@ export class Devices {
     if (typeof claim === 'string') throw new RingsetError(claim)
     const { uid, issuedAtMs: signInId, expiresAtMs, origin } = claim
     const untilMs = Math.min(expiresAtMs, signInId + settings.signInMaxMs)
-    return { uid, signInId, untilMs, ...parseRenewalOrigin(origin) }
+    const { accountId = settings.signIn === 'accounts' ? noAccountId : undefined } = claim
+    return { uid, signInId, untilMs, accountId, ...parseRenewalOrigin(origin) }
   }
 
   /** The renewal secret of a sign-in. */
-  renewalOf({ uid, signInId, untilMs, generation, isGuest }: SignInClaim): string {
+  renewalOf({ uid, signInId, untilMs, generation, isGuest, accountId }: SignInClaim): string {
     const origin = renewalOrigin(generation, isGuest)
     return signToken(this.#ofRenewals(), {
       uid,
       expiresAtMs: untilMs,
       issuedAtMs: signInId,
-      origin
+      origin,
+      accountId
     })
   }
 
@@ -318,13 +330,25 @@ export class Devices {
     return ids.length
   }
 
+  /** Ends the sign-in of a renewal secret. False if the secret did not count anyway. */
+  async logOut(renewal: string): Promise<boolean> {
+    const { uid, signInId, accountId } = this.claimOf(renewal)
+    const access = await this.#options.accessOf(uid)
+    requireOpen(this.#table, uid)
+    // An ended sign-in must not cause writes, for example after the erasure of its user.
+    if (credentialRefusal({ uid, issuedAtMs: signInId, accountId }, this.#table, access))
+      return false
+    await this.end(uid, [signInId])
+    return true
+  }
+
   /** When it resolves, the renewal secrets, tokens and connections of these sign-ins have ended. */
   async end(uid: string, ids: readonly number[]): Promise<void> {
     const { records, clock } = this.#options
     for (let at = 0; at < ids.length; at += signInLimits.endedAtOnce) {
       const some = ids.slice(at, at + signInLimits.endedAtOnce)
       await this.#options.endSignIns(uid, some)
-      this.#onEnded(uid)
+      this.#onChange(uid)
       const ended: StoredSignIn = { name: '', address: '', lastUsedAtMs: 0, role: 'none' }
       const due = { dueAtMs: clock.wallMs() }
       const tasks = some.map(id => this.#list.putting(`${id}`, ended, due))
@@ -364,10 +388,27 @@ export class Devices {
   async #valid(uid: string, access: UserAccess): Promise<Map<number, StoredSignIn>> {
     const valid = new Map<number, StoredSignIn>()
     for await (const { key, value, dueAtMs } of this.#list.all(uid)) {
-      const isOver = dueAtMs <= this.#options.clock.wallMs() || refusalOf(access, Number(key))
+      const isOver =
+        dueAtMs <= this.#options.clock.wallMs() ||
+        credentialRefusal({ uid, issuedAtMs: Number(key) }, this.#table, access)
       if (!isOver) valid.set(Number(key), value)
     }
     return valid
+  }
+
+  get #table(): RoutingTable | undefined {
+    return this.#options.table().table
+  }
+
+  /** What the credentials of a new sign-in state about its account. */
+  #accountOf({ guest, accountId }: UserAccess): Pick<SignInClaim, 'isGuest' | 'accountId'> {
+    return { isGuest: guest && true, accountId }
+  }
+
+  /** Throws unless a renewal secret counts. A ban has also revoked it, which is final. */
+  #requireValid(claim: SignInClaim, access: UserAccess | undefined, origin?: string): void {
+    const credential = { ...claim, issuedAtMs: claim.signInId, origin }
+    requireCredential(credential, this.#table, access && { ...access, bannedSinceMs: 0 })
   }
 
   #useOf({ ip, headers }: DeviceRequest): Omit<StoredSignIn, 'role'> {
@@ -386,8 +427,3 @@ export class Devices {
 }
 
 const hasEnded = ({ lastUsedAtMs }: StoredSignIn): boolean => lastUsedAtMs === 0
-
-function requireValid(access: UserAccess, signInId: number): void {
-  const code = refusalOf(access, signInId)
-  if (code !== undefined) throw new RingsetError(code)
-}

@@ -1,5 +1,6 @@
 import { userDataPage } from '@ringset/core/protocol'
 import { probePrefix, scheduleRecords } from '@ringset/core/protocol/records'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import type { ServiceContext } from '../context/context.ts'
 
 /**
@@ -64,9 +65,11 @@ export async function* conversationsOf(
  * Call it before a name is invited. After a restore or a recovery, the older data may lack a former
  * user of that name, or lack that the user has accepted an invitation. This revokes the tokens of
  * that user, and makes the scheduled messages of the name wait for a confirmation.
+ * From cluster version 3.0 on, the id of the new account does that.
  */
 export async function endFormerUser(context: ServiceContext, uid: string): Promise<void> {
   const { accounts, asBackend, records, table } = context
+  if (hasLevel(table().table, featureLevels.accessRules)) return
   const { origin, lineage, recovery } = table().table ?? {}
   if ((origin ?? lineage ?? recovery) === undefined) return
   const account = await accounts.get(uid)

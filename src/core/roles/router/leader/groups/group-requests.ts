@@ -4,7 +4,8 @@ import type { GroupChange, SettingsPatch } from '#protocol/packets/group-layouts
 import { groupLimits } from '#protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
-import { checkUid, isGroup } from '#protocol/session.ts'
+import { checkUid, isGroup, parseSession } from '#protocol/session.ts'
+import { isClosedTo } from '#protocol/table/access/access-rules.ts'
 import { hasLevel } from '#protocol/table/feature-level.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { AppendRouting } from '../../state/commands/append.ts'
@@ -103,6 +104,13 @@ export class GroupRequests {
    * first.
    */
   propose(request: Packet<'GROUP_CHANGE'>, settle: Settle): void {
+    const { session, change } = request.payload
+    const { table } = this.#parts.env.table()
+    // The invitation of a recovered group may have been revoked.
+    if (change.action === 'join' && isClosedTo(table, parseSession(session).routingKey)) {
+      settle(commandError('SET_UNAVAILABLE'), false)
+      return
+    }
     const steps = prepareChange(this.#parts, request, later => {
       this.#paused.push(later)
       this.hasWork = true

@@ -5,6 +5,7 @@ import { isQuiet } from '#protocol/push/quiet-hours.ts'
 import { type Declaration, decodeValue, keyIn } from '#protocol/records/declaration.ts'
 import { pushRecords, type Subscription } from '#protocol/records/device-records.ts'
 import { personalRecords } from '#protocol/records/personal-records.ts'
+import { credentialRefusal } from '#protocol/table/access/credentials.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
 import type { RouterParts } from '../admission.ts'
@@ -38,11 +39,14 @@ export function subscriptionsOf(parts: RouterParts, user: UserRef): Subscription
   const { env, machine, rows } = parts
   const { slot, uid } = user
   const devices = readRecord(parts, user, pushRecords.list)
-  if (devices === undefined || machine.access.isLockedOut(rows, slot, uid, env.wallMs())) return []
+  if (devices === undefined) return []
+  const access = machine.access.of(rows, slot, uid, env.wallMs())
   return devices
     .flatMap(id => readRecord(parts, user, pushRecords.device, id) ?? [])
     .filter(({ expiresAtMs }) => expiresAtMs > env.wallMs())
-    .filter(({ signInId }) => !machine.access.isRevoked(rows, slot, uid, signInId))
+    .filter(
+      ({ signInId }) => !credentialRefusal({ uid, issuedAtMs: signInId }, env.table().table, access)
+    )
 }
 
 export function isInQuietHours(parts: RouterParts, uid: string): boolean {

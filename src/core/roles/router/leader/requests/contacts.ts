@@ -1,5 +1,6 @@
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { isBotUid, p2pSession, positionOf } from '#protocol/session.ts'
+import { type CredentialRefusal, credentialRefusal } from '#protocol/table/access/credentials.ts'
 import { tenantOf } from '#protocol/table/slot-of.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { RouterParts } from '../admission.ts'
@@ -23,11 +24,17 @@ export class Contacts {
     this.#routes = routes
   }
 
-  of({ uid, uids, issuedAtMs }: PayloadOf<'CONTACTS'>): PayloadOf<'CONTACTS_OK'> | 'TOKEN_REVOKED' {
+  of({
+    uid,
+    uids,
+    issuedAtMs
+  }: PayloadOf<'CONTACTS'>): PayloadOf<'CONTACTS_OK'> | CredentialRefusal {
     const { env, machine, rows } = this.#parts
     const slot = env.table().slotOf(uid)
-    if (issuedAtMs !== undefined && machine.access.isRevoked(rows, slot, uid, issuedAtMs)) {
-      return 'TOKEN_REVOKED'
+    if (issuedAtMs !== undefined) {
+      const access = machine.access.of(rows, slot, uid, env.wallMs())
+      const refusal = credentialRefusal({ uid, issuedAtMs }, env.table().table, access)
+      if (refusal !== undefined) return refusal
     }
     const others = [...new Set(uids)].filter(other => !isSeparated(this.#parts, uid, other))
     const excluded = others.filter(other =>

@@ -13,6 +13,7 @@ import type { RouterLimits } from '../../limits.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
+import { accountIdOf } from '../../state/users/account-id.ts'
 import type { Admission, RouterParts } from '../admission.ts'
 import { isOutsideTenant } from '../conversations/access.ts'
 import { checkAppend } from '../conversations/append-check.ts'
@@ -609,15 +610,17 @@ export class Reads {
     const users = uids.map(uid => {
       const slot = this.#slotOf(uid)
       const routes = machine.presence.routes(rows, slot, uid)
+      const access = machine.access.of(rows, slot, uid, env.wallMs())
       return {
         uid,
         routes: routes.map(({ signInId: _, ...route }) => route),
-        bannedSinceMs: machine.access.bannedSinceMs(rows, slot, uid),
-        notBeforeMs: machine.access.notBeforeMs(rows, slot, uid),
+        bannedSinceMs: access.bannedSinceMs,
+        notBeforeMs: access.notBeforeMs,
         changes: machine.access.changes(rows, slot, uid),
-        guest: machine.access.guestStatus(rows, slot, uid, env.wallMs()),
+        guest: access.guest,
         ...(uids.length === 1 && {
-          endedSignIns: [...machine.access.endedSignIns(rows, slot, uid)],
+          endedSignIns: access.endedSignIns?.slice(),
+          accountId: accountIdOf(machine.records, rows, { slot, owner: uid }),
           routeSignIns: routes.map(({ signInId }) => signInId)
         })
       }

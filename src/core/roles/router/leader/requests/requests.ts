@@ -20,6 +20,7 @@ import {
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RetentionPolicy } from '#protocol/packets/retention-kinds.ts'
 import { checkUid, isGroup, p2pSession, positionOf } from '#protocol/session.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { workOfValue } from '#protocol/work/work.ts'
 import type { Readiness } from '#raft/replica/read-ahead.ts'
 import { type AppendResult, type AppendRouting, writeAppend } from '../../state/commands/append.ts'
@@ -474,15 +475,24 @@ export class Requests {
     this.#with.proposer.propose(from, request, writer => {
       if (request.kind === 'REGISTER') {
         const devicesMax = this.#with.limits.devices[route.class]
-        writeCommand(writer, 'register', { slot, slotEpoch, ...request.payload, devicesMax })
+        const { accountId, ...fields } = { slot, slotEpoch, ...request.payload, devicesMax }
+        if (accountId === undefined || !this.#hasAccessRules())
+          writeCommand(writer, 'register', fields)
+        else writeCommand(writer, 'registerAccount', { ...fields, accountId })
       } else writeCommand(writer, 'unregister', { slot, slotEpoch, ...payload })
     })
+  }
+
+  #hasAccessRules(): boolean {
+    return hasLevel(this.#with.parts.env.table().table, featureLevels.accessRules)
   }
 
   #onUserChange(from: EndpointId, request: Packet<'USER_CHANGE'> | Packet<'END_SIGN_INS'>): void {
     const { uid } = request.payload
     checkUid(uid)
     if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    const needsLevel = request.kind === 'END_SIGN_INS' && request.payload.beforeMs !== undefined
+    if (needsLevel && !this.#hasAccessRules()) throw new RingsetError('FEATURE_DISABLED')
     const { slot, slotEpoch } = request
     this.#with.proposer.propose(from, request, writer => {
       if (request.kind === 'USER_CHANGE') {
@@ -492,7 +502,11 @@ export class Requests {
           slotEpoch,
           ...request.payload
         })
-      } else writeCommand(writer, 'endSignIns', { slot, slotEpoch, ...request.payload })
+        return
+      }
+      const { ids, beforeMs } = request.payload
+      if (beforeMs === undefined) writeCommand(writer, 'endSignIns', { slot, slotEpoch, uid, ids })
+      else writeCommand(writer, 'endEarlierSignIns', { slot, slotEpoch, uid, ids, beforeMs })
     })
   }
 

@@ -1,8 +1,10 @@
-import { bool, id48, oneOf, struct, u8, uint, type ValueOf } from '#base/fields.ts'
+import { bool, id48, oneOf, struct, text, u8, uint, type ValueOf } from '#base/fields.ts'
 import type { DisconnectReason } from '#protocol/packets/event-kinds.ts'
 import { name, route, signInIds, uid, userChanges } from '#protocol/packets/layouts.ts'
+import { credentialRefusal, isSignedOut } from '#protocol/table/access/credentials.ts'
 import { featureLevels } from '#protocol/table/feature-level.ts'
 import type { RouterState } from '../router-state.ts'
+import { accountIdOf } from '../users/account-id.ts'
 import {
   type AppliedEntry,
   command,
@@ -12,6 +14,8 @@ import {
   ownerCommand
 } from './command.ts'
 
+const registrationFields = { ...owned, uid, route, issuedAtMs: uint(), devicesMax: u8() }
+const registration = struct(registrationFields)
 const userChange = struct({ ...owned, uid, change: oneOf(userChanges), after: uint() })
 
 /** The commands for the data of users, and for named sequences. */
@@ -20,23 +24,17 @@ export const userCommands = {
   register: ownerCommand({
     number: 120,
     names: namesIn.uid,
-    layout: struct({ ...owned, uid, route, issuedAtMs: uint(), devicesMax: u8() }),
-    apply(state, fields, entry) {
-      const { access, presence, listener } = state
-      const { rows } = entry
-      const { slot, uid, issuedAtMs, devicesMax } = fields
-      if (access.isLockedOut(rows, slot, uid, entry.wallMs)) return commandError('BANNED')
-      if (access.isRevoked(rows, slot, uid, issuedAtMs)) return commandError('TOKEN_REVOKED')
-      reportPresence(state, entry, fields, 'lost')
-      const route = { ...fields.route, signInId: issuedAtMs }
-      const result = presence.register(rows, slot, uid, route, devicesMax)
-      reportPresence(state, entry, fields, 'replaced')
-      if (!('replaced' in result)) return result
-      listener.registered(route, result.replaced)
-      listener.wasConnected?.(uid, entry.wallMs)
-      state.dailyCounts.addConnection(entry, slot, uid)
-      return result
-    }
+    layout: registration,
+    apply: (state, fields, entry) => register(state, entry, fields)
+  }),
+
+  /** Like `register`, for a token that names an account. */
+  registerAccount: ownerCommand({
+    number: 124,
+    level: featureLevels.accessRules,
+    names: namesIn.uid,
+    layout: struct({ ...registrationFields, accountId: text(32) }),
+    apply: (state, fields, entry) => register(state, entry, fields)
   }),
 
   /** From this entry on, the daily counts leave out probes, and names that never connect. */
@@ -55,19 +53,16 @@ export const userCommands = {
     number: 121,
     names: namesIn.uid,
     layout: struct({ ...owned, uid, ids: signInIds }),
-    apply(state, { slot, uid, ids }, entry) {
-      const { access, presence, listener } = state
-      const { rows } = entry
-      access.endSignIns(rows, slot, uid, ids)
-      const ended = presence
-        .routes(rows, slot, uid)
-        .filter(({ signInId }) => signInId && access.isRevoked(rows, slot, uid, signInId))
-      reportPresence(state, entry, { slot, uid }, 'lost')
-      for (const route of ended) presence.unregister(rows, slot, uid, route)
-      listener.ended(ended, 'signed-out')
-      reportPresence(state, entry, { slot, uid }, 'signed-out')
-      return { connections: ended.length }
-    }
+    apply: (state, fields, entry) => endSignIns(state, entry, fields)
+  }),
+
+  /** Like `endSignIns`. It repeats a sign-out with its original time, after a restore. */
+  endEarlierSignIns: ownerCommand({
+    number: 123,
+    level: featureLevels.accessRules,
+    names: namesIn.uid,
+    layout: struct({ ...owned, uid, ids: signInIds, beforeMs: uint() }),
+    apply: (state, fields, entry) => endSignIns(state, entry, fields)
   }),
 
   unregister: ownerCommand({
@@ -145,6 +140,52 @@ export const userCommands = {
     apply: ({ sequences, eras }, { slot, name, step }, { rows }) =>
       sequences.raise(rows, slot, name, step, eras.get(rows, slot))
   })
+}
+
+function register(
+  state: RouterState,
+  entry: AppliedEntry,
+  fields: ValueOf<typeof registration> & { readonly accountId?: string }
+): object {
+  const { access, presence, listener } = state
+  const { rows } = entry
+  const { slot, uid, issuedAtMs, devicesMax } = fields
+  const refusal = credentialRefusal(fields, undefined, {
+    ...access.of(rows, slot, uid, entry.wallMs),
+    accountId:
+      fields.accountId === undefined
+        ? undefined
+        : accountIdOf(state.records, rows, { slot, owner: uid })
+  })
+  if (refusal !== undefined) return commandError(refusal)
+  reportPresence(state, entry, fields, 'lost')
+  const route = { ...fields.route, signInId: issuedAtMs }
+  const result = presence.register(rows, slot, uid, route, devicesMax)
+  reportPresence(state, entry, fields, 'replaced')
+  if (!('replaced' in result)) return result
+  listener.registered(route, result.replaced)
+  listener.wasConnected?.(uid, entry.wallMs)
+  state.dailyCounts.addConnection(entry, slot, uid)
+  return result
+}
+
+function endSignIns(
+  state: RouterState,
+  entry: AppliedEntry,
+  { slot, uid, ids, beforeMs }: { slot: number; uid: string; ids: number[]; beforeMs?: number }
+): { connections: number } {
+  const { access, presence, listener } = state
+  const { rows } = entry
+  access.endSignIns(rows, slot, uid, ids, beforeMs)
+  const after = access.of(rows, slot, uid, entry.wallMs)
+  const ended = presence
+    .routes(rows, slot, uid)
+    .filter(({ signInId }) => signInId && isSignedOut(after, signInId))
+  reportPresence(state, entry, { slot, uid }, 'lost')
+  for (const route of ended) presence.unregister(rows, slot, uid, route)
+  listener.ended(ended, 'signed-out')
+  reportPresence(state, entry, { slot, uid }, 'signed-out')
+  return { connections: ended.length }
 }
 
 function changeUser(

@@ -7,6 +7,7 @@ import {
   type Visibility,
   visibility
 } from '#protocol/packets/layouts.ts'
+import type { UserAccess } from '#protocol/table/access/credentials.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
@@ -124,26 +125,31 @@ export class Access extends SlotTable<AccessRow> {
     if (row.guestUntilMs !== guestUntilMs) this.touch(Object.assign(row, { guestUntilMs }))
   }
 
-  /** Time of the last sign-out or ban; 0 if there was none. */
-  notBeforeMs(rows: RowReader, slot: number, uid: string): number {
-    return this.ofSlot(rows, slot, uid).notBeforeMs
-  }
-
-  endedSignIns(rows: RowReader, slot: number, uid: string): readonly number[] {
-    return this.ofSlot(rows, slot, uid).endedSignIns
-  }
-
-  isRevoked(rows: RowReader, slot: number, uid: string, issuedAtMs: number): boolean {
-    const row = this.ofSlot(rows, slot, uid)
-    return issuedAtMs < row.notBeforeMs || row.endedSignIns.includes(issuedAtMs)
+  /** What `credentialRefusal` needs of a user at this time of the wall clock. */
+  of(rows: RowReader, slot: number, uid: string, wallMs: number): UserAccess {
+    const { sinceMs: bannedSinceMs, notBeforeMs, endedSignIns } = this.ofSlot(rows, slot, uid)
+    return {
+      bannedSinceMs,
+      notBeforeMs,
+      endedSignIns,
+      guest: this.guestStatus(rows, slot, uid, wallMs)
+    }
   }
 
   /**
    * Revokes the tokens with these times of issue. Above the limit, `notBeforeMs` replaces the
    * oldest ones: that also ends older sign-ins, but never lets an ended one return.
+   * @param beforeMs also revokes all tokens that were issued earlier.
    */
-  endSignIns(rows: RowReader, slot: number, uid: string, ids: readonly number[]): void {
+  endSignIns(
+    rows: RowReader,
+    slot: number,
+    uid: string,
+    ids: readonly number[],
+    beforeMs = 0
+  ): void {
     const row = this.ofSlot(rows, slot, uid)
+    row.notBeforeMs = Math.max(row.notBeforeMs, beforeMs)
     const all = [...new Set([...row.endedSignIns, ...ids])].filter(id => id >= row.notBeforeMs)
     const excess = all.sort((a, b) => a - b).splice(0, Math.max(0, all.length - signInLimits.ended))
     if (excess.length > 0) row.notBeforeMs = excess.at(-1)! + 1

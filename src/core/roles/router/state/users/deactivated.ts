@@ -36,6 +36,10 @@ export class Deactivated extends GroupTable<ShardRow> {
     return this.#shardOf(rows, uid).uids.has(uid)
   }
 
+  all(rows: RowReader): string[] {
+    return shardIds.flatMap(id => [...this.ofGroup(rows, id).uids])
+  }
+
   /** Applies the write of a record, if that is a notice. */
   onWrite(rows: RowReader, { key, content }: RecordChange): void {
     if (content === undefined || !key.startsWith(noticePrefix)) return

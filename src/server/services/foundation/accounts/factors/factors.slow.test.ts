@@ -3,10 +3,9 @@ import { Account, EntryApi, Onboarding, SecondFactor } from '@ringset/sdk/client
 import { EntryHarness, get, post } from '@ringset/test/support/entry-harness.ts'
 import { TOTP } from 'otpauth'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
-import { Accounts } from '../accounts.ts'
 
 const test = new EntryHarness()
-const accounts = new Accounts(test.store.records, () => test.wallMs)
+const { accounts } = test
 const password = 'correct horse battery'
 const linkMs = 60_000
 /** Require a factor of administrators, and of all. */

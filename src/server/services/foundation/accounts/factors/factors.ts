@@ -241,11 +241,10 @@ export class Factors {
     return after
   }
 
-  /** Ends a sign-in that is older than its account, or than the need for a second factor. */
+  /** Ends a sign-in that has no password any more, or lacks a second factor that is needed. */
   async #mayContinue({ uid, signInId }: Caller): Promise<boolean> {
     const account = await this.#accounts.get(uid)
-    // A restore may have removed the account of the sign-in, and another person may have its name.
-    if (account?.passwordHash !== undefined && signInId >= account.createdAtMs - clockSkewMs) {
+    if (account?.passwordHash !== undefined) {
       if (!this.isNeeded(uid, account)) return true
       const proof = await this.#proofs.get(uid, `${signInId}`)
       if (proof !== undefined && proof.value === account.factorSecrets?.epoch) return true
@@ -260,9 +259,6 @@ export class Factors {
     return account?.role !== 'none' || administrators.includes(uid) || viewers.includes(uid)
   }
 }
-
-/** Another node may have created an account. A restore takes longer than this. */
-const clockSkewMs = 10_000
 
 const passkeyId = ({ id }: { readonly id: string }): string => hashOf(id).slice(0, 22)
 

@@ -1,0 +1,206 @@
+import { closeSync, existsSync, openSync, statSync, writeSync } from 'node:fs'
+import { counted, getOrInsert, RingsetError } from '@ringset/core/base'
+import { isClosed, modeOf } from '@ringset/core/protocol/table'
+import {
+  type Ending,
+  type Opening,
+  type PasswordReset,
+  prepareOpening
+} from '@ringset/operations/backup'
+import type { ClusterControl } from '@ringset/server/services/control'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type ClusterOptions, withCluster } from '../../options.ts'
+import { clean, note, print, printJson, printText } from '../../output/terminal.ts'
+import { openTarget, withControl } from '../../target.ts'
+import { pageOf } from '../users/user-accounts.ts'
+
+interface OpenOptions extends ClusterOptions {
+  readonly newer?: string[]
+  readonly until?: number
+  readonly resetPasswords?: PasswordReset
+  readonly links?: string
+  readonly yes?: boolean
+}
+
+const progressEveryMs = 2_000
+const timeOf = (atMs: number): string => new Date(atMs).toISOString()
+
+export function configureOpen(command: Command): void {
+  const reset = new Option('--reset-passwords <whose>', 'also delete these passwords')
+  command
+    .option(
+      '--newer <sources...>',
+      'repeat the revocations in these: a later backup, folders of stopped nodes, or the data folder or control address of the former cluster'
+    )
+    .option('--until <time>', 'omit what happened later, such as 2027-01-31T14:00Z', parseTime)
+    .addOption(reset.choices(['administrators', 'all']))
+    .option('--links <file>', 'write a link for each user who needs one into this new file')
+    .option('--yes', 'do it; without this, only show the plan')
+  withCluster(
+    command,
+    'ringset open --newer former-data --yes',
+    'ringset open --reset-passwords all --links links.csv --yes'
+  )
+  command.action((options: OpenOptions) => withControl(options, control => open(control, options)))
+}
+
+function parseTime(text: string): number {
+  const atMs = /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN
+  if (atMs >= 0) return atMs
+  throw new InvalidArgumentError('It must be a time with its zone, such as 2027-01-31T14:00Z.')
+}
+
+async function open(control: ClusterControl, options: OpenOptions): Promise<void> {
+  const { yes = false, json, links } = options
+  const opening = await prepare(control, options)
+  if (opening === undefined) {
+    if (options.newer ?? options.resetPasswords ?? links) {
+      throw new RingsetError('USAGE', 'the cluster is open already, so nothing was changed')
+    }
+    return json ? printJson({ closed: null, done: false }) : print('The cluster is open already.')
+  }
+  if (!json) for (const line of planLines(opening, options)) printText(clean(line))
+  // The file is created first: a wrong path must not leave users without their links.
+  const file = yes && links !== undefined ? openSync(links, 'wx', 0o600) : undefined
+  if (yes) await opening.run()
+  if (file !== undefined)
+    await writeLinks(control, opening.needLinks, file).finally(() => closeSync(file))
+  if (json) printJson({ ...reportOf(opening), done: yes })
+  else if (!yes) print('\nNothing was changed. Add --yes to open.')
+  else if (modeOf(opening.table) === 'production')
+    print('\nThe cluster is open. Create a backup of it now.')
+  else print('\nThe trial is open. A takeover closes it again.')
+}
+
+async function prepare(
+  control: ClusterControl,
+  options: OpenOptions
+): Promise<Opening | undefined> {
+  const { until: untilMs, resetPasswords, json } = options
+  let reportedAtMs = performance.now()
+  const onProgress = (text: string): void => {
+    if (json || performance.now() - reportedAtMs < progressEveryMs) return
+    reportedAtMs = performance.now()
+    note(clean(text))
+  }
+  const newer: (ClusterControl | string)[] = []
+  try {
+    for (const source of options.newer ?? []) newer.push(await openSource(control, source, options))
+    return await prepareOpening(control, { newer, untilMs, resetPasswords, onProgress })
+  } finally {
+    for (const source of newer) if (typeof source !== 'string') source.close()
+  }
+}
+
+/** Connects to a source that runs. Any other one stays a path. */
+async function openSource(
+  own: ClusterControl,
+  source: string,
+  options: OpenOptions
+): Promise<ClusterControl | string> {
+  if (!existsSync(source) && /:\d+$/.test(source))
+    return await openTarget({ ...options, connect: source })
+  if (!statSync(source, { throwIfNoEntry: false })?.isDirectory()) {
+    throw new RingsetError('USAGE', `${source} is neither a folder nor an address with a port`)
+  }
+  const former = await openTarget({ data: source }).catch(() => undefined)
+  const running = (await former?.sample().catch(() => undefined))?.table
+  // The restored cluster may have taken the ports of the former one.
+  if (running && running.clusterId !== (await own.sample()).table?.clusterId) return former!
+  former?.close()
+  return source
+}
+
+async function writeLinks(
+  control: ClusterControl,
+  uids: readonly string[],
+  file: number
+): Promise<void> {
+  const page = await pageOf(control)
+  writeSync(file, 'user,link,expires\n')
+  for (const uid of uids) {
+    const { code, expiresAtMs } = await control.api.resetAccount({ uid })
+    writeSync(file, `${uid},${page}/#invitation=${code},${timeOf(expiresAtMs)}\n`)
+  }
+}
+
+function byAction(endings: readonly Ending[]): Record<string, string[]> {
+  const subjects = new Map<string, Set<string>>()
+  for (const { action, subject } of endings)
+    getOrInsert(subjects, action, () => new Set()).add(subject)
+  return Object.fromEntries([...subjects].map(([action, all]) => [action, [...all].sort()]))
+}
+
+function reportOf({ table, run: _, ...plan }: Opening) {
+  return {
+    closed: isClosed(table) ? 'cluster' : 'slots',
+    ...plan,
+    gap: plan.gap ?? null,
+    endings: byAction(plan.endings),
+    omitted: byAction(plan.omitted),
+    auditEntries: plan.auditEntries.length
+  }
+}
+
+function section(title: string, lists: Readonly<Record<string, readonly string[]>>): string[] {
+  const lines = Object.entries(lists).map(([name, items]) => `  - ${name}: ${items.join(', ')}`)
+  return lines.length === 0 ? [] : ['', title, ...lines]
+}
+
+function planLines(opening: Opening, { links, resetPasswords }: OpenOptions): string[] {
+  const { table, sources, gap, endings, omitted, auditEntries, needLinks, valid, changedSettings } =
+    opening
+  const { sinceMs } = table.closure!
+  const what = isClosed(table) ? `Cluster ${table.clusterId} is` : 'The recovered slots are'
+  const paragraph = (isShown: boolean, text: string): string[] => (isShown ? ['', text] : [])
+  const getLinks = links
+    ? `They are written to ${links}.`
+    : 'Add --links FILE, or run `ringset user reset NAME` afterwards.'
+  return [
+    `${what} closed, with data from ${sinceMs === undefined ? 'an earlier time' : timeOf(sinceMs)}.`,
+    ...sources.map(
+      ({ source, atMs, isComplete }) =>
+        `Compared with ${source}, as of ${timeOf(atMs)}${isComplete ? '' : ' (a part of the cluster)'}.`
+    ),
+    '',
+    coverageText(opening),
+    ...section('The opening will:', byAction(endings)),
+    ...section('Omitted because of --until:', byAction(omitted)),
+    ...paragraph(
+      auditEntries.length > 0,
+      `The audit log gets ${counted(auditEntries.length, 'action')} of the abandoned history.`
+    ),
+    ...paragraph(
+      needLinks.length > 0,
+      `These users need new links: ${needLinks.join(', ')}. ${getLinks}`
+    ),
+    ...paragraph(
+      changedSettings.length > 0,
+      `These settings were changed later, and keep their older values: ${changedSettings.join(', ')}.`
+    ),
+    ...section('These will have access. Revoke now what should not:', valid),
+    ...paragraph(
+      gap !== undefined && resetPasswords !== 'all',
+      'Passwords that were changed in that time work again. To delete them, add --reset-passwords all, or administrators.'
+    )
+  ]
+}
+
+function coverageText({ gap, sources, voidsSignIns }: Opening): string {
+  const allSignIns = 'Users must sign in again, and their devices keep their data.'
+  if (gap === undefined) {
+    const signIns = voidsSignIns
+      ? allSignIns
+      : 'Devices that signed in after the backup must sign in again.'
+    return `This counts as the last state of the former cluster. If it had a later one, add --until with the time above. ${signIns}`
+  }
+  const time =
+    gap.sinceMs === undefined
+      ? 'since this data was current'
+      : `from ${timeOf(gap.sinceMs)} until now`
+  const hint =
+    sources.length === 0
+      ? ' If the former cluster, folders of its nodes or a later backup survive, name them with --newer.'
+      : ''
+  return `No state covers the time ${time}. Recalls, erasures, bans and other revocations in it are lost, unless they are listed below. So earlier sign-ins and single-use links become void. ${allSignIns}${hint}`
+}

@@ -1,0 +1,104 @@
+/*
+ * The rules of the routing table that apply to many users at once.
+ *
+ * A user's own bans and sign-outs are rows in the user's set. Writing a row for each user of a
+ * tenant would take long, and rows go back in time with their set. So the table holds two things
+ * that every port can check without a request: the closure, which admits nobody, and the cutoffs,
+ * which end all sign-ins before a time. `credentialRefusal` applies both.
+ */
+
+import { bool, list, optional, struct, text, uint } from '#base/fields.ts'
+import { type SlotSpace, slotOfKey, slotTotal } from '../slot-of.ts'
+
+/** Some of the slots that existed at one time. */
+export interface SlotSet {
+  /** The number of all slots at that time. */
+  readonly total: number
+  /** A bitmap in hex digits, four slots in each. */
+  readonly bits: string
+}
+
+/** Data has gone back in time, and its users are not admitted until an operator opens it. */
+export interface Closure {
+  /** Missing if the whole cluster is closed, which also keeps out API keys and back ends. */
+  readonly slots?: SlotSet | undefined
+  /** Wall clock: the data lacks the changes since this time. Missing if the time is unknown. */
+  readonly sinceMs?: number | undefined
+  /** The epoch of the table in which the closure last grew. */
+  readonly epoch: number
+}
+
+/** Ends the sign-ins and tokens that were issued before a time. */
+export interface Cutoff {
+  /** The prefix of the affected uids. The empty one matches all. */
+  readonly prefix: string
+  /** If present, only the users in these slots are affected. */
+  readonly slots?: SlotSet | undefined
+  /** Wall clock. */
+  readonly beforeMs: number
+  /** The sign-ins were not revoked, but cannot be trusted. Their devices keep what they store. */
+  readonly isVoid: boolean
+}
+
+/** The part of a routing table that these rules need. */
+export interface AccessRules extends SlotSpace {
+  /** Missing while all users are admitted. */
+  readonly closure?: Closure | undefined
+  /** In the order of their creation; missing if there are none. */
+  readonly cutoffs?: readonly Cutoff[] | undefined
+}
+
+const slots = optional(struct({ total: uint(), bits: text(2 ** 14) }))
+export const closureField = optional(struct({ slots, sinceMs: optional(uint()), epoch: uint() }))
+export const cutoffsField = optional(
+  list(struct({ prefix: text(64), slots, beforeMs: uint(), isVoid: bool() }))
+)
+
+/** The set of the present slots that `includes` accepts. */
+export function slotSetOf(space: SlotSpace, includes: (slot: number) => boolean): SlotSet {
+  const total = slotTotal(space)
+  const digits = new Array<number>(Math.ceil(total / 4)).fill(0)
+  for (let slot = 0; slot < total; slot++) {
+    if (includes(slot)) digits[slot >> 2]! |= 1 << (slot & 3)
+  }
+  return { total, bits: digits.map(digit => digit.toString(16)).join('') }
+}
+
+/**
+ * Whether a slot is in a set; a missing set has all. A slot of a tenant that was added later is in
+ * the set if its users may have come from a slot that is.
+ */
+export function hasSlot(space: SlotSpace, set: SlotSet | undefined, slot: number): boolean {
+  if (set === undefined) return true
+  const isSet = (one: number) => ((Number.parseInt(set.bits[one >> 2]!, 16) >> (one & 3)) & 1) === 1
+  if (slot < set.total) return isSet(slot)
+  for (let earlier = slot % space.slotCount; earlier < set.total; earlier += space.slotCount) {
+    if (isSet(earlier)) return true
+  }
+  return false
+}
+
+/** Whether the slot of a user, a group or another owner of data is closed. */
+export function isClosedTo(rules: AccessRules | undefined, name: string): boolean {
+  return rules?.closure !== undefined && hasSlot(rules, rules.closure.slots, slotOfKey(name, rules))
+}
+
+/** Whether the whole cluster is closed, so that only the operator's certificate is admitted. */
+export function isClosed(rules: Pick<AccessRules, 'closure'> | undefined): boolean {
+  return rules?.closure !== undefined && rules.closure.slots === undefined
+}
+
+/** The cutoffs that end a credential of this user with this time of issue. */
+export function cutoffsOf(
+  rules: AccessRules | undefined,
+  uid: string,
+  issuedAtMs: number
+): Cutoff[] {
+  if (rules?.cutoffs === undefined) return []
+  return rules.cutoffs.filter(
+    ({ prefix, slots, beforeMs }) =>
+      issuedAtMs < beforeMs &&
+      uid.startsWith(prefix) &&
+      hasSlot(rules, slots, slotOfKey(uid, rules))
+  )
+}

@@ -1,0 +1,115 @@
+/*
+ * The decision whether a user's credential counts.
+ *
+ * A signature proves that the cluster or a back end once issued a token. Whether it still counts
+ * depends on what has happened since, and the answer must be the same at every port. So gateways,
+ * routers, entry points and the server API all call `credentialRefusal`, each with what it knows.
+ *
+ * Invariants:
+ * - A credential that ringset has issued for an account counts only for that account, never for
+ *   another one with the same name.
+ * - A revocation is reported before an expiry. A device deletes its data after the former, and
+ *   keeps it after the latter, because it may have the only copy of lost messages.
+ */
+
+import { RingsetError } from '#base/errors.ts'
+import { isGuestOrigin } from '../../token-claim.ts'
+import { type AccessRules, cutoffsOf, isClosed, isClosedTo } from './access-rules.ts'
+
+/** What a token, a renewal secret or a stored sign-in states. */
+export interface UserCredential {
+  readonly uid: string
+  /** Wall clock: when the user was authenticated. It also identifies the sign-in. */
+  readonly issuedAtMs: number
+  /** Missing if the credential names only a uid, as those that back ends sign do. */
+  readonly accountId?: string | undefined
+  /** See `createToken`. */
+  readonly origin?: string | undefined
+}
+
+/** What the set of a user knows about the user's credentials. */
+export interface UserAccess {
+  /** 0 for a user who is not banned. */
+  readonly bannedSinceMs: number
+  /** The state of a guest's access. Undefined for a user who is not a guest. */
+  readonly guest?: 'active' | 'expired' | undefined
+  /** Credentials that were issued earlier are revoked. */
+  readonly notBeforeMs: number
+  /** The times of issue of further revoked credentials. */
+  readonly endedSignIns?: readonly number[] | undefined
+  /** The id of the user's account, or `noAccountId`. Missing if it was not read. */
+  readonly accountId?: string | undefined
+  /** The sign-in of each connection; 0 if it is unknown. */
+  readonly routeSignIns?: readonly number[] | undefined
+}
+
+/**
+ * The account id of a name without an account, and of accounts that are older than cluster version
+ * 3.0. No later account gets it, so their sign-ins survive the upgrade and fit no successor.
+ */
+export const noAccountId = ''
+
+/** SET_UNAVAILABLE reports a closure: clients of all versions wait after it, and delete nothing. */
+export type CredentialRefusal = 'SET_UNAVAILABLE' | 'BANNED' | 'TOKEN_REVOKED' | 'TOKEN_EXPIRED'
+
+/**
+ * Why a credential with a valid signature does not count; undefined if it does.
+ * @param rules the routing table. A replicated command omits it, because replicas differ in it.
+ * @param access omitted by a caller that has not asked the user's set.
+ */
+export function credentialRefusal(
+  credential: UserCredential,
+  rules: AccessRules | undefined,
+  access?: UserAccess
+): CredentialRefusal | undefined {
+  const { uid, issuedAtMs } = credential
+  if (isClosedTo(rules, uid)) return 'SET_UNAVAILABLE'
+  if (access !== undefined) {
+    if (access.bannedSinceMs > 0 || access.guest === 'expired') return 'BANNED'
+    if (isSignedOut(access, issuedAtMs)) return 'TOKEN_REVOKED'
+  }
+  const cutoffs = cutoffsOf(rules, uid, issuedAtMs)
+  if (cutoffs.some(({ isVoid }) => !isVoid)) return 'TOKEN_REVOKED'
+  if (cutoffs.length > 0) return 'TOKEN_EXPIRED'
+  return access !== undefined && isOfOtherAccount(credential, access) ? 'TOKEN_EXPIRED' : undefined
+}
+
+/** Whether the user, or the one sign-in with this time of issue, was signed out. */
+export function isSignedOut(
+  access: Pick<UserAccess, 'notBeforeMs' | 'endedSignIns'>,
+  issuedAtMs: number
+): boolean {
+  return issuedAtMs < access.notBeforeMs || access.endedSignIns?.includes(issuedAtMs) === true
+}
+
+function isOfOtherAccount({ accountId, origin }: UserCredential, access: UserAccess): boolean {
+  const areKnown = accountId !== undefined && access.accountId !== undefined
+  if (areKnown && accountId !== access.accountId) return true
+  // Without an id, at least a guest must not become the member who has that name in older data.
+  const hasId = accountId !== undefined && accountId !== noAccountId
+  return !hasId && isGuestOrigin(origin) && access.guest === undefined
+}
+
+/** The error for a result of `credentialRefusal`. */
+export function refusalError(code: CredentialRefusal): RingsetError {
+  if (code !== 'SET_UNAVAILABLE') return new RingsetError(code)
+  const text =
+    'access is closed after a restore or a recovery, until an operator runs `ringset open`'
+  return new RingsetError(code, text)
+}
+
+/** Like `credentialRefusal`, but it throws the refusal. */
+export function requireCredential(...facts: Parameters<typeof credentialRefusal>): void {
+  const code = credentialRefusal(...facts)
+  if (code !== undefined) throw refusalError(code)
+}
+
+/**
+ * Throws SET_UNAVAILABLE while a stored secret, such as a key or a link, may be outdated.
+ * @param owner the name in whose slot the secret is stored. Omit it for the routing table.
+ */
+export function requireOpen(rules: AccessRules | undefined, owner?: string): void {
+  if (owner === undefined ? isClosed(rules) : isClosedTo(rules, owner)) {
+    throw refusalError('SET_UNAVAILABLE')
+  }
+}

@@ -1,0 +1,88 @@
+import { bool, list, optional, struct, text, uint, type ValueOf, variant } from '#base/fields.ts'
+import { type Cutoff, hasSlot, isClosed, slotSetOf } from '#protocol/table/access/access-rules.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
+import { modeOf } from '#protocol/table/lineage.ts'
+import { ownersOf } from '#protocol/table/runs.ts'
+import type { RoutingTable } from '#protocol/table/table.ts'
+
+/** An operator's change of the closure or of the cutoffs. */
+export const accessOrder = variant({
+  /** Closes the present slots of these sets; without sets, the whole cluster. */
+  close: struct({ sets: list(text(64)), sinceMs: optional(uint()) }),
+  /** Ends the closure with this epoch, which is the one that the operator has reviewed. */
+  open: struct({ epoch: uint(), voidsSignIns: bool() }),
+  /** Signs out all users of a tenant; without one, those of the cluster. */
+  signOut: struct({ tenant: optional(text(64)) })
+})
+export type AccessOrder = ValueOf<typeof accessOrder>
+
+/** The table keeps this many cutoffs of recoveries. Above it, the two oldest are merged. */
+const recoveryCutoffsMax = 4
+
+/**
+ * The table with an order; the same object if the order has no effect.
+ * @param atMs the wall clock of the leader.
+ * @param epoch of the new table.
+ */
+export function withAccessOrder(
+  table: RoutingTable,
+  { order, atMs }: { readonly order: AccessOrder; readonly atMs: number },
+  epoch: number
+): RoutingTable | 'unknownTenant' {
+  if (order.type === 'close') return withClosure(table, order.sets, order.sinceMs, epoch)
+  if (order.type === 'open') {
+    if (table.closure?.epoch !== order.epoch) return table
+    const { closure, ...open } = table
+    if (!order.voidsSignIns) return open
+    return withCutoff(open, { prefix: '', slots: closure.slots, beforeMs: atMs, isVoid: true })
+  }
+  const tenant = table.tenants.find(({ id }) => id === order.tenant)
+  if (order.tenant !== undefined && tenant === undefined) return 'unknownTenant'
+  return withCutoff(table, { prefix: tenant?.prefix ?? '', beforeMs: atMs, isVoid: false })
+}
+
+/**
+ * Closes a cluster that is about to take over. Even if it was opened as a trial, it lacks what the
+ * cluster in production has revoked since.
+ */
+export function closedForTakeover(table: RoutingTable, epoch: number): RoutingTable {
+  const mode = modeOf(table)
+  if (mode === 'production' || !hasLevel(table, featureLevels.accessRules)) return table
+  return withClosure(table, [], mode === 'trial' ? table.origin?.backupAtMs : undefined, epoch)
+}
+
+/** A table has one closure, so this joins the new one with an earlier one. */
+function withClosure(
+  table: RoutingTable,
+  sets: readonly string[],
+  newSinceMs: number | undefined,
+  epoch: number
+): RoutingTable {
+  const { closure: earlier } = table
+  const owners = ownersOf(table.runs)
+  if (sets.length > 0 && !owners.some(owner => sets.includes(owner))) return table
+  const isAffected = (slot: number): boolean =>
+    sets.includes(owners[slot]!) || (earlier !== undefined && hasSlot(table, earlier.slots, slot))
+  const slots = sets.length === 0 || isClosed(table) ? undefined : slotSetOf(table, isAffected)
+  const times = earlier === undefined ? [newSinceMs] : [newSinceMs, earlier.sinceMs]
+  const sinceMs = times.every(time => time !== undefined) ? Math.min(...times) : undefined
+  return { ...table, closure: { slots, sinceMs, epoch } }
+}
+
+/** Adds a cutoff, and drops those that it covers. No credential that was ended counts again. */
+function withCutoff(table: RoutingTable, added: Cutoff): RoutingTable {
+  const { cutoffs: before = [] } = table
+  const isCovered = ({ prefix, isVoid }: Cutoff): boolean =>
+    added.slots === undefined && isVoid === added.isVoid && prefix.startsWith(added.prefix)
+  const beforeMs = latestOf([added, ...before.filter(isCovered)])
+  const cutoffs = [...before.filter(cutoff => !isCovered(cutoff)), { ...added, beforeMs }]
+  const ofRecoveries = cutoffs.filter(({ slots }) => slots !== undefined)
+  if (ofRecoveries.length <= recoveryCutoffsMax) return { ...table, cutoffs }
+  const oldest = ofRecoveries.slice(0, 2)
+  const slots = slotSetOf(table, slot => oldest.some(cutoff => hasSlot(table, cutoff.slots, slot)))
+  const merged = { ...added, slots, beforeMs: latestOf(oldest) }
+  return { ...table, cutoffs: [merged, ...cutoffs.filter(cutoff => !oldest.includes(cutoff))] }
+}
+
+const latestOf = (cutoffs: readonly Cutoff[]): number =>
+  Math.max(...cutoffs.map(({ beforeMs }) => beforeMs))

@@ -1,0 +1,13 @@
+import { accountRecords } from '#protocol/records/account-records.ts'
+import { keyIn, recordFields } from '#protocol/records/declaration.ts'
+import { noAccountId } from '#protocol/table/access/credentials.ts'
+import type { RecordOwner, Records } from '../records/records.ts'
+import type { RowReader } from '../rows/row-table.ts'
+
+const accountKey = keyIn(accountRecords.account)
+
+/** The id of the account of a user of this set, or `noAccountId`. */
+export function accountIdOf(records: Records, rows: RowReader, user: RecordOwner): string {
+  const stored = records.get(rows, user, accountKey)
+  return (stored && recordFields(accountRecords.account, stored.value)?.id) ?? noAccountId
+}

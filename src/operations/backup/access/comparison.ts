@@ -1,0 +1,105 @@
+import type { CollectionFormat, Revocation } from '@ringset/core/protocol/records'
+import { isClosedTo } from '@ringset/core/protocol/table'
+import { type ClusterState, setOf } from './cluster-state.ts'
+import type { Found, SetState } from './set-state.ts'
+
+/** A change of the routing table that takes an access away. */
+export type TableStep =
+  | { readonly type: 'revokeKey'; readonly hash: string }
+  | {
+      readonly type: 'keyScopes'
+      readonly name: string
+      readonly hash: string
+      readonly scopes: string[]
+    }
+  | { readonly type: 'setting'; readonly name: string; readonly value: unknown }
+  | { readonly type: 'signOutAll'; readonly tenant: string | undefined }
+
+/** An access that the closed data still grants, and how to end it. */
+export interface Ending {
+  /** What happens, as a heading of the plan. */
+  readonly action: string
+  /** To whom or what it happens. */
+  readonly subject: string
+  /** When the access was ended, by the wall clock. Undefined if that is unknown. */
+  readonly atMs?: number | undefined
+  readonly steps: readonly (Revocation | TableStep)[]
+}
+
+/** The snapshots of a backup are opened within this time, and clocks differ by less. */
+const backupSpreadMs = 5_000
+
+/** The closed data of a cluster beside the newer states that survive. */
+export class Comparison {
+  readonly present: ClusterState
+  /** The newest first. */
+  readonly newer: readonly ClusterState[]
+  /** The operator omits what happened after this time of the wall clock. */
+  readonly untilMs: number
+
+  constructor(
+    present: ClusterState,
+    newer: readonly ClusterState[],
+    untilMs = Number.POSITIVE_INFINITY
+  ) {
+    this.present = present
+    this.newer = newer.toSorted((a, b) => b.atMs - a.atMs)
+    this.untilMs = untilMs
+  }
+
+  /** The closed data has all changes before this time; 0 if no such time is known. */
+  get sinceMs(): number {
+    return this.present.table.closure?.sinceMs ?? 0
+  }
+
+  get newerSets(): SetState[] {
+    return this.newer.flatMap(({ sets }) => [...sets.values()])
+  }
+
+  /** Whether something was created after the restore, so that no other history can have it. */
+  isOwn(createdAtMs: number): boolean {
+    return this.sinceMs > 0 && createdAtMs > this.sinceMs + backupSpreadMs
+  }
+
+  /** The present set of a name; undefined unless its slot is closed. */
+  closedSetOf(name: string): SetState | undefined {
+    return isClosedTo(this.present.table, name) ? setOf(this.present, name) : undefined
+  }
+
+  /** The newest surviving copy of a name's data. */
+  newerSetOf(name: string): SetState | undefined {
+    return this.newer.map(state => setOf(state, name)).find(set => set !== undefined)
+  }
+
+  /** The records of a collection in the closed slots, without those that have expired. */
+  closedRecords<T>(collection: CollectionFormat<T>): Found<T>[] {
+    const { sets, atMs } = this.present
+    return [...sets.values()].flatMap(set =>
+      set
+        .records(collection)
+        .filter(
+          ({ owner, dueAtMs }) =>
+            this.closedSetOf(owner) === set && (dueAtMs === 0 || dueAtMs > atMs)
+        )
+    )
+  }
+
+  /** Like `closedRecords`, for those of which a newer state survives. It may have deleted them. */
+  pairs<T>(collection: CollectionFormat<T>): (Found<T> & { readonly newer: T | undefined })[] {
+    return this.closedRecords(collection).flatMap(found => {
+      const set = this.newerSetOf(found.owner)
+      return set === undefined
+        ? []
+        : { ...found, newer: set.record(collection, found.owner, found.key) }
+    })
+  }
+}
+
+/** The step that replaces fields of a record, or without `fields` deletes it. */
+export function recordStep(
+  { name: collection }: CollectionFormat<unknown>,
+  { owner: name, key }: Pick<Found<unknown>, 'owner' | 'key'>,
+  fields?: Record<string, unknown>
+): Revocation {
+  return { type: 'record', collection, name, key, fields }
+}

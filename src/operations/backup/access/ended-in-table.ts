@@ -1,0 +1,104 @@
+import { isDeepStrictEqual } from 'node:util'
+import { isClosed, type RoutingTable } from '@ringset/core/protocol/table'
+import type { Comparison, Ending } from './comparison.ts'
+
+/** Settings that are lists, in which each item gives somebody access. */
+export const accessSettings = [
+  'entry.administrators',
+  'entry.viewers',
+  'events.webhooks',
+  'handlers.endpoints',
+  'calls.streamers',
+  'calls.phone.users',
+  'cluster.origins'
+]
+
+/** The values of settings by their names. */
+export type SettingValues = ReadonlyMap<string, unknown>
+
+const overridesOf = ({ settings }: RoutingTable): SettingValues =>
+  new Map(settings?.values.map(({ name, json }) => [name, JSON.parse(json)]))
+
+/** The items of a setting that is a list. */
+export function itemsOf(values: SettingValues, name: string): unknown[] {
+  const value = values.get(name)
+  return Array.isArray(value) ? value : []
+}
+
+export const itemName = (item: unknown): string => `${(item as { id?: string }).id ?? item}`
+
+/** Undefined after the recovery of a set, in which the routing table has not gone back. */
+const newerTable = ({ present, newer }: Comparison): RoutingTable | undefined =>
+  isClosed(present.table) ? newer[0]?.table : undefined
+
+/** API keys, items of settings and sign-ins of whole tenants that a newer table has ended. */
+export function* endedInTable(comparison: Comparison, settings: SettingValues): Generator<Ending> {
+  const { table } = comparison.present
+  const newer = newerTable(comparison)
+  if (newer === undefined) return
+  for (const { name, hash, scopes: held, createdAtMs } of table.apiKeys ?? []) {
+    if (comparison.isOwn(createdAtMs)) continue
+    const kept = newer.apiKeys?.find(key => key.hash === hash)
+    const scopes = held.filter(scope => kept?.scopes.includes(scope))
+    if (scopes.length === 0)
+      yield { action: 'revoke the API key', subject: name, steps: [{ type: 'revokeKey', hash }] }
+    else if (scopes.length < held.length) {
+      yield {
+        action: 'take scopes from the API key',
+        subject: name,
+        steps: [{ type: 'keyScopes', name, hash, scopes }]
+      }
+    }
+  }
+  const [own, later] = [overridesOf(table), overridesOf(newer)]
+  for (const name of accessSettings.filter(name => own.has(name) || later.has(name))) {
+    const isKept = (item: unknown) =>
+      itemsOf(later, name).some(kept => isDeepStrictEqual(kept, item))
+    const items = itemsOf(settings, name)
+    if (items.every(isKept)) continue
+    const subject = items
+      .filter(item => !isKept(item))
+      .map(itemName)
+      .join(', ')
+    yield {
+      action: `remove from ${name}`,
+      subject,
+      steps: [{ type: 'setting', name, value: items.filter(isKept) }]
+    }
+  }
+  for (const { prefix, beforeMs, isVoid } of newer.cutoffs ?? []) {
+    const tenant = table.tenants.find(tenant => tenant.prefix === prefix)?.id
+    if (isVoid || hasCutoff(table, prefix, beforeMs) || (prefix !== '' && tenant === undefined))
+      continue
+    const subject = tenant === undefined ? 'the cluster' : `tenant ${tenant}`
+    yield {
+      action: 'sign out all users of',
+      subject,
+      atMs: beforeMs,
+      steps: [{ type: 'signOutAll', tenant }]
+    }
+  }
+}
+
+/** Whether the newer table has ended sign-ins in a way that `endedInTable` cannot repeat. */
+export function hasOtherCutoffs(comparison: Comparison): boolean {
+  const { table } = comparison.present
+  const isRepeatable = (prefix: string) =>
+    prefix === '' || table.tenants.some(one => one.prefix === prefix)
+  return (newerTable(comparison)?.cutoffs ?? []).some(
+    ({ prefix, beforeMs, isVoid }) =>
+      beforeMs > comparison.sinceMs && (isVoid || !isRepeatable(prefix))
+  )
+}
+
+const hasCutoff = ({ cutoffs = [] }: RoutingTable, prefix: string, beforeMs: number): boolean =>
+  cutoffs.some(own => !own.isVoid && prefix.startsWith(own.prefix) && own.beforeMs >= beforeMs)
+
+/** The other settings that differ in the newer table. Only the operator can judge them. */
+export function changedSettings(comparison: Comparison): string[] {
+  const { table } = comparison.present
+  const [own, later] = [overridesOf(table), overridesOf(newerTable(comparison) ?? table)]
+  return [...new Set([...own.keys(), ...later.keys()])].filter(
+    name => !accessSettings.includes(name) && !isDeepStrictEqual(own.get(name), later.get(name))
+  )
+}

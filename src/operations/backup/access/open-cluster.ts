@@ -1,0 +1,180 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { RingsetError } from '@ringset/core/base'
+import type { Revocation } from '@ringset/core/protocol/records'
+import { familyOf, hasSlot, ownersOf, type RoutingTable } from '@ringset/core/protocol/table'
+import {
+  ArbiterCalls,
+  type ClusterControl,
+  operatorTimeoutMs
+} from '@ringset/server/services/control'
+import { SettingsOperator } from '../../operators/settings-operator.ts'
+import { repeated } from '../cut.ts'
+import { type ClusterState, readBackup, readRunning } from './cluster-state.ts'
+import { Comparison } from './comparison.ts'
+import { nodeFoldersIn, readNodeFolders } from './node-folders.ts'
+import { type OpeningPlan, type PasswordReset, planOpening } from './opening-plan.ts'
+
+/** A node executes this many steps in one call. */
+const stepsPerCall = 50
+const pollMs = 200
+
+export interface OpenOptions {
+  /** What survives of the abandoned history: running clusters, backups and folders of nodes. */
+  readonly newer?: readonly (ClusterControl | string)[] | undefined
+  /** Omits what is known to have happened after this time of the wall clock. */
+  readonly untilMs?: number | undefined
+  readonly resetPasswords?: PasswordReset | undefined
+  readonly onProgress?: ((text: string) => void) | undefined
+}
+
+export interface Opening extends OpeningPlan {
+  /** The routing table with the closure. */
+  readonly table: RoutingTable
+  readonly sources: readonly Pick<ClusterState, 'source' | 'atMs' | 'isComplete'>[]
+  /** The closure ends last, so after a failure the opening can be planned and run again. */
+  run(): Promise<void>
+}
+
+/**
+ * Plans how a closed cluster or its closed slots can admit users again, and changes nothing.
+ * Rejects with USAGE, WRONG_CLUSTER, SET_UNAVAILABLE, and the errors of backups and of storage.
+ * @returns undefined if nothing is closed.
+ */
+export async function prepareOpening(
+  control: ClusterControl,
+  options: OpenOptions = {}
+): Promise<Opening | undefined> {
+  const { untilMs, resetPasswords, onProgress = () => {} } = options
+  const known = await new ArbiterCalls(control, operatorTimeoutMs).table()
+  if (known.closure === undefined) return undefined
+  onProgress('reading the data')
+  const newer = await readNewer(options.newer ?? [])
+  for (const state of newer) mustBeNewer(state, known)
+  const recalled = new Set(
+    newer.flatMap(({ sets }) => [...sets.values()].flatMap(set => [...set.recalls.keys()]))
+  )
+  const read = async () => withAllClosedSlots(await readRunning(control, recalled))
+  const present = await repeated(read, ['SET_UNAVAILABLE'], undefined)
+  const { table } = present
+  if (table.closure === undefined) return undefined
+  const { settings } = await new SettingsOperator(control).get()
+  const comparison = new Comparison(present, newer, untilMs)
+  const plan = planOpening(
+    comparison,
+    new Map(settings.map(({ name, value }) => [name, value])),
+    resetPasswords
+  )
+  const sources = comparison.newer.map(({ source, atMs, isComplete }) => ({
+    source,
+    atMs,
+    isComplete
+  }))
+  return {
+    ...plan,
+    table,
+    sources,
+    run: () => open(control, plan, table.closure!.epoch, onProgress)
+  }
+}
+
+async function readNewer(sources: readonly (ClusterControl | string)[]): Promise<ClusterState[]> {
+  const states: ClusterState[] = []
+  const nodeFolders: string[] = []
+  for (const source of sources) {
+    if (typeof source !== 'string') states.push(await readRunning(source))
+    else if (existsSync(join(source, 'manifest.json'))) states.push(await readBackup(source))
+    else {
+      const found = nodeFoldersIn(source)
+      if (found.length === 0)
+        throw new RingsetError('USAGE', `${source} is no backup, and has no folders of nodes`)
+      nodeFolders.push(...found)
+    }
+  }
+  return nodeFolders.length === 0 ? states : [...states, await readNodeFolders(nodeFolders)]
+}
+
+/** An older state lacks later grants, so a comparison would take them for revoked. */
+function mustBeNewer({ source, table, atMs }: ClusterState, own: RoutingTable): void {
+  if (!familyOf(table).some(id => familyOf(own).includes(id))) {
+    throw new RingsetError(
+      'WRONG_CLUSTER',
+      `${source}: cluster ${table.clusterId} is not related to this one`
+    )
+  }
+  const isRestored = own.origin !== undefined && own.closure!.sinceMs === own.origin.backupAtMs
+  if (table.clusterId === own.clusterId && (isRestored || table.epoch >= own.epoch)) {
+    throw new RingsetError('USAGE', `${source}: this is the closed cluster itself`)
+  }
+  const { sinceMs = 0 } = own.closure!
+  if (atMs > sinceMs) return
+  const text = `${source}: nothing in it is newer than the closed data, which is of ${new Date(sinceMs).toISOString()}`
+  throw new RingsetError('USAGE', text)
+}
+
+/** Throws SET_UNAVAILABLE unless the state has the data of all closed slots. */
+function withAllClosedSlots(state: ClusterState): ClusterState {
+  const { table, sets } = state
+  for (const [slot, setId] of ownersOf(table.runs).entries()) {
+    if (!hasSlot(table, table.closure?.slots, slot)) continue
+    const set = sets.get(setId)
+    if (set === undefined || !set.serves(slot)) {
+      const text = `set ${setId} does not serve slot ${slot} yet: see \`ringset status\``
+      throw new RingsetError('SET_UNAVAILABLE', text, { set: setId })
+    }
+  }
+  return state
+}
+
+async function open(
+  control: ClusterControl,
+  plan: OpeningPlan,
+  closureEpoch: number,
+  onProgress: (text: string) => void
+): Promise<void> {
+  const arbiters = new ArbiterCalls(control, operatorTimeoutMs)
+  const revocations = plan.auditEntries.map(
+    (entry): Revocation => ({ type: 'audit', name: entry.id, entry })
+  )
+  for (const step of plan.endings.flatMap(({ steps }) => steps)) {
+    if (step.type === 'revokeKey') await arbiters.ask(({ calls }) => calls.revokeApiKey(step))
+    else if (step.type === 'keyScopes')
+      await arbiters.ask(({ calls }) => calls.setApiKeyScopes(step))
+    else if (step.type === 'setting')
+      await new SettingsOperator(control).set({ [step.name]: step.value }, 'ringset open')
+    else if (step.type === 'signOutAll') await signOutAll(control, step.tenant)
+    else revocations.push(step)
+  }
+  for (let done = 0; done < revocations.length; done += stepsPerCall) {
+    onProgress(`${done} of ${revocations.length} changes are done`)
+    const batch = revocations.slice(done, done + stepsPerCall).map(step => JSON.stringify(step))
+    await arbiters.ask(({ calls }) => calls.repeatRevocations({ revocations: batch }))
+  }
+  for (const { type, name: uid } of revocations) {
+    if (type !== 'erase') continue
+    onProgress(`erasing ${uid}`)
+    while ((await control.api.getErasure({ uid })).state === 'running') await sleep(pollMs)
+  }
+  const order = { change: 'open', sets: [], epoch: closureEpoch, voidsSignIns: plan.voidsSignIns }
+  const { epoch } = await arbiters.ask(({ calls }) => calls.changeAccess(order))
+  await arbiters.spread(epoch)
+  if ((await arbiters.table(epoch)).closure === undefined) return
+  throw new RingsetError(
+    'PLAN_UNCONFIRMED',
+    'more data was closed meanwhile: run `ringset open` again'
+  )
+}
+
+/**
+ * Revokes all sign-ins and tokens of a tenant's users, or without a tenant those of the cluster.
+ * Rejects with TENANT_UNKNOWN and FEATURE_DISABLED.
+ * @returns the nodes that have not confirmed the change.
+ */
+export async function signOutAll(control: ClusterControl, tenant?: string): Promise<string[]> {
+  const arbiters = new ArbiterCalls(control, operatorTimeoutMs)
+  const { epoch } = await arbiters.ask(({ calls }) =>
+    calls.changeAccess({ change: 'signOut', sets: [], tenant })
+  )
+  return await arbiters.spread(epoch)
+}

@@ -1,0 +1,240 @@
+/*
+ * The plan of `ringset open`.
+ *
+ * Data that has gone back in time grants access that was ended since. No store of revocations can
+ * prevent that, because it would go back too. So the data stays closed until it was compared with
+ * the newest state that survives. An access continues only if both grant it. Nothing is copied
+ * that grants access, because the newer state may be the work of an intruder.
+ *
+ * For a time that no state covers, the plan fails closed: it voids what users can easily replace,
+ * which are sign-ins and single-use links, and lists the rest for the operator.
+ *
+ * This file and the `ended-*` files do no I/O. open-cluster.ts reads the states and runs the plan.
+ */
+
+import {
+  type AuditEntry,
+  accountRecords,
+  botRecords,
+  type CollectionFormat,
+  type Revocation,
+  teamRecords
+} from '@ringset/core/protocol/records'
+import { isClosed } from '@ringset/core/protocol/table'
+import type { Comparison, Ending } from './comparison.ts'
+import { closedGroups, endedInGroups, missedRecalls } from './ended-conversations.ts'
+import {
+  accessSettings,
+  changedSettings,
+  endedInTable,
+  hasOtherCutoffs,
+  itemName,
+  itemsOf,
+  type SettingValues
+} from './ended-in-table.ts'
+import {
+  endedAccounts,
+  endedOnDevices,
+  endedSecrets,
+  lockedAccount,
+  revokedTeamLink,
+  voidedLink,
+  voidLinkAction
+} from './ended-secrets.ts'
+import { auditedEndings, deactivatedElsewhere, endedUsers } from './ended-users.ts'
+import { auditCollections, type Found, type SetState } from './set-state.ts'
+
+/** Whose passwords the operator deletes as a precaution. */
+export type PasswordReset = 'administrators' | 'all'
+
+export interface OpeningPlan {
+  /** Missing if a state covers all the time up to now. `sinceMs` is missing if it is unknown. */
+  readonly gap: { readonly sinceMs: number | undefined } | undefined
+  readonly voidsSignIns: boolean
+  /** In the order of their execution. */
+  readonly endings: readonly Ending[]
+  /** What was ended after the time that the operator has given, and so works again. */
+  readonly omitted: readonly Ending[]
+  /** The entries that only the abandoned audit log has. */
+  readonly auditEntries: readonly AuditEntry[]
+  /** The users who cannot sign in until they get a new link. */
+  readonly needLinks: readonly string[]
+  /** By their kind: the keys, administrators and links that work after the opening. */
+  readonly valid: Readonly<Record<string, readonly string[]>>
+  /** See `changedSettings`. */
+  readonly changedSettings: readonly string[]
+}
+
+/** @param settings those that are in force in the closed cluster. */
+export function planOpening(
+  comparison: Comparison,
+  settings: SettingValues,
+  reset?: PasswordReset
+): OpeningPlan {
+  const gap = gapOf(comparison)
+  const ownAudit = auditLogOf([...comparison.present.sets.values()])
+  const auditEntries = [...auditLogOf(comparison.newerSets).values()].filter(
+    ({ id }) => !ownAudit.has(id)
+  )
+  // Recalls come first, because a ban or the end of a group could prevent them.
+  const found = [
+    ...missedRecalls(comparison),
+    ...endedInGroups(comparison),
+    ...endedInTable(comparison, settings),
+    ...endedSecrets(comparison),
+    ...endedAccounts(comparison),
+    ...(gap ? voidedLinks(comparison) : endedOnDevices(comparison)),
+    ...resetPasswords(comparison, settings, reset),
+    ...endedUsers(comparison),
+    ...(gap ? auditedEndings(comparison, [...ownAudit.values(), ...auditEntries]) : []),
+    ...(gap ? deactivatedElsewhere(comparison) : [])
+  ]
+  const isOmitted = ({ atMs = 0 }: Ending): boolean => atMs > comparison.untilMs
+  const endings = found.filter(ending => !isOmitted(ending))
+  const listed = new Set(endings.map(lineOf))
+  const lockedOut = namesWith(endings, 'ban', 'deactivate', 'erase')
+  const withoutLink = endings.flatMap(({ action, subject }) =>
+    action === voidLinkAction ? subject : []
+  )
+  return {
+    gap,
+    voidsSignIns: gap !== undefined || hasOtherCutoffs(comparison),
+    endings,
+    omitted: found.filter(ending => isOmitted(ending) && !listed.has(lineOf(ending))),
+    auditEntries,
+    needLinks: [...new Set([...namesWith(endings, 'lockAccount'), ...withoutLink])].filter(
+      uid => !lockedOut.has(uid) && !isBanned(comparison, uid)
+    ),
+    valid: validAfter(comparison, settings, endings),
+    changedSettings: changedSettings(comparison)
+  }
+}
+
+const lineOf = ({ action, subject }: Ending): string => `${action} ${subject}`
+
+function gapOf({ present, newer, untilMs }: Comparison): OpeningPlan['gap'] {
+  const { sinceMs } = present.table.closure!
+  // Nothing proves that the remains of a lost set are complete.
+  const best = isClosed(present.table) ? newer.find(({ isComplete }) => isComplete) : undefined
+  if (best === undefined) return { sinceMs }
+  const isCovered = best === newer[0] && best.isLatest && untilMs === Number.POSITIVE_INFINITY
+  return isCovered ? undefined : { sinceMs: Math.max(Math.min(best.atMs, untilMs), sinceMs ?? 0) }
+}
+
+function auditLogOf(sets: readonly SetState[]): Map<string, AuditEntry> {
+  const entries = sets.flatMap(set =>
+    auditCollections.flatMap(log => set.records(log).map(({ value }) => value))
+  )
+  return new Map(
+    entries.sort((a, b) => a.updatedAtMs - b.updatedAtMs).map(entry => [entry.id, entry])
+  )
+}
+
+function* voidedLinks(comparison: Comparison): Generator<Ending> {
+  for (const found of comparison.closedRecords(accountRecords.account)) {
+    if ((found.value.link?.expiresAtMs ?? 0) > comparison.present.atMs) yield* voidedLink(found)
+  }
+  for (const found of comparison.closedRecords(teamRecords.link)) {
+    if (found.value.limit - found.value.used === 1) yield revokedTeamLink(found)
+  }
+}
+
+function* resetPasswords(
+  comparison: Comparison,
+  settings: SettingValues,
+  reset?: PasswordReset
+): Generator<Ending> {
+  if (reset === undefined) return
+  const listed = [
+    ...itemsOf(settings, 'entry.administrators'),
+    ...itemsOf(settings, 'entry.viewers')
+  ]
+  for (const { owner, value } of comparison.closedRecords(accountRecords.account)) {
+    const isChosen = reset === 'all' || value.role !== 'none' || listed.includes(owner)
+    if (isChosen && value.passwordHash !== undefined) yield lockedAccount(owner, value)
+  }
+}
+
+/** The users or groups for which the endings have a step of one of these types. */
+function namesWith(endings: readonly Ending[], ...types: Revocation['type'][]): Set<string> {
+  const steps = endings.flatMap(({ steps }) => steps)
+  return new Set(
+    steps.flatMap(step =>
+      'name' in step && types.some(type => type === step.type) ? step.name : []
+    )
+  )
+}
+
+function isBanned(comparison: Comparison, uid: string): boolean {
+  const set = comparison.closedSetOf(uid)
+  return set !== undefined && set.tables.access.bannedSinceMs(set.rows, set.slotOf(uid), uid) > 0
+}
+
+/** The closed records of a collection as they are after the endings. */
+function recordsAfter<T>(
+  comparison: Comparison,
+  endings: readonly Ending[],
+  collection: CollectionFormat<T>
+): Found<T>[] {
+  const records = new Map(
+    comparison.closedRecords(collection).map(found => [`${found.owner}\n${found.key}`, found])
+  )
+  for (const step of endings.flatMap(({ steps }) => steps)) {
+    if (step.type !== 'record' || step.collection !== collection.name) continue
+    const id = `${step.name}\n${step.key}`
+    const found = records.get(id)
+    if (found && step.fields)
+      records.set(id, { ...found, value: { ...found.value, ...step.fields } })
+    else records.delete(id)
+  }
+  return [...records.values()]
+}
+
+function validAfter(
+  comparison: Comparison,
+  before: SettingValues,
+  endings: readonly Ending[]
+): OpeningPlan['valid'] {
+  const { table, atMs } = comparison.present
+  const steps = endings.flatMap(({ steps }) => steps)
+  const lockedOut = namesWith(endings, 'ban', 'deactivate', 'erase')
+  const uninviting = namesWith(endings, 'groupInvitation', 'dissolve')
+  const isActive = ({ owner }: Found<unknown>) =>
+    !lockedOut.has(owner) && !isBanned(comparison, owner)
+  const isUnexpired = (untilMs: number): boolean => untilMs === 0 || untilMs > atMs
+  const after = <T>(collection: CollectionFormat<T>) =>
+    recordsAfter(comparison, endings, collection)
+  const accounts = after(accountRecords.account).filter(isActive)
+  const withRole = (role: string) =>
+    accounts.flatMap(({ owner, value }) => (value.role === role ? owner : []))
+  const settings = new Map(before)
+  for (const step of steps) if (step.type === 'setting') settings.set(step.name, step.value)
+  const revokedKeys = new Set(steps.flatMap(step => (step.type === 'revokeKey' ? step.hash : [])))
+  const ofTable = isClosed(table) && {
+    'API keys': (table.apiKeys ?? []).flatMap(key =>
+      !revokedKeys.has(key.hash) && isUnexpired(key.expiresAtMs) ? key.name : []
+    ),
+    ...Object.fromEntries(accessSettings.map(name => [name, itemsOf(settings, name).map(itemName)]))
+  }
+  const valid = {
+    administrators: withRole('administrator'),
+    viewers: withRole('viewer'),
+    ...ofTable,
+    'invitation and reset links': accounts.flatMap(({ owner, value }) =>
+      (value.link?.expiresAtMs ?? 0) > atMs ? owner : []
+    ),
+    'team links': after(teamRecords.link).flatMap(({ key, value }) =>
+      value.used < value.limit ? key : []
+    ),
+    'group invitations': [...closedGroups(comparison)].flatMap(({ name, home }) =>
+      home.invite !== '' && isUnexpired(home.inviteUntilMs) && !uninviting.has(name) ? name : []
+    ),
+    bots: after(botRecords.bot)
+      .filter(isActive)
+      .flatMap(({ owner, value }) => (value.keyHash || value.webhook ? owner : [])),
+    'incoming webhooks': after(botRecords.incoming).map(
+      ({ owner, value }) => `${value.name} in ${owner}`
+    )
+  }
+  return Object.fromEntries(Object.entries(valid).filter(([, names]) => names.length > 0))
+}

@@ -1,0 +1,82 @@
+import { collections } from '@ringset/core/protocol/records'
+import type { RoutingTable } from '@ringset/core/protocol/table'
+import { expect, it } from 'vitest'
+import { rowKinds } from '../releases/stored-kinds.ts'
+import { grantKinds } from '../support/revocations/grants.ts'
+
+const words = (text: string): string[] => text.split(/\s+/)
+const records = (text: string): string[] => words(text).map(name => `record ${name}`)
+
+/** Whether each field of the routing table decides about access. */
+const tableFields: Record<keyof RoutingTable, boolean> = {
+  apiKeys: true,
+  settings: true,
+  closure: true,
+  cutoffs: true,
+  clusterId: false,
+  epoch: false,
+  level: false,
+  slotCount: false,
+  runs: false,
+  pins: false,
+  tenants: false,
+  splits: false,
+  placements: false,
+  moves: false,
+  grey: false,
+  sets: false,
+  arbiters: false,
+  origin: false,
+  lineage: false,
+  replacedAtMs: false,
+  drainedZones: false,
+  recovery: false,
+  resumptions: false,
+  stableVersions: false
+}
+
+/** The kinds of rows and the collections that need no grant in the generated test, by the reason. */
+const withoutGrant = {
+  'They count only together with an account, a sign-in, a key or a setting, and end with that.':
+    records(
+      `passkey password-change factor-proof ticket provider-session known-source known-name
+    local-address own-key sink-webhook push-devices push-subscription push-address push-claim
+    mqtt-session mqtt-cursors scheduled scheduled-part permit`
+    ),
+  'They follow from the operations that `ringset open` repeats.': [
+    ...words(`presence user user-page user-group-page user-left-runs user-left-group group-staged
+      group-outsider slot-group group-copy group-listing replaced-buckets replaced-bucket
+      restatements late-amendments late-session amended-message amended-session restriction-task
+      restriction-count restriction settings postponed-erasures`),
+    ...records(`account-list default-group local-open-group deactivation-change deactivation-notice
+      guest-change group-guest informed-set file file-message file-session file-sweep own-file`)
+  ],
+  'They are content or bookkeeping, and admit nobody.': [
+    ...words(`ownership division counters gaps outbox-block outbox inbox inbox-epoch targets
+      change-count change-block branches history branch-counts witnessed resumption diverged
+      transfers counts-real-users daily-counts counts-tenant-bytes journal-settings expiry clock
+      journal-limits counts-bytes file-bytes record-due record-local order-filter era session
+      imported-copy dedup former-logs sequence tenant-bytes room-counter room-requests room-settings
+      room-range room-message journal journal-presence journal-aside journal-block thread-replies
+      thread-involvements thread-marks group-mentions thread-blocks thread-block group-activity
+      timers stubs slot-retention retention tombstone archive-use base stored-bytes record-count
+      record record-writes order-position order order-time`),
+    ...records(`profile profile-picture profile-change wanted-handle handle person group-name
+      bot-commands bot-delivery bot-cursor stream stream-chunk stream-digests stream-end import-user
+      import-conversation import-progress import-member import-index import-root import-write
+      file-usage file-store local-call call-piece call-line dial-receipt push-keys local-push-keys
+      saved-message quiet-hours local-entry index-change audit audit-api local-audit audit-head
+      open-alert sms-budget past-alert stopped-task local-day local-day-users counted-files
+      file-census`)
+  ]
+}
+
+it('the test of revocations has a grant for all stored data that can admit somebody', () => {
+  const stored = [
+    ...rowKinds(),
+    ...collections.map(({ name }) => `record ${name}`),
+    ...Object.entries(tableFields).flatMap(([name, decides]) => (decides ? `table ${name}` : []))
+  ]
+  const granted = Object.values(grantKinds).flatMap(({ storedIn }) => storedIn)
+  expect(new Set([...granted, ...Object.values(withoutGrant).flat()])).toEqual(new Set(stored))
+})

@@ -1,0 +1,126 @@
+import { Prng } from '@ringset/core/base'
+import { expect, it } from 'vitest'
+import { AccessModel, type Plan } from '../../support/revocations/model.ts'
+import { Site } from '../../support/revocations/site.ts'
+import { isLongRun, sample } from '../../support/sample.ts'
+
+/** Lets users and operators act, takes the data back in time, and opens it. */
+type Way = (site: Site, model: AccessModel) => Promise<Site>
+
+const open = (site: Site, ...options: string[]) => site.cli.json<Plan>('open', '--yes', ...options)
+
+async function restore(original: Site, backup: string, model: AccessModel): Promise<Site> {
+  const site = await Site.start({ backup, original })
+  await site.cli.json('takeover', '--yes')
+  expect(await model.working(site)).toEqual([])
+  return site
+}
+
+const restores: Record<string, Way> = {
+  async 'with the folders of the former cluster'(former, model) {
+    const [restored, backup] = [model.phase, await former.backUp()]
+    const covered = await model.live(former, 0.2, 0.8)
+    await former.test.killAll()
+    const site = await restore(former, backup, model)
+    const plan = await open(site, '--newer', former.test.directory)
+    expect(plan).toMatchObject({ gap: null, voidsSignIns: false })
+    expect(plan.auditEntries).toBeGreaterThan(0)
+    await model.check(site, plan, { restored, covered })
+    return site
+  },
+  async 'with a later backup'(former, model) {
+    const [restored, backup] = [model.phase, await former.backUp()]
+    const [covered, later] = [await model.live(former, 0.2, 0.4), await former.backUp()]
+    await model.live(former, 0.2, 0.5)
+    await former.test.killAll()
+    const site = await restore(former, backup, model)
+    await model.check(site, await open(site, '--newer', later), { restored, covered })
+    return site
+  },
+  async 'after the loss of all machines'(former, model) {
+    const [restored, backup] = [model.phase, await former.backUp()]
+    await model.live(former, 0.2, 0.7)
+    await former.test.killAll()
+    const site = await restore(former, backup, model)
+    await model.check(site, await open(site), { restored, covered: restored })
+    return site
+  },
+  async 'without what an intruder has done'(former, model) {
+    const [restored, backup] = [model.phase, await former.backUp()]
+    const [covered, until] = [await model.live(former, 0.2, 0.5), new Date().toISOString()]
+    await model.live(former, 0.2, 0.5)
+    await former.api.banUser({ uid: 'victim', exact: true })
+    await former.test.killAll()
+    const site = await restore(former, backup, model)
+    const plan = await open(site, '--newer', former.test.directory, '--until', until)
+    await model.check(site, plan, { restored, covered })
+    await site.call('profiles', { uids: [] }, site.test.token('victim'))
+    return site
+  },
+  async 'after a trial beside the former cluster'(former, model) {
+    const [restored, backup] = [model.phase, await former.backUp()]
+    let covered = await model.live(former, 0.2, 0.4)
+    const site = await Site.start({ backup, original: former })
+    expect(await model.working(site)).toEqual([])
+    await model.check(site, await open(site, '--newer', former.test.directory), {
+      restored,
+      covered
+    })
+    covered = await model.live(former, 0.2, 0.6)
+    await site.cli.json('takeover', '--yes')
+    expect(await model.working(site)).toEqual([])
+    await model.check(site, await open(site, '--newer', former.test.directory), {
+      restored,
+      covered
+    })
+    await former.test.killAll()
+    return site
+  }
+}
+
+/** Set s2 goes back in time, and this command makes its slots serve again. */
+const recovery =
+  (...command: string[]): Way =>
+  async (site, model) => {
+    const [restored, snapshot] = [model.phase, site.snapshotSet()]
+    const covered = await model.live(site, 0.2, 0.8)
+    const newest = await site.rollSetBack(snapshot)
+    await expect.poll(async () => (await site.test.status()).sets[1]!.state).toBe('fenced')
+    const [unaffected] = await site.test.usersOf('s1', 1)
+    const token = site.test.token(unaffected!)
+    await site.cli.json(...command, '--accept-loss')
+    expect(await model.working(site, true)).toEqual([])
+    await site.call('profiles', { uids: [] }, token)
+    await model.check(site, await open(site, '--newer', newest), { restored, covered })
+    await site.call('profiles', { uids: [] }, token)
+    return site
+  }
+
+it.each(sample([1, 2, 3], 1))(
+  'an access that was ended stays ended: seed %i',
+  async seed => {
+    const random = new Prng(seed, 'ways')
+    const all = [...Object.values(restores), recovery('resume')]
+    const shuffled = all.map(way => ({ way, rank: random.float() })).sort((a, b) => a.rank - b.rank)
+    const ways = isLongRun ? shuffled.map(({ way }) => way) : all.slice(0, 1)
+    const model = new AccessModel(seed)
+    let site = await Site.start()
+    // The recovery is last, because it leaves only one set.
+    for (const way of [...ways, recovery('set', 'recover', 's2')]) {
+      await model.live(site, 1, 0)
+      site = await way(site, model)
+    }
+
+    const token = site.test.token('ann')
+    const client = site.test.client('ann', { token })
+    await client.connect()
+    const backend = site.test.logicClient()
+    await site.cli.json('user', 'sign-out', '--all')
+    await expect.poll(() => backend.lookup(['ann'])).toMatchObject([{ routes: [] }])
+    await expect(site.call('profiles', { uids: [] }, token)).rejects.toMatchObject({
+      code: 'TOKEN_REVOKED'
+    })
+    await site.test.client('ann').connect()
+  },
+  600_000
+)

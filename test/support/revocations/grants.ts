@@ -1,0 +1,358 @@
+import { KeyOperator, SettingsOperator } from '@ringset/operations/operators'
+import { TOTP } from 'otpauth'
+import { expect } from 'vitest'
+import { get } from '../entry-harness.ts'
+import type { Site } from './site.ts'
+
+/** An access that somebody holds, with all that its holder keeps. */
+export interface Grant {
+  /** How a plan names it, if not by the name that it was given. */
+  readonly label?: string
+  /** Resolves if the access works. Rejects, or resolves with false, if it does not. */
+  use(site: Site): Promise<unknown>
+  end(site: Site): Promise<unknown>
+}
+
+export interface GrantKind {
+  /** The rows, collections and fields of the routing table that decide about it. */
+  readonly storedIn: readonly string[]
+  /**
+   * What happens if its end falls into a time that no state covers. By default, it works again.
+   * - `sign-in`, `link`: it is void in any case.
+   * - `listed`: it may work, and the operator then sees it in the plan.
+   */
+  readonly inGap?: 'sign-in' | 'link' | 'listed'
+  /** The operator observes it, which also works while the cluster is closed. */
+  readonly isObserved?: true
+  /** @param name is new. The grant uses it for its user, its group or its key. */
+  create(site: Site, name: string): Promise<Grant>
+}
+
+const password = 'correct horse battery'
+
+async function join(site: Site, invited: Promise<{ code: string }>, chosen = password) {
+  const { renewal } = await site.call('invitation/accept', {
+    code: (await invited).code,
+    password: chosen
+  })
+  return (await site.call('token', { renewal })) as { token: string; renewal: string }
+}
+
+/** Tries a sign-in at each port. It works if any of them admits it. */
+async function useSignIn(
+  site: Site,
+  uid: string,
+  { token, renewal }: { token: string; renewal?: string }
+) {
+  const client = site.test.client(uid, { token })
+  const isClosed = (await site.test.newestTable()).closure !== undefined
+  const attempts = [
+    site.call('profiles', { uids: [] }, token),
+    site.callApi('list-conversations', { uid }, token),
+    // The SDK waits for the opening.
+    ...(isClosed ? [] : [client.connect()]),
+    ...(renewal ? [site.call('token', { renewal })] : [])
+  ]
+  await Promise.allSettled(attempts)
+  await client.close()
+  return await Promise.any(attempts).catch(({ errors }) => Promise.reject(errors[0]))
+}
+
+async function erase({ api }: Site, uid: string): Promise<void> {
+  await api.eraseUser({ uid, exact: true })
+  await expect.poll(async () => (await api.getErasure({ uid })).state).toBe('finished')
+}
+
+/** Ends with this change of an account that has a password. */
+const passwordUntil = (end: (site: Site, uid: string) => Promise<unknown>): GrantKind => ({
+  storedIn: ['record account'],
+  async create(site, uid) {
+    await join(site, site.api.inviteAccount({ uid }))
+    return { use: site => site.call('login', { user: uid, password }), end: site => end(site, uid) }
+  }
+})
+
+const tokenOf = async (site: Site, user: string): Promise<string> =>
+  (await site.call('login', { user, password })).token
+
+/** A user for whom a back end signs new tokens. */
+const userUntil = (
+  storedIn: string[],
+  end: (site: Site, uid: string) => Promise<unknown>
+): GrantKind => ({
+  storedIn,
+  create: async (_, uid) => ({
+    use: site => useSignIn(site, uid, { token: site.test.token(uid) }),
+    end: site => end(site, uid)
+  })
+})
+
+/** Something in a group of the users `owner` and `member`. */
+const inGroup = (facts: Omit<GrantKind, 'create'>, create: GrantKind['create']): GrantKind => ({
+  ...facts,
+  async create(site, group) {
+    await site.api.createGroup({ group, owner: 'owner', members: ['member'] })
+    return await create(site, group)
+  }
+})
+
+const ofRoster = {
+  storedIn: ['group-info', 'group-roster', 'group-bucket'],
+  isObserved: true
+} as const
+const post = ({ api }: Site, group: string) => api.sendMessage({ from: 'member', group, text: 'a' })
+
+const textUntil = (
+  end: (site: Site, from: string, msgid: number) => Promise<unknown>
+): GrantKind => ({
+  storedIn: ['timeline', 'erasures', 'erased-user'],
+  isObserved: true,
+  async create({ api }, from) {
+    const { msgid } = await api.sendMessage({ from, to: 'reader', text: 'a secret' })
+    return {
+      use: async ({ api }) =>
+        JSON.stringify(await api.listMessages({ uid: 'reader', to: from })).includes('a secret'),
+      end: site => end(site, from, msgid)
+    }
+  }
+})
+
+const signInKinds: Record<string, GrantKind> = {
+  device: {
+    storedIn: ['access', 'record sign-in'],
+    inGap: 'sign-in',
+    async create(site, uid) {
+      const signIn = await join(site, site.api.inviteAccount({ uid }))
+      return {
+        use: site => useSignIn(site, uid, signIn),
+        end: site => site.call('logout', { renewal: signIn.renewal })
+      }
+    }
+  },
+  'signed-token': {
+    storedIn: ['access', 'table cutoffs', 'table closure'],
+    inGap: 'sign-in',
+    async create(site, uid) {
+      const token = site.test.token(uid)
+      return {
+        use: site => useSignIn(site, uid, { token }),
+        end: ({ api }) => api.signOutUser({ uid, exact: true })
+      }
+    }
+  },
+  /** The access to the first account of a name, by its owner or by whoever gets the name next. */
+  'reused-name': {
+    storedIn: ['record account'],
+    inGap: 'sign-in',
+    async create(site, uid) {
+      const signIns = [await join(site, site.api.inviteAccount({ uid, name: 'First' }))]
+      const isFirst = async ({ api }: Site) =>
+        JSON.stringify(await api.exportUser({ uid, exact: true })).includes('First')
+      return {
+        use: async site =>
+          (await isFirst(site)) &&
+          (await useSignIn(site, uid, signIns.at(-1)!).catch(() =>
+            useSignIn(site, uid, signIns[0]!)
+          )),
+        async end(site) {
+          await erase(site, uid)
+          await expect.poll(() => isFirst(site)).toBe(false)
+          await site.api.unbanUser({ uid, exact: true })
+          signIns.push(await join(site, site.api.inviteAccount({ uid }), `another ${password}`))
+        }
+      }
+    }
+  },
+  'changed-password': passwordUntil(async (site, uid) =>
+    site.call(
+      'password',
+      { current: password, password: `new ${password}` },
+      await tokenOf(site, uid)
+    )
+  ),
+  'reset-password': passwordUntil(({ api }, uid) => api.resetAccount({ uid })),
+  'only-password': passwordUntil(async (site, uid) => {
+    const { ticket } = await site.call(
+      'second-factor/begin',
+      { password },
+      await tokenOf(site, uid)
+    )
+    const { secret } = (await site.call('second-factor/state', { ticket })).totp
+    await site.call('second-factor/add', { ticket, code: new TOTP({ secret }).generate() })
+  }),
+  invitation: {
+    storedIn: ['record account'],
+    inGap: 'link',
+    async create({ api }, uid) {
+      const { code } = await api.inviteAccount({ uid, role: 'viewer' })
+      return {
+        use: site => site.call('invitation', { code }),
+        end: site => site.call('invitation/accept', { code, password })
+      }
+    }
+  }
+}
+
+const userKinds: Record<string, GrantKind> = {
+  ban: userUntil(['access'], ({ api }, uid) => api.banUser({ uid, exact: true })),
+  deactivation: userUntil(['deactivated', 'record local-deactivation'], ({ api }, uid) =>
+    api.deactivateUser({ uid, exact: true })
+  ),
+  guest: inGroup({ storedIn: ['record local-guest'] }, async ({ api }, uid) => {
+    await api.inviteGuest({ uid, groups: [uid] })
+    return {
+      use: site => useSignIn(site, uid, { token: site.test.token(uid) }),
+      end: ({ api }) => api.updateGuest({ uid, untilMs: Date.now() + 500, groups: [] })
+    }
+  }),
+  role: {
+    storedIn: ['record account'],
+    inGap: 'listed',
+    async create(site, uid) {
+      await join(site, site.api.inviteAccount({ uid, role: 'viewer' }))
+      return {
+        async use(site) {
+          const { body } = await get(`${site.entryUrl}/v1/me`, {
+            authorization: `Bearer ${await tokenOf(site, uid)}`
+          })
+          return body.role === 'viewer'
+        },
+        end: ({ api }) => api.setAccountRole({ uid, role: 'none' })
+      }
+    }
+  },
+  block: {
+    storedIn: ['privacy'],
+    isObserved: true,
+    async create({ api }, uid) {
+      await api.sendMessage({ from: 'stranger', to: uid, text: 'a' })
+      return {
+        use: async ({ api }) =>
+          !JSON.stringify((await api.exportUser({ uid, exact: true })).user).includes('stranger'),
+        end: ({ api }) =>
+          api.updateConversation({ uid, to: 'stranger', settings: { blocked: true } })
+      }
+    }
+  },
+  'erased-text': textUntil(erase),
+  'recalled-text': textUntil(({ api }, from, msgid) =>
+    api.recallMessage({ from, to: 'reader', msgid })
+  )
+}
+
+const groupKinds: Record<string, GrantKind> = {
+  membership: inGroup(ofRoster, async (_, group) => ({
+    use: site => post(site, group),
+    end: ({ api }) => api.removeGroupMembers({ group, uids: ['member'] })
+  })),
+  dissolution: inGroup(ofRoster, async (_, group) => ({
+    use: site => post(site, group),
+    end: ({ api }) => api.dissolveGroup({ group })
+  })),
+  'group-admin': inGroup(ofRoster, async ({ api }, group) => {
+    await api.setGroupRole({ group, uids: ['member'], role: 'admin' })
+    return {
+      use: async ({ api }) =>
+        JSON.stringify(await api.listGroupMembers({ group })).includes('"admin"'),
+      end: ({ api }) => api.setGroupRole({ group, uids: ['member'], role: 'member' })
+    }
+  }),
+  'group-invitation': inGroup(
+    { storedIn: ['group-home'], inGap: 'listed' },
+    async ({ api }, group) => {
+      const { code: invitation } = await api.createGroupInvitation({ group })
+      let visitors = 0
+      return {
+        use(site) {
+          const uid = `visitor-${visitors++}`
+          return site.callApi('join-group', { group, uid, invitation }, site.test.token(uid))
+        },
+        end: ({ api }) => api.revokeGroupInvitation({ group })
+      }
+    }
+  ),
+  webhook: inGroup(
+    { storedIn: ['record incoming-webhook'], inGap: 'listed' },
+    async (site, group) => {
+      const { id, url } = await site.call(
+        'webhooks/create',
+        { group, name: 'CI' },
+        site.test.token('owner')
+      )
+      const request = { method: 'POST', body: '{"text": "a"}' }
+      return {
+        use: async ({ entryUrl }) =>
+          (await (await fetch(entryUrl + new URL(url).pathname, request)).text()) === 'ok',
+        end: site => site.call('webhooks/remove', { group, id }, site.test.token('owner'))
+      }
+    }
+  )
+}
+
+const viewersOf = async ({ control }: Site) =>
+  (await new SettingsOperator(control).get()).settings.find(({ name }) => name === 'entry.viewers')!
+    .value as string[]
+
+/** Changes of one list must not overlap. */
+let lastChange: Promise<unknown> = Promise.resolve()
+
+function changeViewers(site: Site, change: (viewers: string[]) => string[]): Promise<unknown> {
+  const run = async () =>
+    new SettingsOperator(site.control).set({ 'entry.viewers': change(await viewersOf(site)) })
+  lastChange = lastChange.then(run, run)
+  return lastChange
+}
+
+const operatorKinds: Record<string, GrantKind> = {
+  'api-key': {
+    storedIn: ['table apiKeys'],
+    inGap: 'listed',
+    async create({ control }, name) {
+      const rights = { name, scopes: ['tokens'], tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
+      const { secret } = await new KeyOperator(control).create(rights)
+      return {
+        use: site => site.callApi('get-key', {}, secret),
+        end: ({ control }) => new KeyOperator(control).revoke(name)
+      }
+    }
+  },
+  'bot-key': {
+    storedIn: ['record local-bot'],
+    inGap: 'listed',
+    async create({ api }, name) {
+      const { uid, key } = await api.createBot({ uid: `${name}:bot` })
+      return {
+        label: uid,
+        use: site => site.callApi('get-key', {}, key!),
+        end: ({ api }) => api.updateBot({ uid, newKey: true })
+      }
+    }
+  },
+  'team-link': {
+    storedIn: ['record local-team-link'],
+    inGap: 'listed',
+    async create({ api }) {
+      const { id, code } = await api.createTeamLink({ prefix: '', limit: 5 })
+      return {
+        label: id,
+        use: site => site.call('team-link', { code }),
+        end: ({ api }) => api.revokeTeamLink({ id })
+      }
+    }
+  },
+  'listed-viewer': {
+    storedIn: ['table settings'],
+    inGap: 'listed',
+    isObserved: true,
+    async create(site, uid) {
+      await changeViewers(site, viewers => [...viewers, uid])
+      return {
+        use: async site => (await viewersOf(site)).includes(uid),
+        end: site => changeViewers(site, viewers => viewers.filter(viewer => viewer !== uid))
+      }
+    }
+  }
+}
+
+/** All kinds of access that can be ended. */
+export const grantKinds = { ...signInKinds, ...userKinds, ...groupKinds, ...operatorKinds }
