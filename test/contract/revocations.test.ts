@@ -35,7 +35,7 @@ const tableFields: Record<keyof RoutingTable, boolean> = {
   stableVersions: false
 }
 
-/** The kinds of rows and the collections that need no grant in the generated test, by the reason. */
+/** The rows and collections that need no grant in the generated test, by the reason. */
 const withoutGrant = {
   'They count only together with an account, a sign-in, a key or a setting, and end with that.':
     records(
@@ -56,7 +56,7 @@ const withoutGrant = {
       change-count change-block branches history branch-counts witnessed resumption diverged
       transfers counts-real-users daily-counts counts-tenant-bytes journal-settings expiry clock
       journal-limits counts-bytes file-bytes record-due record-local order-filter era session
-      imported-copy dedup former-logs sequence tenant-bytes room-counter room-requests room-settings
+      imported-copy dedup former-logs sequence tenant-bytes room-counter room-requests
       room-range room-message journal journal-presence journal-aside journal-block thread-replies
       thread-involvements thread-marks group-mentions thread-blocks thread-block group-activity
       timers stubs slot-retention retention tombstone archive-use base stored-bytes record-count

@@ -661,6 +661,17 @@ routerScript.push(step('countRealUsers', {}), [
     writeAppend(writer, resumed.slot, resumed.move, { localMembers: 3, targetSets: [] }, payload)
   }
 ])
+const ofUnseen = { slot: resumed.slot, slotEpoch: resumed.move, uid: unseen }
+routerScript.push(
+  step('registerAccount', {
+    ...ofUnseen,
+    route: route(),
+    issuedAtMs: 7,
+    devicesMax: 1,
+    accountId: ''
+  }),
+  step('endEarlierSignIns', { ...ofUnseen, ids: [12], beforeMs: 9 })
+)
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
@@ -754,7 +765,10 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'endMoves', moves: ofSecondSet.map(slot => ({ slot, epoch: 1_000_033 })), done: true },
   { type: 'takeOverAt', atMs: 3_000 },
   { type: 'level', level: 8 },
-  { type: 'resume', order: [{ setId: 's1', replicaId: 2, bootId: 77, index: 2e9, slots: [] }] }
+  { type: 'resume', order: [{ setId: 's1', replicaId: 2, bootId: 77, index: 2e9, slots: [] }] },
+  { type: 'access', order: { type: 'close', sets: ['s1'], sinceMs: 2_000 }, atMs: 4_000 },
+  { type: 'access', order: { type: 'open', epoch: 1_000_038, voidsSignIns: true }, atMs: 5_000 },
+  { type: 'access', order: { type: 'signOut', tenant: undefined }, atMs: 6_000 }
 ]
 
 /**

@@ -234,6 +234,14 @@ const userKinds: Record<string, GrantKind> = {
       }
     }
   },
+  room: {
+    storedIn: ['room-settings'],
+    isObserved: true,
+    create: async (_, room) => ({
+      use: async ({ api }) => !JSON.stringify(await api.getRoom({ room })).includes('heckler'),
+      end: ({ api }) => api.updateRoom({ room, ban: ['heckler'] })
+    })
+  },
   'erased-text': textUntil(erase),
   'recalled-text': textUntil(({ api }, from, msgid) =>
     api.recallMessage({ from, to: 'reader', msgid })

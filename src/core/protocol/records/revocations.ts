@@ -34,6 +34,8 @@ export const revocationSchema = z.discriminatedUnion('type', [
   step('groupSettings', { settings: z.record(z.string(), z.string()) }),
   step('groupInvitation', {}),
   step('dissolve', {}),
+  step('roomBan', { uid }),
+  step('roomReadOnly', {}),
   step('recall', { session: z.string(), msgid: z.number(), uid }),
   /** Keeps an entry of the abandoned audit log. */
   step('audit', { entry: entrySchema })

@@ -132,6 +132,30 @@ function* stricterSettings(
   }
 }
 
+/** The bans in rooms, and the read-only rooms, that only a newer state has. */
+export function* endedInRooms(comparison: Comparison): Generator<Ending> {
+  for (const name of new Set(comparison.newerSets.flatMap(set => set.ids('room-settings')))) {
+    const [present, newer] = [comparison.closedSetOf(name), comparison.newerSetOf(name)].map(set =>
+      set?.tables.rooms.settings(set.rows, set.slotOf(name), name)
+    )
+    if (present === undefined || newer === undefined) continue
+    for (const uid of newer.banned.filter(uid => !present.banned.includes(uid))) {
+      yield {
+        action: 'ban from a room',
+        subject: `${uid} in ${name}`,
+        steps: [{ type: 'roomBan', name, uid }]
+      }
+    }
+    if (newer.readOnly && !present.readOnly) {
+      yield {
+        action: 'make the room read-only',
+        subject: name,
+        steps: [{ type: 'roomReadOnly', name }]
+      }
+    }
+  }
+}
+
 /** Messages that are readable here, and recalled in any newer copy of their conversation. */
 export function* missedRecalls(comparison: Comparison): Generator<Ending> {
   const recalls = new Map(comparison.newerSets.flatMap(set => [...set.recalls]))

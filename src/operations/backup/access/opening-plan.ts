@@ -22,7 +22,7 @@ import {
 } from '@ringset/core/protocol/records'
 import { isClosed } from '@ringset/core/protocol/table'
 import type { Comparison, Ending } from './comparison.ts'
-import { closedGroups, endedInGroups, missedRecalls } from './ended-conversations.ts'
+import { closedGroups, endedInGroups, endedInRooms, missedRecalls } from './ended-conversations.ts'
 import {
   accessSettings,
   changedSettings,
@@ -80,6 +80,7 @@ export function planOpening(
   const found = [
     ...missedRecalls(comparison),
     ...endedInGroups(comparison),
+    ...endedInRooms(comparison),
     ...endedInTable(comparison, settings),
     ...endedSecrets(comparison),
     ...endedAccounts(comparison),

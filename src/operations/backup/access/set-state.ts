@@ -23,7 +23,7 @@ import {
 } from '@ringset/core/roles/router/state'
 
 /** The kinds of rows that say who has access, and those that are needed to find them. */
-export const comparedRows: ReadonlySet<string> = new Set([
+const comparedRows: ReadonlySet<string> = new Set([
   'ownership',
   'division',
   'access',
@@ -34,7 +34,8 @@ export const comparedRows: ReadonlySet<string> = new Set([
   'group-info',
   'group-roster',
   'group-bucket',
-  'group-home'
+  'group-home',
+  'room-settings'
 ])
 
 export const auditCollections = [
@@ -44,7 +45,7 @@ export const auditCollections = [
 ]
 
 /** The names of the collections that say who has access, and of the audit log. */
-export const comparedCollections: ReadonlySet<string> = new Set(
+const comparedCollections: ReadonlySet<string> = new Set(
   [
     accountRecords.account,
     accountRecords.signIn,

@@ -138,6 +138,8 @@ const executors: Executors = {
   groupSettings: ({ name, settings }, { asBackend }) => asBackend().group(name).update(settings),
   groupInvitation: ({ name }, { asBackend }) => asBackend().group(name).revokeInvitation(),
   dissolve: ({ name }, { asBackend }) => asBackend().group(name).dissolve(),
+  roomBan: ({ name, uid }, { asBackend }) => asBackend().configureRoom(name, { ban: [uid] }),
+  roomReadOnly: ({ name }, { asBackend }) => asBackend().configureRoom(name, { readOnly: true }),
   recall: ({ session, msgid, uid }, { asBackend }) => asBackend().recall({ uid, session, msgid }),
   audit({ entry: { action: _, ...entry } }, { records }) {
     const log = records.collection(

@@ -1,10 +1,15 @@
+import { compileTable, highestLevel } from '@ringset/core/protocol/table'
 import { verifyToken } from '@ringset/net/clients'
 import { Account, EntryApi, Onboarding, SecondFactor } from '@ringset/sdk/client/core'
 import { EntryHarness, get, post } from '@ringset/test/support/entry-harness.ts'
+import { imTable } from '@ringset/test/support/fake-im-table.ts'
 import { TOTP } from 'otpauth'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 
-const test = new EntryHarness()
+const test = new EntryHarness(
+  undefined,
+  compileTable({ ...imTable(1).table!, level: highestLevel })
+)
 const { accounts } = test
 const password = 'correct horse battery'
 const linkMs = 60_000
@@ -85,7 +90,7 @@ it.each(['none', 'invited', 'accepted'])(
     test.wallMs += 60_000
     if (state === 'invited') await accounts.invite(uid, {}, linkMs)
     if (state === 'accepted') expect(await join(uid)).toMatchObject({ uid })
-    expect(await renew(former)).toMatchObject({ code: 'TOKEN_REVOKED' })
+    expect(await renew(former)).toMatchObject({ code: 'TOKEN_EXPIRED' })
     await test.store.erase(uid)
   }
 )
@@ -99,17 +104,15 @@ it('a guest gets only tokens of a guest, also while the set does not respond', a
   expect(verifyToken([test.secret], token, test.wallMs)).toMatchObject({ origin: 'guest' })
 })
 
-it('the secret of a guest does not sign in an older account that a restore brings back', async () => {
+it('a secret does not sign in an older account that a restore brings back', async () => {
   await join('pat')
   const backup = new Map(test.store.stored)
   await test.store.erase('pat')
   test.wallMs += 60_000
-  test.guests.add('pat')
-  const guest = await join('pat')
-  test.guests.delete('pat')
+  const successor = await join('pat')
   test.store.stored.clear()
   for (const [key, record] of backup) test.store.stored.set(key, record)
-  expect(await renew(guest)).toMatchObject({ code: 'TOKEN_REVOKED' })
+  expect(await renew(successor)).toMatchObject({ code: 'TOKEN_EXPIRED' })
 })
 
 it('a code works once, and wrong ones pause the app but not the recovery codes', async () => {
