@@ -17,9 +17,9 @@ export interface RecoverOptions extends JsonOptions {
 }
 
 export const undoneRemovals =
-  'Bans, erasures, and changes of guests, roles and passwords that the data lacks are undone. So the users of these slots are kept out until you run `ringset open`, which repeats the revocations that survive elsewhere.'
+  'Bans, erasures, and changes of guests, roles and passwords that the data lacks are undone. So from cluster version 3.0 on, the users of these slots are kept out until you run `ringset open`, which repeats the revocations that survive elsewhere.'
 const unclosedRemovals =
-  'The upgrade is not finalized, so the slots could not be closed, and their users are admitted now. Repeat the recent bans, erasures and resets: the audit log of the console lists those of operators.'
+  'The upgrade is not finalized, so the slots could not be closed, and their users are admitted now. Repeat the recent bans, erasures, and changes of guests, roles and passwords, because `ringset open` cannot. The audit log of the console lists those of operators.'
 const folders =
   'never start them again, but keep their folders: they may hold data that the other sets lack'
 

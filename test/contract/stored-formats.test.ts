@@ -665,7 +665,7 @@ const ofUnseen = { slot: resumed.slot, slotEpoch: resumed.move, uid: unseen }
 routerScript.push(
   step('registerAccount', {
     ...ofUnseen,
-    route: route(),
+    route: route({ transferId: 't11' }),
     issuedAtMs: 7,
     devicesMax: 1,
     accountId: ''
