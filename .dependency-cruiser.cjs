@@ -61,6 +61,8 @@ const layers = {
     'server/services/foundation/records'
   ],
   'server/services/foundation/users': [
+    'server/services/foundation/accounts',
+    'server/services/foundation/audit',
     'core/base',
     'core/protocol/table',
     'core/protocol',
@@ -86,6 +88,7 @@ const layers = {
     'server/services/foundation/records'
   ],
   'server/services/foundation/callers': [
+    'core/protocol/table',
     'core/base',
     'core/protocol',
     'net',
@@ -128,6 +131,7 @@ const layers = {
     ...forRoutes
   ],
   'server/services/foundation/accounts': [
+    'core/protocol/table',
     'core/base',
     'core/protocol',
     'net',

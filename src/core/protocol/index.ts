@@ -230,12 +230,10 @@ export {
 } from './statistics/set-figures.ts'
 export { sketchError, UserSketch } from './statistics/user-sketch.ts'
 export { type Policies, policyFor, stricterJournal, stricterPolicy } from './stricter-limits.ts'
+export { guestOrigin, isGuestOrigin, issuedGuestOrigin } from './table/access/credentials.ts'
 export { stallMs, TickPlan } from './tick-plan.ts'
 export {
   claimedUid,
-  guestOrigin,
-  isGuestOrigin,
-  issuedGuestOrigin,
   readUid,
   tokenLayout
 } from './token-claim.ts'

@@ -25,13 +25,3 @@ export function readUid(part: string): string | undefined {
   const uid = platformBytes.decode(platformBytes.view(bytes))
   return platformBytes.isUtf8(bytes) && isUid(uid) ? uid : undefined
 }
-
-/** The origin of the tokens from the sign-in of a guest. */
-export const guestOrigin = 'guest'
-
-/** The origin of the tokens that the server API issues for a guest. */
-export const issuedGuestOrigin = 'guest-issued'
-
-/** Whether the user was a guest when the token was issued. */
-export const isGuestOrigin = (origin: string | undefined): boolean =>
-  origin === guestOrigin || origin === issuedGuestOrigin

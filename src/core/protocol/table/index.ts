@@ -1,8 +1,6 @@
 /** The interface of the routing table: its format, its rules, and the slot of a name. */
 
 export {
-  type Closure,
-  type Cutoff,
   hasSlot,
   isClosed,
   isClosedTo,

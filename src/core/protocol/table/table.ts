@@ -1,4 +1,3 @@
-import type { Closure, Cutoff } from './access/access-rules.ts'
 import type { ApiKey } from './api-keys.ts'
 
 /**
@@ -96,6 +95,36 @@ export interface Resumption {
   readonly index: number
   /** The epoch of the first table with this resumption. */
   readonly epoch: number
+}
+
+/** Some of the slots that existed at one time. */
+export interface SlotSet {
+  /** The number of all slots at that time. */
+  readonly total: number
+  /** A bitmap in hex digits, four slots in each. */
+  readonly bits: string
+}
+
+/** Data has gone back in time, and its users are not admitted until an operator opens it. */
+export interface Closure {
+  /** Missing if the whole cluster is closed, which also keeps out API keys and back ends. */
+  readonly slots?: SlotSet | undefined
+  /** Wall clock: the data lacks the changes since this time. Missing if the time is unknown. */
+  readonly sinceMs?: number | undefined
+  /** The epoch of the table in which the closure last grew. */
+  readonly epoch: number
+}
+
+/** Ends the sign-ins and tokens that were issued before a time. */
+export interface Cutoff {
+  /** The prefix of the affected uids. The empty one matches all. */
+  readonly prefix: string
+  /** If present, only the users in these slots are affected. */
+  readonly slots?: SlotSet | undefined
+  /** Wall clock. */
+  readonly beforeMs: number
+  /** The sign-ins were not revoked, but cannot be trusted. Their devices keep what they store. */
+  readonly isVoid: boolean
 }
 
 /** A zone whose nodes get work only if no other node can do it: see ADR 296. */

@@ -9,36 +9,7 @@
 
 import { bool, list, optional, struct, text, uint } from '#base/fields.ts'
 import { type SlotSpace, slotOfKey, slotTotal } from '../slot-of.ts'
-
-/** Some of the slots that existed at one time. */
-export interface SlotSet {
-  /** The number of all slots at that time. */
-  readonly total: number
-  /** A bitmap in hex digits, four slots in each. */
-  readonly bits: string
-}
-
-/** Data has gone back in time, and its users are not admitted until an operator opens it. */
-export interface Closure {
-  /** Missing if the whole cluster is closed, which also keeps out API keys and back ends. */
-  readonly slots?: SlotSet | undefined
-  /** Wall clock: the data lacks the changes since this time. Missing if the time is unknown. */
-  readonly sinceMs?: number | undefined
-  /** The epoch of the table in which the closure last grew. */
-  readonly epoch: number
-}
-
-/** Ends the sign-ins and tokens that were issued before a time. */
-export interface Cutoff {
-  /** The prefix of the affected uids. The empty one matches all. */
-  readonly prefix: string
-  /** If present, only the users in these slots are affected. */
-  readonly slots?: SlotSet | undefined
-  /** Wall clock. */
-  readonly beforeMs: number
-  /** The sign-ins were not revoked, but cannot be trusted. Their devices keep what they store. */
-  readonly isVoid: boolean
-}
+import type { Closure, Cutoff, SlotSet } from '../table.ts'
 
 /** The part of a routing table that these rules need. */
 export interface AccessRules extends SlotSpace {

@@ -13,7 +13,6 @@
  */
 
 import { RingsetError } from '#base/errors.ts'
-import { isGuestOrigin } from '../../token-claim.ts'
 import { type AccessRules, cutoffsOf, isClosed, isClosedTo } from './access-rules.ts'
 
 /** What a token, a renewal secret or a stored sign-in states. */
@@ -48,6 +47,16 @@ export interface UserAccess {
  * 3.0. No later account gets it, so their sign-ins survive the upgrade and fit no successor.
  */
 export const noAccountId = ''
+
+/** The origin of the tokens from the sign-in of a guest. */
+export const guestOrigin = 'guest'
+
+/** The origin of the tokens that the server API issues for a guest. */
+export const issuedGuestOrigin = 'guest-issued'
+
+/** Whether the user was a guest when the token was issued. */
+export const isGuestOrigin = (origin: string | undefined): boolean =>
+  origin === guestOrigin || origin === issuedGuestOrigin
 
 /** SET_UNAVAILABLE reports a closure: clients of all versions wait after it, and delete nothing. */
 export type CredentialRefusal = 'SET_UNAVAILABLE' | 'BANNED' | 'TOKEN_REVOKED' | 'TOKEN_EXPIRED'

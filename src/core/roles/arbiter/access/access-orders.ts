@@ -1,9 +1,9 @@
 import { bool, list, optional, struct, text, uint, type ValueOf, variant } from '#base/fields.ts'
-import { type Cutoff, hasSlot, isClosed, slotSetOf } from '#protocol/table/access/access-rules.ts'
+import { hasSlot, isClosed, slotSetOf } from '#protocol/table/access/access-rules.ts'
 import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { modeOf } from '#protocol/table/lineage.ts'
 import { ownersOf } from '#protocol/table/runs.ts'
-import type { RoutingTable } from '#protocol/table/table.ts'
+import type { Cutoff, RoutingTable } from '#protocol/table/table.ts'
 
 /** An operator's change of the closure or of the cutoffs. */
 export const accessOrder = variant({
