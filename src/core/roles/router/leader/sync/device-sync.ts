@@ -134,8 +134,13 @@ export class DeviceSync {
     const { env, machine, rows } = this.#ports.parts
     const slot = env.table().slotOf(uid)
     const slotEpoch = machine.ownership.slotEpoch(rows, slot)
-    // An index of another epoch belongs to the log of another set.
-    const sinceIndex = since.slotEpoch === slotEpoch ? since.index : Number.POSITIVE_INFINITY
+    // An index of another epoch belongs to the log of another set, and one of an unknown branch to
+    // a history that this set has lost.
+    const { branch } = since
+    const isOfThisLog =
+      since.slotEpoch === slotEpoch &&
+      (!branch || machine.branches.contains(rows, { branch, index: since.index }, machine.index))
+    const sinceIndex = isOfThisLog ? since.index : Number.POSITIVE_INFINITY
     const ofUser = machine.users.groups(rows, slot, uid)
     const changes = yield* this.#ports.changes.changesOf(
       uid,
