@@ -70,7 +70,7 @@ const origin = z
   })
   .meta({
     description:
-      'Origins of your web pages, such as `https://chat.example.com`. They may use the gateways and the entry points. The chat page of an entry point is always allowed, and with demo users all pages from loopback. Without any, gateways also accept pages from loopback, from the `host` of an entry point, and from the host name of the gateway in the request.',
+      'Origins of your web pages, such as `https://chat.example.com`. They may use the gateways, the entry points and the server API. The chat page of an entry point is always allowed, and with demo users all pages from loopback. Without any, gateways also accept pages from loopback, from the `host` of an entry point, and from the host name of the gateway in the request.',
     unit: 'list of texts',
     optional: true,
     tradeOff:

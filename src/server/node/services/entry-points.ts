@@ -77,6 +77,7 @@ export class EntryPoints {
     const dispatcher = await administration.dispatcher()
     for (const { httpPort, grpcPort } of roles) {
       const server = await startApiServer({
+        pages: parts.settings.derive(() => allowedPages(parts.config)),
         httpPort,
         grpcPort,
         certificate,

@@ -2,12 +2,14 @@ import { once } from 'node:events'
 import type { AddressInfo, Server } from 'node:net'
 import type { Clock, Metrics } from '@ringset/core/base'
 import { type Certificate, listenFailure } from '@ringset/net'
-import { type HttpLimits, HttpServer } from '@ringset/net/clients'
+import { type AllowedPages, type HttpLimits, HttpServer } from '@ringset/net/clients'
 import type { Dispatcher } from './dispatcher.ts'
 import { GrpcTransport } from './grpc-transport.ts'
 import { httpTransport } from './http-transport.ts'
 
 export interface ApiServerOptions {
+  /** The web pages that may call it from another origin; by default none. */
+  readonly pages?: AllowedPages
   readonly dispatcher: Dispatcher
   readonly clock: Clock
   readonly host: string
@@ -35,7 +37,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   const accepting = { ...options, onRefused: () => metrics.count('api_connections_refused_total') }
   const http: HttpServer = new HttpServer(
     accepting,
-    httpTransport(dispatcher, () => http)
+    httpTransport(dispatcher, () => http, options.pages)
   )
   const grpc = grpcPort === undefined ? undefined : new GrpcTransport(accepting, dispatcher)
   const servers = [http.server, ...(grpc ? [grpc.server] : [])]

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { RingsetError } from '@ringset/core/base'
-import { type HttpServer, stopPacing } from '@ringset/net/clients'
+import { type AllowedPages, type HttpServer, isAllowedPage, stopPacing } from '@ringset/net/clients'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { packagePath } from '#config/package-path.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
@@ -18,10 +18,22 @@ const descriptionPath = '/openapi.json'
 /** `Sync` as Server-Sent Events. */
 export const eventsPath = '/v1/events'
 
+const preflightHeaders = {
+  'access-control-allow-headers': 'authorization, content-type, idempotency-key, last-event-id',
+  'access-control-max-age': '600'
+}
+
 /** Serves the methods as `POST /v1/NAME` with JSON, and their description without a key. */
-export function httpTransport(dispatcher: Dispatcher, server: () => HttpServer): RequestListener {
+export function httpTransport(
+  dispatcher: Dispatcher,
+  server: () => HttpServer,
+  pages?: AllowedPages
+): RequestListener {
   const description = readFileSync(packagePath('docs', 'openapi.json'))
   return async (request, response) => {
+    if (pages && allowPage(request, response, pages) && request.method === 'OPTIONS') {
+      return void response.writeHead(204, preflightHeaders).end()
+    }
     const path = request.url?.split('?')[0] ?? ''
     const method = methodsByPath.get(path)
     const header = (name: string) => request.headers[name]?.toString()
@@ -73,6 +85,20 @@ export function httpTransport(dispatcher: Dispatcher, server: () => HttpServer):
       request.resume()
     }
   }
+}
+
+/** Lets the pages of `cluster.origins` read the answer (CORS). Returns whether this is one. */
+function allowPage(
+  { headers }: IncomingMessage,
+  response: ServerResponse,
+  pages: AllowedPages
+): boolean {
+  if (headers.origin === undefined || !isAllowedPage(headers.origin, headers.host, pages))
+    return false
+  // No answer depends on cookies, and only an allowed page gets this header.
+  response.setHeader('access-control-allow-origin', '*')
+  response.setHeader('access-control-expose-headers', 'date, retry-after')
+  return true
 }
 
 function sendDescription(server: HttpServer, response: ServerResponse, description: Buffer): void {
