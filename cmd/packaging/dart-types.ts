@@ -123,12 +123,13 @@ function classOf(name: string, schema: Schema): string {
     field => `\n${comment(field.description, '  ')}  final ${typeOf(field)} ${field.name};\n`
   )
   return (
-    `${comment(schema.description!)}final class ${name} {\n` +
+    `${comment(schema.description!)}final class ${name} with Value {\n` +
     `  /// Creates a value from its fields.\n  const ${name}({\n${block(parameters, '    ')}  });\n\n` +
     `  /// Reads the JSON form of the server API.\n` +
     `  factory ${name}.fromJson(Json json) => ${name}(\n${block(reads, '    ')}  );\n` +
     `${members.join('')}\n  /// The JSON form of the server API.\n` +
-    `  Json toJson() => {\n${block(fields.map(entryOf), '    ')}  };\n}\n`
+    `  Json toJson() => {\n${block(fields.map(entryOf), '    ')}  };\n\n` +
+    '  @override\n  Json get properties => toJson();\n}\n'
   )
 }
 
@@ -184,7 +185,7 @@ export function dartFiles(openApi: string): Record<string, string> {
   return {
     'lib/src/generated/error_code.dart': codesFile(),
     'lib/src/generated/types.dart':
-      `${header}import 'dart:convert';\nimport 'dart:typed_data';\n\n` +
+      `${header}import 'dart:convert';\nimport 'dart:typed_data';\n\nimport '../value.dart';\n\n` +
       `/// An object of JSON.\ntypedef Json = Map<String, Object?>;\n\n${classes.join('\n')}`,
     'lib/src/generated/api.dart':
       `${header}import 'dart:convert';\nimport 'dart:typed_data';\n\nimport 'types.dart';\n\n` +
@@ -195,7 +196,7 @@ export function dartFiles(openApi: string): Record<string, string> {
         'The methods of the server API, as the signed-in user. Each call needs a network, is ' +
           'retried for some seconds, and takes effect once. It throws `RingsetException`.'
       ) +
-      'final class Api {\n  /// Applications get this from `RingsetClient.api`.\n' +
+      'interface class Api {\n  /// Applications get this from `RingsetClient.api`.\n' +
       `  const Api(this._call);\n\n  final ApiCall _call;\n\n${methods.join('\n')}}\n`
   }
 }

@@ -25,7 +25,7 @@ it('is not needed by a user who has signed in before', async () => {
   const first = await connect({ entry, user: 'bob', store })
   await first.close()
   const offline = 'http://127.0.0.1:1'
-  await using again = await connect({ entry: offline, user: 'bob', store })
+  await using again = await connect({ entry: offline, movedFrom: [entry], user: 'bob', store })
   expect(again.deviceId).toBe(first.deviceId)
   const unknown = connect({ entry: offline, user: 'carol', timeoutMs: 500 })
   await expect(unknown).rejects.toMatchObject({ code: 'NO_ENTRY_POINT' })
@@ -39,7 +39,12 @@ it('does not continue the session of another user', async () => {
   await first.close()
   const other = connect({ entry, user: 'frank', store })
   await expect(other).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', facts: { owner: 'eve' } })
-  await using again = await connect({ entry: 'http://127.0.0.1:1', user: 'eve', store })
+  await using again = await connect({
+    entry: 'http://127.0.0.1:1',
+    movedFrom: [entry],
+    user: 'eve',
+    store
+  })
   expect(again.uid).toBe('eve')
 })
 

@@ -673,6 +673,37 @@ routerScript.push(
   step('endEarlierSignIns', { ...ofUnseen, ids: [12], beforeMs: 9 })
 )
 
+const timed = {
+  slot: resumed.slot,
+  slotEpoch: resumed.move,
+  session: `p2p/${unseen}/${unseen}`,
+  uid: unseen
+}
+routerScript.push(
+  step('sessionTimer', { ...timed, targetSets: [], version: 0, maxAgeMs: 9_000, maxCount: 0 }),
+  [
+    'append',
+    writer => {
+      const payload = {
+        ...timed,
+        deviceId: 'hook',
+        clientMsgId: 2,
+        type: 2,
+        body: Buffer.from('hi')
+      }
+      const rights = { isBackEnd: false, blocksPeer: false, editWindowMs: 0, statesLifetime: true }
+      writeAppend(
+        writer,
+        timed.slot,
+        timed.slotEpoch,
+        { localMembers: 3, targetSets: [] },
+        payload,
+        rights
+      )
+    }
+  ]
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

@@ -19,9 +19,12 @@ let root: number
 const problems: string[] = []
 
 let isDown = false
+let isExpired = false
 /** The offline mode of the browser does not cover all requests of a service worker. */
 const proxy = createServer((incoming, outgoing) => {
   if (isDown) return void outgoing.destroy()
+  const code = { '/v1/token': 'TOKEN_EXPIRED', '/v1/login': 'SIGN_IN_REFUSED' }[incoming.url!]
+  if (isExpired && code) return void outgoing.writeHead(401).end(JSON.stringify({ code }))
   const { host, origin, ...headers } = incoming.headers
   const options = { method: incoming.method, headers }
   const forwarded = request(new URL(incoming.url!, entry), options, answer => {
@@ -132,6 +135,48 @@ it('the copy of earlier releases is deleted', async () => {
   expect(await stored()).toContain('Old copy')
   await ann.page.reload()
   await expect.poll(stored).not.toContain('Old copy')
+})
+
+/** Reloads the page on a device whose clock is this far ahead. */
+async function reloadLater(laterMs: number): Promise<void> {
+  await ann.page.clock.setSystemTime(Date.now() + laterMs)
+  await ann.page.reload()
+}
+
+it('damage costs only the copy, which is read again', async () => {
+  await ann.page.goto(`${url}v1/sign-in`)
+  await ann.page.evaluate(`(async () => {
+    const { name } = (await indexedDB.databases()).find(({ name }) => name.endsWith(' ann'))
+    const { target } = await new Promise(done => { indexedDB.open(name).onsuccess = done })
+    const transaction = target.result.transaction('values', 'readwrite')
+    transaction.objectStore('values').put('\\0', 'nextClientMsgId')
+    await new Promise(done => { transaction.oncomplete = done })
+    target.result.close()
+  })()`)
+  await ann.page.goto(url)
+  await write('plans', 'After the repair')
+  for (const text of ['After the repair', 'At ten']) await expect.poll(stored).toContain(text)
+})
+
+it('a timer deletes its message without a network, and an expired sign-in deletes nothing', async () => {
+  await backend.setRetention('group/plans', { maxAgeMs: 3_600_000 })
+  await write('plans', 'For an hour')
+  await expect.poll(stored).toContain('For an hour')
+  await setOffline(true)
+  await reloadLater(86_400_000)
+  await ann.listed(/plans/).click()
+  await ann.sees('At ten')
+  expect(await ann.page.content()).not.toContain('For an hour')
+  await expect.poll(stored).not.toContain('For an hour')
+
+  isExpired = true
+  await setOffline(false)
+  await ann.page.reload()
+  await ann.page.getByRole('button', { name: 'Sign in' }).waitFor()
+  expect(await stored()).toContain('At ten')
+  isExpired = false
+  await reloadLater(0)
+  await ann.signIn('ann')
 })
 
 it.for([

@@ -10,7 +10,6 @@ import {
 } from 'node:fs'
 import { connect } from 'node:net'
 import { dirname, join } from 'node:path'
-import { freePorts } from '@ringset/operations/launch'
 import pMap from 'p-map'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { HandlerError } from '../../src/sdk/backend/backend.ts'
@@ -18,8 +17,9 @@ import { CommandLine } from '../support/command-line.ts'
 import { compileDart, dart, startDartDriver } from '../support/dart.ts'
 import { programPath } from '../support/programs.ts'
 import { allowLoopback, PushEndpoint } from '../support/push-endpoint.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import type { TestCluster } from '../support/test-cluster.ts'
 import { blocks, readText } from '../tidy/files.ts'
+import { startAppServer, startFront } from './conformance/app-server.ts'
 import { listen } from './conformance/stage.ts'
 
 let cluster: TestCluster
@@ -28,28 +28,7 @@ const urlOf = (port: number): string => `http://127.0.0.1:${port}`
 const addresses = () => ({ RINGSET_URL: urlOf(ports.entry), RINGSET_API: urlOf(ports.api) })
 
 beforeAll(async () => {
-  const [entry = 0, api = 0, peerPort = 0, controlPort = 0, wsPort = 0] = await freePorts(5)
-  ports = { entry, api }
-  cluster = await TestCluster.start({
-    cluster: { name: 'dart', slotCount: 64 },
-    ...allowLoopback,
-    sets: [{ id: 's1' }],
-    nodes: [
-      {
-        id: 'n1',
-        peerPort,
-        controlPort,
-        roles: [
-          { role: 'arbiter', replica: 1 },
-          { role: 'router', set: 's1', replica: 1 },
-          { role: 'logic', id: 'l1', set: 's1' },
-          { role: 'transfer', id: 't1', set: 's1', wsPort },
-          { role: 'entry', id: 'e1', httpPort: entry },
-          { role: 'api', id: 'api1', httpPort: api }
-        ]
-      }
-    ]
-  })
+  ;({ cluster, ports } = await startAppServer(allowLoopback))
 })
 afterAll(() => cluster?.close())
 
@@ -79,7 +58,7 @@ it('the package and the programs of its README are formatted, and have no findin
 })
 
 it('passes its tests that need no cluster', async () => {
-  expect(await dart(['test/store_test.dart'])).toMatch(/^(ok .*\n){11}$/)
+  expect(await dart(['test/store_test.dart'])).toMatch(/^(ok .*\n){14}$/)
 })
 
 it('passes its tests against a cluster', async () => {
@@ -93,8 +72,34 @@ it('passes its tests against a cluster', async () => {
   }
   await cluster.logicClient().serve({ echo }, { key })
   const { endpoint, keys } = push.subscription('gus')
-  const env = { ...addresses(), PUSH_URL: endpoint, P256DH: keys.p256dh, AUTH: keys.auth }
-  expect(await dart(['test/cluster_test.dart'], env)).toMatch(/^(ok .*\n){5}$/)
+  const file = join(cluster.directory, 'ola.db')
+  const driver = await startDartDriver(() => {})
+  onTestFinished(driver.kill)
+  await driver.run({
+    do: 'open',
+    file,
+    uid: 'ola',
+    api: urlOf(ports.api),
+    entry: urlOf(ports.entry)
+  })
+  await driver.run({ do: 'online' })
+  await driver.stop()
+  const logic = cluster.logicClient()
+  await pMap(Array(2_500).keys(), i => logic.append({ uid: 'ned', to: 'ola', body: `${i}` }), {
+    concurrency: 200
+  })
+  await logic.append({ uid: 'ned', to: 'pia', body: 'root' })
+  await pMap(Array(119).keys(), i =>
+    logic.append({ uid: 'ned', to: 'pia', body: { text: `${i}`, thread: 1 } })
+  )
+  const env = {
+    ...addresses(),
+    BACKLOG_FILE: file,
+    PUSH_URL: endpoint,
+    P256DH: keys.p256dh,
+    AUTH: keys.auth
+  }
+  expect(await dart(['test/cluster_test.dart'], env)).toMatch(/^(ok .*\n){8}$/)
 })
 
 /** A proxy that counts the requests and the bytes of both directions. */
@@ -158,13 +163,17 @@ it('the messenger of the example is one executable, which works without a networ
     child.stdin.end()
     expect(await once(child, 'close')).toEqual([0, null])
   }
-  await run(addresses(), [
+  const front = await startFront(ports)
+  const env = { RINGSET_URL: front.url, RINGSET_API: `${front.url}/api` }
+  await run(env, [
     ['/login ivy', '[online]'],
     ['/to joe\nHello', '1 ivy: Hello']
   ])
-  await run({ RINGSET_URL: urlOf(1), RINGSET_API: urlOf(1) }, [
+  front.state = 'down'
+  await run(env, [
     ['/to joe', '1 ivy: Hello'],
     ['From the train', 'sending: From the train']
   ])
-  await run(addresses(), [['/to joe', '2 ivy: From the train']])
+  front.state = 'up'
+  await run(env, [['/to joe', '2 ivy: From the train']])
 })

@@ -49,7 +49,7 @@ export async function dart(words: readonly string[], env = {}): Promise<string> 
 const compiled = new Map<string, Promise<string>>()
 
 /** Compiles a program of the package once, and returns the path of the result. */
-export function compileDart(form: 'exe' | 'kernel', source: string): Promise<string> {
+export function compileDart(form: 'exe' | 'kernel' | 'js', source: string): Promise<string> {
   const compile = async (): Promise<string> => {
     const output = join(await copied(), `${source.replaceAll(/\W/g, '-')}.${form}`)
     if (!existsSync(output)) await dart(['compile', form, source, '--output', output])

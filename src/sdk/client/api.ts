@@ -224,6 +224,14 @@ export interface ConversationPage {
   readonly next: string | undefined
 }
 
+/** What a damaged store has lost, apart from its copies of what the server has. */
+export interface StoreDamage {
+  /** The user has to sign in again. */
+  readonly lostSignIn: boolean
+  /** The number of unsent messages that are lost; undefined if it is unknown. */
+  readonly lostUnsent: number | undefined
+}
+
 /** What a device shows without a network: see the option `messageStoreBytes`. */
 export interface StoredState {
   /** The stored conversations, in the order in which `Client.conversations` lists them. */
@@ -292,6 +300,12 @@ export interface ClientSettings {
    * `false`.
    */
   readonly store?: string | false | ClientStore | undefined
+  /**
+   * The former addresses of this server, oldest first. Without them, `connect` rejects with
+   * STORE_OF_OTHER_SERVER for a store that was used with another `entry`. The default store is
+   * named after the first one.
+   */
+  readonly movedFrom?: readonly string[] | undefined
   /**
    * Keeps unsent messages in the store, and sends them after a restart. `send` then has no timeout
    * by default. Default: only in browsers.
@@ -436,6 +450,8 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
    * up. The client then continues in memory: a reload loses unsent messages and the sign-in.
    */
   readonly storeError: RingsetError | undefined
+  /** Defined if `connect` has found the store damaged, and has repaired it. */
+  readonly storeDamage: StoreDamage | undefined
 
   /**
    * Resolves after the first connection. The client then reconnects automatically. Rejects and

@@ -56,6 +56,13 @@ function entryUrls(pageUrl: string | undefined): rules.Rule<readonly string[]> {
     Array.isArray(value) ? rules.list(url, 1, 100)(value, name) : [url(value, name)]
 }
 
+/** The URL of an entry point, or the address of a gateway. */
+const formerAddress: rules.Rule<string> = (value, name) =>
+  (/^https?:/i.test(text(nameBytes)(value, name)) ? entryUrl(undefined) : text(nameBytes))(
+    value,
+    name
+  )
+
 const optionFields = (platform: Platform) =>
   fields({
     user: optional(text(nameBytes)),
@@ -67,6 +74,7 @@ const optionFields = (platform: Platform) =>
     uid: optional(rules.uid),
     token: optional(tokenOf(tokenBytes)),
     entry: optional(entryUrls(platform.pageUrl)),
+    movedFrom: optional(rules.list(formerAddress, 0, 100), []),
     addresses: optional(rules.addresses(platform.addressForm, platform.checkAddress), []),
     relays: optional(rules.addresses(platform.addressForm, platform.checkAddress), []),
     polling: optional(oneOf(['fallback', 'always', 'never'] as const), 'fallback' as const),

@@ -379,7 +379,7 @@ describe.each(platforms)('a client with a store in %s', platform => {
     const stores: [() => unknown, string][] = [
       [() => never, 'NO_GATEWAY'],
       [() => ({ cursors: 'none' }), 'CONFIG_INVALID'],
-      [() => new Map([['connSeq', 'x']]), 'STORE_DAMAGED'],
+      [() => new Map([['format', 'x']]), 'STORE_DAMAGED'],
       [
         () => {
           throw new Error('no')

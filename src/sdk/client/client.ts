@@ -1,13 +1,7 @@
 import { type Clock, type PayloadOf, Prng, RingsetError } from '@ringset/core/portable'
 import { flag, integer } from '@ringset/core/protocol/arguments.ts'
 import type * as api from './api.ts'
-import type {
-  BasicClient,
-  CallOptions,
-  ClientEvents,
-  ClientOptions,
-  ConnectionState
-} from './api.ts'
+import type { BasicClient, CallOptions, ClientOptions } from './api.ts'
 import type { CallAnswer, CallKind } from './calls.ts'
 import {
   type CheckedOptions,
@@ -23,8 +17,9 @@ import { ClientCore } from './client-core.ts'
 import { aborted, asRingsetError, connectTimeout, notSent } from './client-ended.ts'
 import { dispatch, type EventSources, listen } from './client-events.ts'
 import { AddressBook } from './connection/address-book.ts'
+import { firstConnection, shownStates } from './connection/connection-state.ts'
 import { EntryApi } from './connection/entry-api.ts'
-import { replacedBy } from './connection/final-errors.ts'
+import { isRevocation, replacedBy } from './connection/final-errors.ts'
 import {
   type Attempt,
   AttemptWindow,
@@ -55,17 +50,12 @@ import { Sender, sendAll } from './sending/sender.ts'
 import { Device, DeviceStart } from './store/device.ts'
 import { MessageStore } from './store/message-store.ts'
 import { SavedState } from './store/saved-state.ts'
+import type { ClientStore } from './store/store.ts'
+import { StoreGuard } from './store/store-guard.ts'
 import { clientTicker } from './ticker.ts'
 
-/** The state of the core as the application sees it. */
-const shownStates: Readonly<Record<ClientState, ConnectionState>> = {
-  connecting: 'connecting',
-  waiting: 'connecting',
-  connected: 'connected',
-  kicked: 'closed',
-  failed: 'closed',
-  closed: 'closed'
-}
+/** How often the client looks for messages whose timers have ended. */
+const expiryIntervalMs = 1_000
 
 /** Time that a failed `connect` waits for its store to close, so that another client can use it. */
 const storeTimeoutMs = 200
@@ -81,6 +71,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   readonly #place: DeviceEnv
   readonly #network: Network
   readonly #saved: SavedState | undefined
+  readonly #guard: StoreGuard
   readonly #book: AddressBook
   readonly #relays: RelayChoice
   readonly #signIn: SignIn
@@ -103,6 +94,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     log: () => this.#options.log
   })
   readonly #shown = new ShownGroups(() => this.#options.passive && this.#core?.shownChanged())
+  #expiryDueMs = 0
   #core: ClientCore | undefined
   #heartbeatTimer: ReturnType<typeof setTimeout> | undefined
   #firstConnection: Promise<void> | undefined
@@ -115,7 +107,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     super()
     const options = clientOptions(given, platform)
     const { user, uid, entry, store, log } = options
-    const owner = `${entry?.[0] ?? ''} ${user ?? uid}`
+    const owner = `${(entry && (options.movedFrom[0] ?? entry[0])) ?? ''} ${user ?? uid}`
     const clock = this.#clock
     this.#options = options
     const onSignOut = (): void => {
@@ -125,9 +117,8 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     this.#place = place
     this.#network = place.network
     const isShared = place.database !== undefined
-    const onError = (error: RingsetError | undefined): void => this.#onStoreError(error)
-    const saved =
-      place.store && new SavedState(place.store, { clock, isOptional: isShared, onError })
+    this.#guard = new StoreGuard(options)
+    const saved = place.store && this.#newSavedState(place.store, isShared)
     this.#saved = saved
     this.#book = new AddressBook(options.addresses, this.#random, platform.selectAddresses)
     this.#relays = new RelayChoice(this.#book, options.relays, clock)
@@ -239,6 +230,10 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     return this.#saved?.error
   }
 
+  get storeDamage(): api.StoreDamage | undefined {
+    return this.#guard.damage
+  }
+
   connect(options: api.CallOptions = {}): Promise<void> {
     const { connectTimeoutMs } = this.#signIn
     const { signal, timeoutMs = connectTimeoutMs } = callOptions(options, 'connect.options')
@@ -321,6 +316,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   }
 
   stored(): Promise<api.StoredState> {
+    this.#expire()
     return this.#store.state()
   }
 
@@ -396,8 +392,31 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     this.#receiver.tick()
     this.#conversations.tick()
     this.#device.tick(this.#core.connSeq, this.#pump)
+    if (nowMs >= this.#expiryDueMs) this.#expire()
     this.#store.tick(this.#core.state === 'connected' && !this.#device.starting)
     this.#saved?.tick(nowMs)
+  }
+
+  /** While it is connected, the client shows what the cluster says, whose clock is reliable. */
+  #expire(): void {
+    const wallMs = this.#clock.wallMs()
+    this.#expiryDueMs = this.#clock.nowMs() + expiryIntervalMs
+    this.#store.expire(wallMs)
+    if (this.#core?.state === 'connected') return
+    this.#conversations.expire(wallMs)
+    this.parts.live.expire(wallMs)
+  }
+
+  #eraseAfterRevocation(): void {
+    this.#store.erase()
+    const erased = this.#saved?.erase(this.#guard.isRevocable, this.#place.database)
+    erased?.catch(error => this.#onStoreError(error))
+  }
+
+  #newSavedState(store: ClientStore, isOptional: boolean): SavedState {
+    const onError = (error: RingsetError | undefined): void => this.#onStoreError(error)
+    const { admit } = this.#guard
+    return new SavedState(store, { clock: this.#clock, isOptional, onError, admit })
   }
 
   #newStore(): MessageStore {
@@ -487,6 +506,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     this.#sender.restore(values)
     this.#conversations.restore(values)
     this.#store.restore(values, this.#device.starting)
+    this.#expire()
   }
 
   async #connect(): Promise<void> {
@@ -542,7 +562,10 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
         this.#sources.threads.refresh()
       },
       shown: this.#options.passive ? () => this.#shown.sessions : undefined,
-      onCluster: cluster => this.#start.onCluster(cluster),
+      onCluster: cluster => {
+        const refusal = this.#guard.checkCluster(cluster.clusterId, this.#saved)
+        return refusal ? void this.#end(refusal, refusal) : this.#start.onCluster(cluster)
+      },
       ...this.#start.begin()
     }
     const options = {
@@ -591,9 +614,10 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     }
     if (state === 'kicked' || state === 'failed' || state === 'closed') {
       this.#closeError ??= error ?? new RingsetError('CANCELLED')
-      this.#sender.end(this.#closeError)
-      if (error?.code === 'SIGNED_OUT') this.#signIn.signedOut()
-      if (state === 'failed') void this.#store.eraseStored()
+      const isOwn = this.#signIn.ownsStore && this.#guard.isServerKnown
+      const isRevoked = isOwn && error !== undefined && isRevocation(error)
+      this.#sender.end(this.#closeError, !isRevoked)
+      if (isRevoked) this.#eraseAfterRevocation()
       this.#receiver.saveCursors()
       // Another client of this page may connect now.
       this.#network.close()
@@ -627,7 +651,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   /** @param reason for the application; undefined after `close`. */
   #end(error: RingsetError, reason?: RingsetError): void {
     this.#closeError ??= error
-    this.#sender.end(error)
+    this.#sender.end(error, error.code !== 'SIGNED_OUT')
     this.#rooms.onConnection(false, error)
     if (this.#status.state !== 'closed') this.#setStatus('closed', reason)
     this.#core?.close()
@@ -644,28 +668,6 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     if (this.#core) this.#core.pump()
     else clientTicker.add(this)
   }
-}
-
-/**
- * Starts a core. Resolves when it is connected and its device has started. The connection may begin
- * another start, because the positions of the device belong to another cluster.
- */
-function firstConnection(
-  core: ClientCore,
-  events: Emitter<ClientEvents>,
-  start: { readonly done: Promise<void> }
-): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const stop = events.on('state', ({ state, error }) => {
-      if (state === 'connecting') return
-      if (state === 'connected') start.done.then(resolve, reject).finally(stop)
-      else {
-        stop()
-        reject(error ?? new RingsetError('CANCELLED'))
-      }
-    })
-    core.start()
-  })
 }
 
 /** Creates a client and waits for its first connection. */

@@ -66,6 +66,8 @@ export interface Message {
   readonly isDeferred?: boolean | undefined
   /** Set for the history of another system. A program should not answer such a message. */
   readonly importedAtMs?: number | undefined
+  /** When its timer ends; ms since 1970. An application that stores it deletes it then. */
+  readonly disappearsAtMs?: number | undefined
   /** Time at which the home set of the session accepted the message; ms since 1970. */
   readonly atMs: number
   /**

@@ -44,7 +44,12 @@ export interface DeviceEnv {
   readonly store: ClientStore | undefined
   /** Defined if `store` is the database of a browser, which all tabs share and which may fail. */
   readonly database?:
-    | { unsentIds(): Promise<readonly number[]>; peek(): Promise<StoredValues> }
+    | {
+        unsentIds(): Promise<readonly number[]>
+        peek(): Promise<StoredValues>
+        /** Deletes the selected values of all tabs. */
+        erase(selects: (key: string) => boolean): Promise<void>
+      }
     | undefined
   /** Signs the user out in all other tabs, and deletes their database. */
   signOutEverywhere?(): Promise<void>

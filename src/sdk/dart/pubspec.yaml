@@ -2,13 +2,14 @@ name: ringset
 description: >-
   An offline-first client for ringset, the self-hosted instant-messaging cluster: conversations,
   groups, threads, files and an outbox, stored in SQLite.
-version: 2.2.0
+version: 3.0.0-dev
 topics: [chat, messaging, offline]
 platforms:
   android:
   ios:
   linux:
   macos:
+  web:
   windows:
 environment:
   sdk: ^3.8.0

@@ -89,3 +89,30 @@ export interface StoreAdapter {
   /** Starts a client with all its files in this folder. It need not be online yet. */
   start(setup: Setup, folder: string): Promise<StoringClient>
 }
+
+/** One start of an application that signs in at an entry point. */
+export interface Launch {
+  readonly user: string
+  /** The folder for all files of its store. */
+  readonly folder: string
+  /** The entry point. The server API is at `/api`. */
+  readonly url: string
+  readonly movedFrom?: string
+  /** How far the clock of the device is ahead. */
+  readonly laterMs: number
+}
+
+/** A running application, as far as device-rules.test.ts observes it. */
+export interface App {
+  /** Resolves with the code of the first error, or with `online`. */
+  outcome(): Promise<string>
+  /** The texts of the conversation with a user, and of its preview in the list. */
+  texts(peer: string): Promise<string[]>
+  /** Adds a message to the outbox. */
+  write(peer: string, text: string): Promise<void>
+  damage(): Promise<{ lostSignIn: boolean; lostUnsent?: number | null | undefined } | undefined>
+  signOut(): Promise<void>
+  stop(): Promise<void>
+}
+
+export type LaunchApp = (launch: Launch) => Promise<App>

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { type DartDriver, startDartDriver } from '../../support/dart.ts'
-import type { Adapter, Report, Setup, Start, StoreAdapter } from './adapter.ts'
+import type { Adapter, LaunchApp, Report, Setup, Start, StoreAdapter } from './adapter.ts'
 
 const newFile = (): string => join(mkdtempSync(join(tmpdir(), 'ringset-store-')), 'client.db')
 
@@ -47,6 +47,24 @@ export const dartStore: StoreAdapter = {
       shownOffline: () => driver.run({ do: 'shown' }),
       stop: driver.stop,
       kill: driver.kill
+    }
+  }
+}
+
+/** All launches share one process, whose start takes longer than a check. */
+export function dartApp(driver: DartDriver): LaunchApp {
+  return async ({ user: uid, folder, url: entry, ...others }) => {
+    const file = join(folder, 'client.db')
+    const failure = await driver
+      .run({ do: 'open', file, uid, entry, api: `${entry}/api`, ...others })
+      .catch(error => error.code as string)
+    return {
+      outcome: async () => failure || (await driver.run<string>({ do: 'outcome' })),
+      texts: peer => driver.run({ do: 'texts', peer }),
+      write: (peer, text) => driver.run({ do: 'write', peer, text }),
+      damage: async () => (await driver.run<never>({ do: 'damage' })) ?? undefined,
+      signOut: () => driver.run({ do: 'signOut' }),
+      stop: () => driver.run({ do: 'close' })
     }
   }
 }

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { silentLog } from '@ringset/core/base'
 import { type ClientStore, createClient } from '@ringset/sdk/client'
-import { onTestFinished } from 'vitest'
+import { onTestFinished, vi } from 'vitest'
 import { FileStore } from '../../../src/sdk/client/node/file-store.ts'
 import { KeyValueStore } from '../../../src/sdk/client/react-native/key-value-store.ts'
 import { eventually } from '../../support/eventually.ts'
-import type { ShownConversation, ShownMessage, StoreAdapter } from './adapter.ts'
+import type { LaunchApp, ShownConversation, ShownMessage, StoreAdapter } from './adapter.ts'
 
 type OpenStore = (folder: string) => ClientStore
 
@@ -83,10 +83,62 @@ function sdkStore(name: string, open: OpenStore): StoreAdapter {
   }
 }
 
-export const nodeStore = sdkStore('node', folder => new FileStore(join(folder, 'client.json')))
+function sdkApp(open: OpenStore): LaunchApp {
+  return async ({ user, folder, url: entry, movedFrom, laterMs }) => {
+    vi.useFakeTimers({
+      toFake: ['Date'],
+      shouldAdvanceTime: true,
+      now: vi.getRealSystemTime() + laterMs
+    })
+    const moved = movedFrom && { movedFrom: [movedFrom] }
+    const client = createClient({
+      ...settings,
+      ...moved,
+      user,
+      entry,
+      keepUnsent: true,
+      store: open(folder)
+    })
+    client.on('conversation', () => {})
+    const outcome = new Promise<string>(resolve => {
+      client.on('state', ({ error }) => error && resolve(error.code))
+      client
+        .connect()
+        .then(() => client.conversations())
+        .then(
+          () => resolve('online'),
+          error => resolve(error.code)
+        )
+    })
+    await outcome
+    return {
+      outcome: () => outcome,
+      async texts(to) {
+        const live = client.conversation({ to })
+        const opened = live.open()
+        if (client.status.state === 'connected') await opened
+        const previews = (await client.stored()).conversations.flatMap(
+          one => one.latest?.text ?? []
+        )
+        return [
+          ...live.snapshot.items.flatMap(item =>
+            item.kind === 'message' && item.msgid ? item.text : []
+          ),
+          ...previews
+        ]
+      },
+      write: async (to, text) => void client.send({ to }, text).catch(() => {}),
+      damage: async () => client.storeDamage,
+      signOut: () => client.forget(),
+      stop: () => client.close().finally(() => vi.useRealTimers())
+    }
+  }
+}
+
+const openFile: OpenStore = folder => new FileStore(join(folder, 'client.json'))
 
 /** The store of React Native, on a storage with one file for each key. */
-export const nativeStore = sdkStore('native', folder => {
+const openKeyValue: OpenStore = folder => {
   const pathOf = (key: string): string => join(folder, key)
   const storage = {
     getItem: async (key: string) =>
@@ -95,4 +147,9 @@ export const nativeStore = sdkStore('native', folder => {
     removeItem: async (key: string) => rmSync(pathOf(key), { force: true })
   }
   return new KeyValueStore(storage, 'client')
-})
+}
+
+export const nodeStore = sdkStore('node', openFile)
+export const nativeStore = sdkStore('native', openKeyValue)
+export const nodeApp = sdkApp(openFile)
+export const nativeApp = sdkApp(openKeyValue)

@@ -243,6 +243,11 @@ export const requestErrors = {
     'The store of the SDK client does not contain the state of a client.',
     'Check the path: the file may belong to another program. A damaged store can be deleted. The client then begins as a new device.'
   ),
+  STORE_OF_OTHER_SERVER: refusal(
+    1002,
+    'The store of the SDK client belongs to a server at another address.',
+    'Use a separate store for each server. If the server has moved, pass its former address as `movedFrom`.'
+  ),
   BAD_REQUEST: refusal(
     96,
     'An HTTP request is malformed or too large, or its path does not exist.',

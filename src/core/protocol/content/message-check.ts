@@ -36,7 +36,13 @@ export function checkMessage(message: Pick<Message, 'type' | 'header' | 'body'>)
   const isKnown = kind === messageKinds.content || isAmendment(kind)
   const isOfRouter =
     withheld || status || late || header.replies || header.indexed || header.thread?.author
-  if (!isKnown || isOfRouter || header.importedAtMs || unknownFields !== undefined) {
+  if (
+    !isKnown ||
+    isOfRouter ||
+    header.importedAtMs ||
+    header.lifetimeMs ||
+    unknownFields !== undefined
+  ) {
     throw new RingsetError('UNSUPPORTED_MESSAGE', undefined, { kind })
   }
   if (isAmendment(kind) !== target > 0) {

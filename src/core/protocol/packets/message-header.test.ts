@@ -31,7 +31,8 @@ it.each<[string, Partial<MessageHeader>]>([
   [`13${'00'.repeat(18)}01`, { deferred: true }],
   [`1a${'00'.repeat(19)}01010101010101`, { permit: 0x010101010101 }],
   [`15${'00'.repeat(20)}01`, { reminder: true }],
-  [`17${'00'.repeat(21)}beef`, { unknownFields: Buffer.from('beef', 'hex') }]
+  [`17${'00'.repeat(21)}0109`, { lifetimeMs: 9 }],
+  [`18${'00'.repeat(22)}beef`, { unknownFields: Buffer.from('beef', 'hex') }]
 ])('the header %s keeps its bytes', (hex, fields) => {
   expect(decoded(hex)).toEqual({ ...plainHeader, ...fields })
   expect(hexOf(decoded(hex))).toBe(hex)

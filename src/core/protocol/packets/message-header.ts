@@ -118,6 +118,11 @@ export interface MessageHeader {
   readonly permit?: number | undefined
   /** A notice in a user's own notes that is unread for that user. */
   readonly reminder?: boolean | undefined
+  /**
+   * Set by the home set for content under a timer: it disappears this long after `atMs`. Devices
+   * use it to delete their copies without a network.
+   */
+  readonly lifetimeMs?: number | undefined
   /** The encoded fields of a newer release. They are kept when the message is encoded again. */
   readonly unknownFields?: Buffer
 }
@@ -143,7 +148,8 @@ const rareFields = {
   uncounted: bool(),
   deferred: bool(),
   permit: optional(id48()),
-  reminder: bool()
+  reminder: bool(),
+  lifetimeMs: optional(uint())
 }
 const rareNames = Object.keys(rareFields) as (keyof typeof rareFields)[]
 

@@ -23,6 +23,8 @@ export const featureLevels = {
   proxiedMqtt: 8,
   /** The daily counts leave out probes, and names that have never connected. */
   realUsers: 8,
+  /** Messages under a timer state their lifetime. */
+  messageLifetimes: 8,
   /** Routers count the stored data of tenants, and apply `retention.quotas`. */
   tenantBytes: 8,
   /** Replicas compare their lineages, and a set can be resumed in place. */

@@ -2,7 +2,7 @@ import { pause } from '@ringset/core/base/wait.ts'
 import { signInKey } from '../connection/sign-in.ts'
 import { readPrefix } from '../conversations/read-marks.ts'
 import { unsentIdOf } from '../sending/unsent.ts'
-import { keptPrefix } from '../store/kept-rows.ts'
+import { serverKey } from '../store/device-state.ts'
 import type { ClientStore, StoredValues } from '../store/store.ts'
 
 /** The tabs of a browser that use the same store. */
@@ -26,7 +26,8 @@ const startTimeoutMs = 10_000
 /** About the size of the state of a new device. */
 const probeLength = 2_048
 /** Whether a value belongs to the user, and not to one device. */
-const isUserKey = (key: string): boolean => key === signInKey || key.startsWith(readPrefix)
+const isUserKey = (key: string): boolean =>
+  key === signInKey || key === serverKey || key.startsWith(readPrefix)
 /** An unsent message: the id of its tab, and its key. */
 const ownedKey = /^tab\/([^/]+)\/(.+)$/
 
@@ -60,8 +61,6 @@ export class TabStore implements ClientStore {
     const own = new Map<string, string | undefined>()
     for (const [key, value] of changes) {
       if (unsentIdOf(key) !== undefined) own.set(this.#ownKey(key), value)
-      // The tab that loses access deletes its messages while it releases the lock.
-      else if (key.startsWith(keptPrefix) && value === undefined) own.set(key, value)
       else if (isUserKey(key) || (areOneDevice && primary)) own.set(key, value)
     }
     if (own.size > 0) await this.#store.save(own)
@@ -74,6 +73,13 @@ export class TabStore implements ClientStore {
 
   async close(): Promise<void> {
     await this.#store.close?.()
+  }
+
+  /** Deletes the selected values, whichever tab has written them. */
+  async erase(selects: (key: string) => boolean): Promise<void> {
+    const keys = [...(await this.#store.load()).keys()]
+    const selected = keys.filter(key => selects(ownedKey.exec(key)?.[2] ?? key))
+    await this.#store.save(new Map(selected.map(key => [key, undefined])))
   }
 
   /** The unsent messages of tabs that were closed. They belong to this tab now. */

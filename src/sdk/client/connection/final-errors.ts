@@ -23,6 +23,13 @@ const finalErrors = new Set<ErrorCode>([
 /** Final unless another token can be fetched. */
 export const refusedTokens = new Set<ErrorCode>(['BAD_TOKEN', 'TOKEN_EXPIRED', 'TOKEN_REVOKED'])
 
+const revocations = new Set<ErrorCode>(['TOKEN_REVOKED', 'BANNED', 'SIGNED_OUT'])
+
+/** Whether somebody has ended the access of this device. No other error deletes stored data. */
+export function isRevocation({ code }: RingsetError): boolean {
+  return revocations.has(code)
+}
+
 /** Whether another attempt with the same credentials cannot avoid the error. */
 export function isFinal({ code }: RingsetError): boolean {
   return finalErrors.has(code)

@@ -44,6 +44,7 @@ export class SignIn {
   readonly #options: SignInOptions
   #session: Session | undefined
   #deviceKey: string | undefined
+  #storedUser: string | undefined
   #hasFreshGateways = false
   #saved: SavedState | undefined
   /** The last token of the application. */
@@ -57,6 +58,11 @@ export class SignIn {
   /** Empty until the first sign-in. */
   get uid(): string {
     return this.#options.uid ?? this.#session?.uid ?? ''
+  }
+
+  /** False while the store may belong to another user than the one who is signing in. */
+  get ownsStore(): boolean {
+    return this.uid !== '' || this.#storedUser === this.#options.user
   }
 
   /** Default limit of the first connection. While others guess, a password needs several tries. */
@@ -87,8 +93,9 @@ export class SignIn {
     this.#saved = saved
     this.#deviceKey = values.get('deviceKey')
     const session = storedSession(values)
-    if (session === undefined) return
-    const { user, book } = this.#options
+    const { user, book, entry } = this.#options
+    if (session === undefined || entry === undefined) return
+    this.#storedUser = session.user
     book.assigned(session.gateways, session.fallbacks, session.relays)
     if (user !== undefined && user === session.user && !this.#isProofGiven) this.#session = session
   }
@@ -101,12 +108,6 @@ export class SignIn {
     const token = await this.#connectToken(newer)
     if (!this.#options.book.isEmpty) return token
     throw new RingsetError('NO_GATEWAY', 'the entry point has no gateway for the user')
-  }
-
-  /** The application has learned of a sign-out. The next client with this store signs in anew. */
-  signedOut(): void {
-    // If this fails, the next client reports the sign-out once more.
-    this.#saved?.remove(signInKey).catch(() => {})
   }
 
   /** Ends the sign-in at the entry point, if that responds. */
@@ -242,8 +243,12 @@ export class SignIn {
       if (!mustSignInAgain(error)) throw error
       // A name or a password that is still in memory must not undo the sign-out by an operator.
       const hasNewProof = this.#options.credential !== undefined && !this.#isProofGiven
-      if (error.code === 'TOKEN_REVOKED' && !hasNewProof) throw new RingsetError('SIGNED_OUT')
-      return await this.#login(entry)
+      if (error.code !== 'TOKEN_REVOKED') return await this.#login(entry)
+      if (!hasNewProof) throw new RingsetError('SIGNED_OUT')
+      return await this.#login(entry).catch(cause => {
+        const isRefused = cause.code === 'SIGN_IN_REFUSED'
+        throw isRefused ? new RingsetError('SIGNED_OUT', undefined, {}, cause) : cause
+      })
     }
   }
 

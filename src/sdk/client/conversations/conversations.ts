@@ -34,6 +34,7 @@ import type { StoredValues } from '../store/store.ts'
 import { KnownConversation } from './known-conversation.ts'
 import { Preferences } from './preferences.ts'
 import { ReadMarks, retryDelayMs } from './read-marks.ts'
+import { endOfLifeMs, withoutContent } from './retention.ts'
 
 interface ConversationsOptions {
   readonly uid: () => string
@@ -96,6 +97,8 @@ export class Conversations {
   readonly #followers = new Map<string, Follower>()
   readonly #outdatedEntries = new Map<string, Outdated>()
   #observer: ((session: string) => void) | undefined
+  /** No timer of a preview ends before this time. */
+  #nextExpiryMs = Number.POSITIVE_INFINITY
   #requests = 0
   #isRefreshing = false
   /** Where a list that has failed continues. Otherwise a long one might never reach its end. */
@@ -163,6 +166,21 @@ export class Conversations {
   /** The device has missed messages, which may have changed the preview. */
   invalidate(session: string): void {
     if (this.#entries.get(session)?.isShown) this.#markOutdated(session)
+  }
+
+  /** Removes the previews whose timers have ended. */
+  expire(wallMs: number): void {
+    if (wallMs < this.#nextExpiryMs) return
+    this.#nextExpiryMs = Number.POSITIVE_INFINITY
+    for (const entry of this.#entriesWithMessage) {
+      const endMs = endOfLifeMs(entry.message!)
+      if (endMs > wallMs) this.#nextExpiryMs = Math.min(this.#nextExpiryMs, endMs)
+      else {
+        entry.message = withoutContent(entry.message!)
+        this.invalidate(entry.state.session)
+        this.#reportChanges(entry)
+      }
+    }
   }
 
   /** Whether the entry of a session is going to be read. */
@@ -492,6 +510,7 @@ export class Conversations {
 
   #keepMessage(entry: KnownConversation, message: ProtocolMessage): void {
     entry.message = message
+    this.#nextExpiryMs = Math.min(this.#nextExpiryMs, endOfLifeMs(message))
     this.#entriesWithMessage.delete(entry)
     this.#entriesWithMessage.add(entry)
     if (this.#entriesWithMessage.size <= keptMessagesMax) return

@@ -2,7 +2,10 @@ import {
   disappearanceIn,
   expiryIn,
   type Message,
+  messageKinds,
   type PayloadOf,
+  plainHeader,
+  platformBytes,
   retentionLimits
 } from '@ringset/core/portable'
 import { fields, integer, invalid, optional } from '@ringset/core/protocol/arguments.ts'
@@ -38,4 +41,14 @@ export function removedBy(message: Message): ((msgid: number) => boolean) | unde
   if (expiry !== undefined) return msgid => msgid < expiry.first
   const range = disappearanceIn(message)
   return range && (msgid => range.first <= msgid && msgid <= range.last)
+}
+
+/** When the timer of a message ends, on the wall clock. Infinite if it has no timer. */
+export const endOfLifeMs = ({ atMs, header }: Message): number =>
+  atMs + (header?.lifetimeMs ?? Number.POSITIVE_INFINITY)
+
+/** A placeholder that keeps the place of a conversation in the list, and has no content. */
+export function withoutContent(message: Message): Message {
+  const header = { ...plainHeader, kind: messageKinds.hidden }
+  return { ...message, from: '', type: 0, header, body: platformBytes.allocate(0) }
 }

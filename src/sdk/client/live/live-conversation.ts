@@ -96,6 +96,11 @@ export class LiveConversations {
     }
   }
 
+  /** Removes the messages whose timers have ended. */
+  expire(wallMs: number): void {
+    for (const { opened } of this.#all) opened?.expire(wallMs)
+  }
+
   /** The client has ended. The snapshots remain. */
   end(): void {
     for (const live of this.#all) {

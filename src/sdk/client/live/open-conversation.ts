@@ -21,7 +21,7 @@ import {
   type ReadPage,
   withoutArchive
 } from '../conversations/page-before.ts'
-import { removedBy } from '../conversations/retention.ts'
+import { endOfLifeMs, removedBy } from '../conversations/retention.ts'
 import type { Group, GroupInfo } from '../groups/group-api.ts'
 import { changesMembership, groupEventOf } from '../groups/group-state.ts'
 import type { FollowedThread } from '../message-api.ts'
@@ -394,6 +394,21 @@ export class OpenConversation {
     void this.#timerRead.retry()
     const reads = [this.#stateRead, this.range, this.#pinsRead, this.#othersRead, this.group?.read]
     await Promise.all(reads.map(read => read?.retry()))
+  }
+
+  /** Removes the messages whose timers have ended. */
+  expire(wallMs: number): void {
+    const { timeline } = this
+    const gone = new Set<number>()
+    for (const entry of [...timeline.entries, ...timeline.others.values()]) {
+      if (entry && endOfLifeMs(entry.message) <= wallMs) gone.add(entry.message.msgid)
+    }
+    if (gone.size === 0) return
+    timeline.removeContent(msgid => gone.has(msgid))
+    this.pins = { ...this.pins, msgids: this.pins.msgids.filter(msgid => !gone.has(msgid)) }
+    // The clock of the device may be ahead, so the cluster has the last word.
+    if (!this.isStored) this.#readAgain()
+    this.#onChange()
   }
 
   trim(): void {

@@ -2,11 +2,14 @@ import { mkdir, open, readFile, readlink, realpath, rename, rm } from 'node:fs/p
 import { dirname, resolve } from 'node:path'
 import { RingsetError } from '@ringset/core/base'
 import { text } from '@ringset/core/protocol/arguments.ts'
+import { redundantEntries, salvage } from '../store/damage.ts'
 import { applyChanges, type ClientStore, type StoredValues } from '../store/store.ts'
 import { FileLock } from './file-lock.ts'
 import { processWarnings } from './process-warnings.ts'
 
 const format = 2
+const fileStart = `{"format":${format},"values":{`
+const fileEnd = '}}\n'
 const maxPathBytes = 4_096
 /** Errors of file systems without sockets or hard links, such as folders shared with a host. */
 const noSockets = new Set(['ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EPERM', 'EINVAL', 'ENAMETOOLONG'])
@@ -33,8 +36,8 @@ export class FileStore implements ClientStore {
   }
 
   /**
-   * Rejects with DATA_LOCKED while another client uses the file, and with STORE_DAMAGED when its
-   * content is invalid.
+   * Rejects with DATA_LOCKED while another client uses the file, and with STORE_DAMAGED when it is
+   * not a store. Of a damaged store, it returns the values that are intact.
    */
   async load(): Promise<StoredValues> {
     if (this.#loaded) {
@@ -58,9 +61,11 @@ export class FileStore implements ClientStore {
   async save(changes: ReadonlyMap<string, string | undefined>): Promise<void> {
     const changed = new Map(this.#values)
     applyChanges(changed, changes)
-    const stored: StoredFile = { format, values: Object.fromEntries(changed) }
+    const pairs = redundantEntries(changed).map(pair =>
+      pair.map(one => JSON.stringify(one)).join(':')
+    )
     try {
-      await replaceFile(this.#path, `${JSON.stringify(stored)}\n`)
+      await replaceFile(this.#path, `${fileStart}${pairs.join()}${fileEnd}`)
     } catch (error) {
       const facts = { path: this.#path }
       throw new RingsetError('STORE_FAILED', 'cannot write the device state', facts, error)
@@ -150,8 +155,15 @@ function parse(content: string, path: string): Map<string, string> {
     if (isStored(stored)) return new Map(Object.entries(stored.values))
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
+    if (wasStore(content)) return salvage(content)
   }
   throw new RingsetError('STORE_DAMAGED', `${path} is not the store of a client`, { path })
+}
+
+/** Tells a damaged store from the file of another program, which must not be overwritten. */
+function wasStore(content: string): boolean {
+  const hasOwnEnd = content.endsWith(fileEnd) && /"(unsentCount|connSeq)":"/.test(content)
+  return content.startsWith(fileStart) || hasOwnEnd || /^\0+([^\0]{0,32}\n)?$/.test(content)
 }
 
 function isStored(value: unknown): value is StoredFile {

@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/core/portable'
+import { redundantEntries, salvage } from '../store/damage.ts'
 import { applyChanges, type ClientStore, type StoredValues } from '../store/store.ts'
 
 /** The used part of `AsyncStorage`. Each call must be atomic. */
@@ -31,15 +32,16 @@ export class KeyValueStore implements ClientStore {
     this.#name = name
   }
 
-  /** Rejects with DATA_LOCKED, STORE_FAILED and STORE_DAMAGED. */
+  /** Rejects with DATA_LOCKED and STORE_FAILED. Of a damaged store, it returns what is intact. */
   load(): Promise<StoredValues> {
     return this.#inTurn(async () => {
       const head = await this.#storage.getItem(this.#name)
-      const [copy = 0, count = 0] = head?.split(' ').map(Number) ?? []
-      let json = head ? '' : '[]'
-      for (let i = 0; i < count; i++) json += await this.#storage.getItem(this.#keyOf(copy, i))
-      this.#copy = copy
-      this.#values = parse(json)
+      const [, named, count = 0] = /^([01]) (\d{1,3})$/.exec(head ?? '') ?? []
+      // Except during a write, only one copy exists, so a damaged head costs nothing.
+      this.#copy = Number(
+        named ?? (head && (await this.#storage.getItem(this.#keyOf(1, 0))) ? 1 : 0)
+      )
+      this.#values = head ? parse(await this.#read(this.#copy, Number(count))) : new Map()
       return new Map(this.#values)
     })
   }
@@ -49,7 +51,7 @@ export class KeyValueStore implements ClientStore {
       const values = new Map(this.#values)
       applyChanges(values, changes)
       // A part must not end within a surrogate pair.
-      const json = JSON.stringify([...values]).replace(
+      const json = JSON.stringify(redundantEntries(values)).replace(
         /[\ud800-\udfff]/g,
         half => `\\u${half.charCodeAt(0).toString(16)}`
       )
@@ -79,6 +81,18 @@ export class KeyValueStore implements ClientStore {
   async close(): Promise<void> {
     await this.#last
     this.#unlock()
+  }
+
+  /** The text of a copy. A zero byte stands for a missing part, so that no value spans the gap. */
+  async #read(copy: number, count: number): Promise<string> {
+    let json = ''
+    for (let i = 0; ; i++) {
+      const part = await this.#storage.getItem(this.#keyOf(copy, i))
+      if (!part && i >= count) return json
+      // `#remove` finds the parts only up to the first missing one.
+      if (!part) await this.#storage.setItem(this.#keyOf(copy, i), '\0')
+      json += part || '\0'
+    }
   }
 
   /** From the last part, so that an interruption leaves none that cannot be found. */
@@ -119,7 +133,7 @@ export class KeyValueStore implements ClientStore {
 function parse(json: string): Map<string, string> {
   try {
     return new Map(JSON.parse(json))
-  } catch (cause) {
-    throw new RingsetError('STORE_DAMAGED', undefined, {}, cause)
+  } catch {
+    return salvage(json)
   }
 }

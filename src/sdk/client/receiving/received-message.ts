@@ -11,6 +11,7 @@ import {
 import type { Content, Delivery, History, MessageType, Reaction } from '../api.ts'
 import { statusOf } from '../conversations/amendments.ts'
 import { msgidAt, pageBefore, pageFrom, type ReadPage } from '../conversations/page-before.ts'
+import { endOfLifeMs } from '../conversations/retention.ts'
 import { groupEventOf } from '../groups/group-state.ts'
 
 /** A body as applications see it. A plain text is decoded only on request. */
@@ -48,6 +49,7 @@ export class ReceivedMessage extends DecodedBody implements Delivery {
   readonly isReminder: boolean | undefined
   readonly isDeferred: boolean | undefined
   readonly importedAtMs: number | undefined
+  readonly disappearsAtMs: number | undefined
   readonly thread: Delivery['thread']
   readonly mentionsAll: boolean
   readonly replies: Delivery['replies']
@@ -63,6 +65,7 @@ export class ReceivedMessage extends DecodedBody implements Delivery {
     this.atMs = message.atMs
     this.attempt = attempt
     this.importedAtMs = message.header?.importedAtMs
+    this.disappearsAtMs = message.header?.lifetimeMs && endOfLifeMs(message)
     this.isNotice = message.header?.notice === true
     this.isReminder = message.header?.reminder
     this.isDeferred = message.header?.deferred

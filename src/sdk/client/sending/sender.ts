@@ -223,13 +223,13 @@ export class Sender {
   }
 
   /**
-   * Refuses further messages. The store keeps the present ones for the next run, unless the user
-   * has signed out.
+   * Refuses further messages.
+   * @param keepsInterrupted whether the store keeps the present ones for the next run.
    */
-  end(error: RingsetError): void {
+  end(error: RingsetError, keepsInterrupted: boolean): void {
     if (this.#ended !== undefined) return
     this.#ended = error
-    this.#keepsInterrupted = error.code !== 'SIGNED_OUT'
+    this.#keepsInterrupted = keepsInterrupted
   }
 
   #waiting(): OwnMessage[] {

@@ -30,6 +30,9 @@ export function unsentIdOf(key: string): number | undefined {
   return prefix === undefined ? undefined : Number(key.slice(prefix.length))
 }
 
+/** Whether the stored form of a message can be decoded. */
+export const isReadableUnsent = (value: string): boolean => decode(0, value) !== undefined
+
 /** Keeps unsent messages in the store. Each has an id that is unique among all devices. */
 export class UnsentMessages {
   readonly #saved: SavedState

@@ -34,6 +34,8 @@ export interface DeviceState extends Progress {
 const storeFormat = 1
 const cursorPrefix = 'cursor/'
 
+/** The addresses of the server to which the store belongs. */
+export const serverKey = 'server'
 export const startKey = 'startMs'
 export const positionKey = 'position'
 export const markKey = 'highWaterMark'
@@ -51,6 +53,16 @@ function positionOf(text = ''): Position | undefined {
 export function cursorKey(session: string): string {
   return cursorPrefix + session
 }
+
+/** Whether a key must have a number, and has something else. */
+export function isDamagedCount(key: string, value: string): boolean {
+  const isCount =
+    ['nextClientMsgId', 'connSeq', startKey].includes(key) || key.startsWith(cursorPrefix)
+  return isCount && !isCountText(value)
+}
+
+const isCountText = (text: string): boolean =>
+  text !== '' && Number.isSafeInteger(Number(text)) && Number(text) >= 0
 
 /** Throws STORE_DAMAGED or FORMAT_TOO_NEW. */
 export function deviceState(values: StoredValues): DeviceState {
@@ -80,7 +92,6 @@ export function deviceState(values: StoredValues): DeviceState {
 
 function count(values: StoredValues, key: string, fallback: number): number {
   const value = values.get(key)
-  const number = value === undefined ? fallback : Number(value)
-  if (Number.isSafeInteger(number) && number >= 0 && value !== '') return number
+  if (value === undefined || isCountText(value)) return Number(value ?? fallback)
   throw new RingsetError('STORE_DAMAGED', `the store has no number at ${key.slice(0, 100)}`)
 }

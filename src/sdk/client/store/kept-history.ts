@@ -10,6 +10,7 @@ import {
   platformBytes
 } from '@ringset/core/portable'
 import { amended, statusOf, withReply } from '../conversations/amendments.ts'
+import { endOfLifeMs } from '../conversations/retention.ts'
 import { isItem } from '../live/timeline.ts'
 import { fromWireText, wireText } from './wire-text.ts'
 
@@ -56,6 +57,8 @@ export class KeptHistory {
   usedAtMs = 0
   /** Whether a page has extended the complete range. */
   hasPage = false
+  /** No timer of a message ends before this time. */
+  #nextExpiryMs = 0
   #from: number
   /**
    * The first msgid of each thread that was read further back. The thread read last is at the end.
@@ -132,6 +135,18 @@ export class KeptHistory {
     this.#recountReplies(gone.first, message.msgid)
   }
 
+  /** Deletes the messages whose timers have ended. Returns whether there were any. */
+  expire(wallMs: number): boolean {
+    if (wallMs < this.#nextExpiryMs) return false
+    const { size } = this.#rows
+    this.#deleteWhere(message => endOfLifeMs(message) <= wallMs)
+    this.#nextExpiryMs = [...this.#rows.values()].reduce(
+      (first, { message }) => Math.min(first, endOfLifeMs(message)),
+      Number.POSITIVE_INFINITY
+    )
+    return this.#rows.size < size
+  }
+
   /** The user can no longer read the messages up to this one. */
   deleteThrough(msgid: number): void {
     this.#deleteWhere(message => message.msgid <= msgid)
@@ -205,6 +220,7 @@ export class KeptHistory {
 
   #put(message: Message): void {
     if (message === this.find(message.msgid) || !(isContent(message) || isItem(message))) return
+    this.#nextExpiryMs = Math.min(this.#nextExpiryMs, endOfLifeMs(message))
     this.#rows.set(message.msgid, rowOf(wireText(layout, message)))
   }
 

@@ -182,3 +182,17 @@ it.for([
   await Promise.all([end(), pass()])
   expect([store.kept, (await client.stored()).conversations]).toEqual([[], []])
 })
+
+it('removes a message from an open conversation when its timer ends without a network', async () => {
+  write('stays')
+  const header = { ...plainHeader, lifetimeMs: 60_000 }
+  cluster.write('bob', 'bob', { ...encodeBody('secret', ''), header })
+  await start()
+  const live = await open()
+  cluster.disconnect(false)
+  await pass()
+  expect(textsOf(live)).toEqual(['stays', 'secret'])
+  await pass(60_000)
+  expect(textsOf(live)).toEqual(['stays'])
+  expect(stored()).not.toContain('secret')
+})

@@ -7,10 +7,7 @@ import {
   isMissedRange,
   conversation as listedLayout,
   type Message,
-  messageKinds,
   omitsContent,
-  plainHeader,
-  platformBytes,
   type RingsetError
 } from '@ringset/core/portable'
 import type { ClientEvents, FollowedThread, StoredState } from '../api.ts'
@@ -22,6 +19,7 @@ import {
   type ReadPage,
   withoutArchive
 } from '../conversations/page-before.ts'
+import { withoutContent } from '../conversations/retention.ts'
 import type { Emitter } from '../emitter.ts'
 import type { GroupInfo } from '../groups/group-api.ts'
 import { changesMembership, groupEventOf } from '../groups/group-state.ts'
@@ -87,12 +85,6 @@ const refusals = new Set(['NOT_MEMBER', 'GROUP_CLOSED', 'GROUP_NOT_FOUND', 'FORB
 const isMember = ({ group }: Listed): boolean =>
   group === undefined || (group.state === 'member' && !group.dissolved)
 
-/** Keeps the place of a conversation in the list, and has no content. */
-function withoutContent(message: Message): Message {
-  const header = { ...plainHeader, kind: messageKinds.hidden }
-  return { ...message, from: '', type: 0, header, body: platformBytes.allocate(0) }
-}
-
 /**
  * The conversations and messages that a device shows without a network (ADR 361, ADR 375). All of
  * them are in memory, and are written in the same transaction as the cursors. If the device may
@@ -115,8 +107,6 @@ export class MessageStore implements Copies {
   /** The values from which the row of the user was encoded. */
   #userParts: readonly unknown[] = []
   #isEnabled: boolean
-  /** This tab deletes the rows, also after another one has become the primary. */
-  #isErasing = false
   #setReady = (): void => {}
 
   constructor(options: MessageStoreOptions) {
@@ -180,19 +170,17 @@ export class MessageStore implements Copies {
     this.#setReady()
   }
 
-  /** The user has signed out, or the cluster refuses the device. Nothing more is kept. */
+  /** The user has signed out, or the sign-in was revoked. Nothing more is kept. */
   erase(): void {
     this.#isEnabled = false
     this.#clear()
   }
 
-  /** Like `erase`, for a store that remains. */
-  async eraseStored(): Promise<void> {
-    if (!this.#isEnabled) return
-    this.#isErasing = this.#isWriter
-    this.erase()
-    const save = () => this.#options.saved!.save().catch(() => {})
-    await Promise.all([save(), this.#compareWithStore().then(save)])
+  /** Deletes the messages whose timers have ended. */
+  expire(wallMs: number): void {
+    for (const [session, history] of this.#histories) {
+      if (history.expire(wallMs)) this.#changed.add(session)
+    }
   }
 
   /** The stored state, as `Client.stored` returns it. */
@@ -314,7 +302,7 @@ export class MessageStore implements Copies {
 
   /** Of several tabs, the one with the connection writes, as it does for the cursors. */
   get #isWriter(): boolean {
-    return this.#isErasing || this.#options.place.network.primary
+    return this.#options.place.network.primary
   }
 
   /** Another tab may have written the store until this one became the primary. */

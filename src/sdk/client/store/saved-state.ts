@@ -14,8 +14,14 @@ interface SavedStateOptions {
   readonly clock: Pick<Clock, 'nowMs'>
   /** The client continues in memory if the store fails: `load` and `save` do not reject. */
   readonly isOptional: boolean
+  /** Turns the loaded values into those to use and store. If it throws, nothing is written. */
+  readonly admit?: (found: StoredValues) => StoredValues
   /** The store has begun to fail, or works again (undefined). */
   readonly onError: (error: RingsetError | undefined) => void
+}
+
+interface SharedStore {
+  erase(selects: (key: string) => boolean): Promise<void>
 }
 
 type Changes = Map<string, string | undefined>
@@ -59,6 +65,9 @@ export class SavedState {
   #writesNothing = false
   #error: RingsetError | undefined
   #copies: Copies | undefined
+  /** The keys that the store may have. */
+  #keys = new Set<string>()
+  #isErased = (_key: string): boolean => false
 
   constructor(store: ClientStore, options: SavedStateOptions) {
     this.#store = store
@@ -84,10 +93,28 @@ export class SavedState {
     })
     const values: unknown = (await loaded) ?? new Map()
     this.#loaded = true
-    this.#allowWrites()
-    if (this.#closed) await this.#close()
-    if (values instanceof Map) return values
-    throw new RingsetError('CONFIG_INVALID', 'the store did not return a Map of its values')
+    try {
+      return this.#admit(values)
+    } catch (error) {
+      this.#writesNothing = true
+      throw error
+    } finally {
+      this.#allowWrites()
+      if (this.#closed) await this.#close()
+    }
+  }
+
+  #admit(found: unknown): StoredValues {
+    if (!(found instanceof Map)) {
+      throw new RingsetError('CONFIG_INVALID', 'the store did not return a Map of its values')
+    }
+    const values: StoredValues = this.#options.admit?.(found) ?? found
+    this.#keys = new Set([...found.keys(), ...values.keys()])
+    for (const key of this.#keys) {
+      const value = values.get(key)
+      if (value !== found.get(key) && !this.#changes.has(key)) this.#changes.set(key, value)
+    }
+    return values
   }
 
   /** Written within half a second. Later values replace earlier ones. */
@@ -118,6 +145,22 @@ export class SavedState {
     // A store that is full refuses the other changes, but not a deletion.
     const deleteAlone = () => callWithTimeout(() => this.#store.save(new Map([[key, undefined]])))
     return this.#enqueue(() => this.#write().catch(deleteAlone))
+  }
+
+  /**
+   * Deletes the selected values, and never writes them again.
+   * @param shared the store, if other tabs also write to it.
+   */
+  erase(selects: (key: string) => boolean, shared?: SharedStore): Promise<void> {
+    this.#isErased = selects
+    return this.#enqueue(async () => {
+      if (this.#writesNothing) return
+      const deletions: Changes = new Map(
+        [...this.#keys].filter(selects).map(key => [key, undefined])
+      )
+      // They are written alone, because a store that is full refuses other changes.
+      await callWithTimeout(() => shared?.erase(selects) ?? this.#store.save(deletions))
+    })
   }
 
   /** Deletes everything, and saves nothing more. */
@@ -183,18 +226,26 @@ export class SavedState {
     changes: Changes,
     copies: ReadonlyMap<string, string | undefined>
   ): Promise<void> {
-    const save = (values: Changes) => callWithTimeout(() => this.#store.save(values))
     try {
-      await save(copies.size === 0 ? changes : new Map([...changes, ...copies]))
+      await this.#saveNow(copies.size === 0 ? changes : new Map([...changes, ...copies]))
       if (copies.size > 0) this.#copies!.accepted()
     } catch (error) {
       const keys = [...(this.#copies?.refused() ?? []), ...copies.keys()]
       if (keys.length === 0) throw error
       for (const key of keys) changes.set(key, undefined)
       // A store that is full refuses the other changes, but not a deletion.
-      await save(new Map(keys.map(key => [key, undefined])))
-      await save(changes)
+      await this.#saveNow(new Map(keys.map(key => [key, undefined])))
+      await this.#saveNow(changes)
     }
+  }
+
+  async #saveNow(changes: Changes): Promise<void> {
+    for (const [key, value] of changes) {
+      if (this.#isErased(key)) changes.delete(key)
+      else if (value !== undefined) this.#keys.add(key)
+    }
+    await callWithTimeout(() => this.#store.save(changes))
+    for (const [key, value] of changes) if (value === undefined) this.#keys.delete(key)
   }
 
   #scheduleWrite(delayMs: number): void {

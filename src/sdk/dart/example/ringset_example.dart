@@ -94,7 +94,9 @@ class Messenger {
       case ['/react', final msgid, final emoji]:
         await chat.react(int.parse(msgid), emoji);
       case ['/file', ...final path]:
-        await chat.send('', files: [await chat.files.upload(File(path.join(' ')))]);
+        final file = File(path.join(' '));
+        final upload = Upload(await file.readAsBytes(), name: file.uri.pathSegments.last);
+        await chat.send('', uploads: [upload]);
       case ['/search', ...final words]:
         final found = await client.api.searchMessages(words: words.join(' '));
         found.messages.map((one) => '${one.session} ${describe(one)}').forEach(say);

@@ -1,7 +1,10 @@
 // Uses each feature against a real cluster with demo users. The integration tests of ringset start
 // one, with the handler `echo`, and give its addresses in RINGSET_URL and RINGSET_API.
 import 'dart:async';
+import 'dart:convert';
 import 'dart:io';
+import 'dart:isolate';
+import 'dart:typed_data';
 
 import 'package:ringset/ringset.dart';
 
@@ -13,7 +16,12 @@ final nowhere = Server.at(entry: 'http://127.0.0.1:1', api: 'http://127.0.0.1:1'
 
 Future<RingsetClient> online(String user, {Store? store, String? deviceClass}) async {
   store ??= MemoryStore();
-  final client = await RingsetClient.open(server: cluster, store: store, deviceClass: deviceClass);
+  final client = await RingsetClient.open(
+    server: cluster,
+    movedFrom: [nowhere],
+    store: store,
+    deviceClass: deviceClass,
+  );
   if (!client.isSignedIn) await client.signIn(user: user);
   await client.reaches(ClientState.online);
   return client;
@@ -144,7 +152,7 @@ Future<void> offline(Directory folder) async {
   await eve.to('fay').hasText('59');
   await eve.close();
 
-  eve = await RingsetClient.open(server: nowhere, store: await disk());
+  eve = await RingsetClient.open(server: nowhere, movedFrom: [cluster], store: await disk());
   same(eve.conversations.value.map((one) => [one.peer, one.unread]), [
     ['fay', 60],
   ]);
@@ -236,7 +244,136 @@ Future<void> lateMessage(Directory _) async {
   await closeAll([hal, ida]);
 }
 
+/// What Flutter runs in another isolate for a push notification.
+Future<String?> inBackground(String path, Map<String, String> data) => Isolate.run(() async {
+  final client = await RingsetClient.open(
+    server: cluster,
+    store: SqliteStore(await FfiSqlite.open(path)),
+  );
+  final message = await client.push.messageOf(data);
+  await client.synchronize();
+  await client.close();
+  return message?.text;
+});
+
+Future<void> background(Directory folder) async {
+  final path = '${folder.path}/kim.db';
+  final store = SqliteStore(await FfiSqlite.open(path));
+  final (kim, lee) = await (online('kim', store: store), online('lee')).wait;
+  final (kimChat, leeChat) = (kim.to('lee'), lee.to('kim'));
+  kim.pause();
+  final bytes = Uint8List.fromList(List.generate(600000, (i) => i ~/ 7));
+  await kim.discard(await kimChat.send('no', uploads: [Upload(bytes, name: 'b')]));
+  await kimChat.send('a photo', uploads: [Upload(bytes, name: 'a.bin', width: 7)]);
+  await kimChat.send('after it');
+  await leeChat.send('wake up');
+  final Message(:session, :msgid) = await leeChat.hasText('wake up');
+  final payload = {'type': 'message', 'uid': 'kim', 'session': session, 'msgid': msgid};
+  same(await inBackground(path, {'ringset': jsonEncode(payload)}), 'wake up');
+  final file = (await leeChat.hasText('a photo')).content!.files.single;
+  final copy = File('${folder.path}/copy');
+  await leeChat.files.download(file.id, copy);
+  same([file.width, base64Encode(copy.readAsBytesSync()) == base64Encode(bytes)], [7, true]);
+  kim.resume();
+  await kimChat.send('back');
+  await kimChat.hasText('back');
+  same(kimChat.texts, ['wake up', 'a photo', 'after it', 'back']);
+  same((await store.read('upload/')).length, 0);
+  await closeAll([kim, lee]);
+}
+
+/// After a change of the network, the earlier connections swallow all bytes, and stay open.
+Future<void> newNetwork(Directory _) async {
+  var (network, swallowed) = (0, 0);
+  final proxy = await ServerSocket.bind(InternetAddress.loopbackIPv4, 0);
+  proxy.listen((near) async {
+    final own = network;
+    final far = await Socket.connect('127.0.0.1', Uri.parse(cluster.api).port);
+    for (final (from, to) in [(near, far), (far, near)]) {
+      to.done.ignore();
+      from.listen(
+        (bytes) {
+          if (own == network) return to.add(bytes);
+          if (latin1.decode(bytes).contains('POST /v1/send-message')) swallowed++;
+        },
+        onDone: to.destroy,
+        onError: (Object _) => to.destroy(),
+      );
+    }
+  });
+  final server = Server.at(entry: cluster.entry, api: 'http://127.0.0.1:${proxy.port}');
+  final client = await RingsetClient.open(server: server, store: MemoryStore());
+  await client.signIn(user: 'max');
+  await client.synchronize();
+  await Future.wait([for (var i = 0; i < 6; i++) client.api.listThreads()]);
+  network++;
+  client.resume();
+  await client.to('max').send('from the street');
+  // A dead connection would cost a timeout of 15 s or more.
+  await client.synchronize(timeout: const Duration(seconds: 14));
+  same(swallowed, 0);
+  await client.close();
+  await proxy.close();
+}
+
+/// The test has sent `ola` 2,500 messages since the first call of `sync` for this store, and
+/// `pia` a thread of 120.
+Future<void> longBacklog(Directory _) async {
+  final store = SqliteStore(await FfiSqlite.open(env['BACKLOG_FILE']!));
+  final ola = await RingsetClient.open(server: cluster, store: store);
+  var received = 0;
+  ola.events.listen((event) => event is MessageReceived ? received++ : null);
+  await ola.reaches(ClientState.online);
+  ola.pause();
+  final chat = ola.to('ned');
+  same((await chat.snapshots.until((one) => !one.isLoading)).messages.last.msgid, 2500);
+  ola.resume();
+
+  final old = ola.chat(const ConversationId.user('ned'), around: 1);
+  List<Object> shown() {
+    final ChatSnapshot(:messages, :hasOlder, :hasNewer) = old.snapshots.value;
+    same(messages.length, messages.last.msgid - messages.first.msgid + 1, 'no gap:');
+    return [messages.first.msgid, messages.last.msgid, hasOlder, hasNewer];
+  }
+
+  await old.snapshots.until((one) => !one.isLoading);
+  same(
+    [received, shown()],
+    [
+      2500,
+      [1, 50, false, true],
+    ],
+  );
+  await old.react(3, '👍');
+  await old.has((one) => one.msgid == 3 && one.reactions.isNotEmpty);
+  old.showNewest();
+  same(shown(), [2001, 2500, true, false]);
+  await old.loadAround(1890);
+  await (old.loadOlder(), old.loadNewer()).wait;
+  same(shown(), [1790, 1989, true, true]);
+  await old.loadNewer();
+  same(shown(), [1790, 2500, true, false]);
+
+  final pia = await online('pia');
+  final thread = pia.chat(const ConversationId.user('ned'), thread: 1, around: 60);
+  Iterable<int> msgids() => thread.snapshots.value.messages.map((one) => one.msgid);
+  await thread.snapshots.until((one) => !one.isLoading);
+  same(msgids(), [for (var i = 10; i < 110; i++) i]);
+  await (thread.loadOlder(), thread.loadNewer()).wait;
+  same(
+    [msgids(), thread.snapshots.value.hasNewer],
+    [
+      [for (var i = 1; i <= 120; i++) i],
+      false,
+    ],
+  );
+  await closeAll([ola, pia]);
+}
+
 void main() => runTests({
+  'another isolate sends the outbox with its files, and reads a push': background,
+  'a new network gets new connections': newNetwork,
+  'a client is online after its whole backlog, and a chat opens anywhere in it': longBacklog,
   'two users with receipts, typing, presence, amendments and settings': twoUsers,
   'a group with files, a thread and a removal': groups,
   'a client reads and writes without a network, and pauses': offline,

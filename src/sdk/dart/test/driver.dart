@@ -5,15 +5,16 @@ import 'dart:convert';
 import 'dart:io';
 
 import 'package:ringset/ringset.dart';
+import 'package:ringset/src/clock.dart';
 import 'package:ringset/src/replica/device.dart';
 
 void say(Json line) => print(jsonEncode(line));
 
 /// A store whose content can be copied between two writes.
-final class CopiedStore implements Store {
+final class CopiedStore implements DurableStore {
   CopiedStore(this._store);
 
-  final Store _store;
+  final DurableStore _store;
   Future<void> _last = Future.value();
 
   Future<T> _inTurn<T>(Future<T> Function() call) {
@@ -36,11 +37,24 @@ final class CopiedStore implements Store {
   Future<void> write(Map<String, String?> changes) => _inTurn(() => _store.write(changes));
 
   @override
+  Future<bool> acquire() => _inTurn(_store.acquire);
+
+  @override
+  Future<void> release() => _inTurn(_store.release);
+
+  @override
+  Future<List<StoreEntry>> salvage(String prefix) => _inTurn(() => _store.salvage(prefix));
+
+  @override
+  Future<void> reset(Map<String, String> entries) => _inTurn(() => _store.reset(entries));
+
+  @override
   Future<void> close() => _inTurn(_store.close);
 }
 
-late final CopiedStore store;
-late final RingsetClient client;
+late CopiedStore store;
+late Server server;
+late RingsetClient client;
 
 /// After a day, the token has expired, and a busy set no longer knows what has changed since.
 Future<void> letDayPass() async {
@@ -50,12 +64,16 @@ Future<void> letDayPass() async {
 }
 
 Future<void> open(Json command) async {
+  final laterMs = command['laterMs'] as int? ?? 0;
+  wallMs = () => DateTime.now().millisecondsSinceEpoch + laterMs;
   store = CopiedStore(SqliteStore(await FfiSqlite.open(command['file'] as String)));
   if (command['isDayLater'] == true) await letDayPass();
   final (uid, token) = (command['uid'] as String, command['token'] as String?);
+  server = Server.at(api: command['api'] as String, entry: command['entry'] as String?);
   client = await RingsetClient.open(
-    server: Server.at(api: command['api'] as String, entry: command['entry'] as String?),
+    server: server,
     store: store,
+    movedFrom: [if (command['movedFrom'] case final String url) Server(url)],
     tokens: token == null ? null : TokenSource(uid, () async => token),
   );
   client.events.listen((event) {
@@ -68,7 +86,20 @@ Future<void> open(Json command) async {
   client.status.where((status) => status.state == ClientState.stopped).listen((status) {
     say({'type': 'error', 'code': status.error!.code.name});
   });
-  if (!client.isSignedIn) await client.signIn(user: uid);
+  // After an expiry, the user does not sign in again, like the finder of a lost phone.
+  final hasSecret = Device.decode((await store.read('device/')).single.$2).signIn != null;
+  if (!client.isSignedIn && !hasSecret) await client.signIn(user: uid);
+}
+
+Future<List<String>> textsOf(String peer) async {
+  if (client.uid.isEmpty) return [];
+  final chat = client.chat(ConversationId.user(peer));
+  final snapshot = await chat.snapshots.firstWhere((one) => !one.isLoading);
+  chat.close();
+  return [
+    for (final one in snapshot.messages) one.text,
+    for (final one in client.conversations.value) ?one.latest?.text,
+  ];
 }
 
 Future<void> send(String to, String text) async {
@@ -96,6 +127,7 @@ Future<List<Json>> shownOffline() async {
   final offline =
       await RingsetClient.open(
           server: Server.at(api: 'http://a.invalid'),
+          movedFrom: [server],
           store: copy,
         )
         ..pause();
@@ -128,6 +160,23 @@ Future<void> execute(Json command) async {
       await send(to, text);
     case {'do': 'read', 'session': final String session}:
       await readAll(session);
+    case {'do': 'outcome'}:
+      final status = await client.status.firstWhere(
+        (one) =>
+            one.state == ClientState.online ||
+            (one.error != null && one.state != ClientState.connecting),
+      );
+      result = status.error?.code.name ?? 'online';
+    case {'do': 'texts', 'peer': final String peer}:
+      result = await textsOf(peer);
+    case {'do': 'write', 'peer': final String peer, 'text': final String text}:
+      await client.chat(ConversationId.user(peer)).send(text);
+    case {'do': 'damage'}:
+      result = client.storeDamage.value?.properties;
+    case {'do': 'signOut'}:
+      await client.signOut();
+    case {'do': 'close'}:
+      await client.close();
     case {'do': 'shown'}:
       result = await shownOffline();
     case {'do': 'copy', 'file': final String file}:

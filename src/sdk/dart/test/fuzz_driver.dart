@@ -14,7 +14,7 @@ Future<void> run(Json fuzzCase, SecurityContext trust, File target) async {
   final client = await RingsetClient.open(
     server: Server(fuzzCase['entry'] as String),
     store: MemoryStore(),
-    httpClient: HttpClient(context: trust),
+    httpClient: () => HttpClient(context: trust),
   );
   final mustRecover = fuzzCase['mustRecover'] == true;
   final bob = ConversationId.user('bob');

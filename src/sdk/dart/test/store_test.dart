@@ -4,6 +4,7 @@ import 'dart:io';
 import 'dart:math';
 
 import 'package:ringset/ringset.dart';
+import 'package:ringset/src/clock.dart';
 import 'package:ringset/src/generated/types.dart' show Event, SyncResponse;
 import 'package:ringset/src/replica/apply.dart';
 import 'package:ringset/src/replica/history.dart';
@@ -109,7 +110,67 @@ void checkRandomHistory(Random random) {
   }
 }
 
+/// An application can implement each part of the client in its tests.
+abstract class Fake implements Api, Push, Files, People {}
+
+Future<RingsetClient> offlineClient(Store store) => RingsetClient.open(
+  server: Server.at(api: 'http://127.0.0.1:1'),
+  store: store,
+  tokens: TokenSource('ann', () async => 'token'),
+);
+
 void main() => runTests({
+  'models and ids are compared and printed by their content': (_) async {
+    Set<Object> values(String text) => {
+      ChatSnapshot(messages: [messageOf(1, text)], typing: {text}),
+      Outgoing(
+        id: 1,
+        session: 's',
+        content: Content(
+          fields: {
+            'a': [text],
+          },
+        ),
+      ),
+      MessageReceived(messageOf(1, text)),
+      ConversationId.user(text),
+      ConversationId.group(text),
+      ConversationId.session('group/$text'),
+    };
+    same({...values('a'), ...values('a'), ...values('b')}.length, 10);
+    same('${const ConversationId.user('bob')}', 'ConversationId(user: bob)');
+  },
+  'a message disappears from an open chat without a network': (_) async {
+    final store = MemoryStore();
+    await (await offlineClient(store)).close();
+    final (realClock, endMs) = (wallMs, wallMs() + Duration.millisecondsPerHour);
+    final message = messageOf(1, 'secret', session: 'p2p/ann/bob').toJson();
+    await receive(await Replica.open(store, const StoreLimits()), [
+      Message.fromJson({...message, 'disappearsAtMs': endMs}),
+    ]);
+    final client = await offlineClient(store)
+      ..pause();
+    final chat = client.chat(const ConversationId.user('bob'));
+    await chat.snapshots.until((one) => one.messages.isNotEmpty);
+    wallMs = () => endMs;
+    await chat.snapshots.until((one) => one.messages.isEmpty);
+    wallMs = realClock;
+    same((await store.read('message/')).length, 0);
+    await client.close();
+  },
+  'the outbox survives the loss of its index': (folder) async {
+    var client = await offlineClient(await sqliteIn(folder));
+    for (var i = 0; i < 20; i++) {
+      await client.chat(const ConversationId.user('bob')).send('$i');
+    }
+    await client.close();
+    // The third page is the root of the index.
+    final file = File('${folder.path}/a.db');
+    file.writeAsBytesSync(file.readAsBytesSync()..fillRange(1024, 1536, 0));
+    client = await offlineClient(await sqliteIn(folder));
+    same([client.outbox.value.length, client.storeDamage.value?.lostUnsent], [20, 0]);
+    await client.close();
+  },
   'no replaced or deleted value stays in the file': (folder) async {
     final (store, random, live) = (await sqliteIn(folder), Random(1), <String, String>{});
     for (var round = 0; round < 60; round++) {
@@ -151,8 +212,11 @@ void main() => runTests({
     await store.close();
   },
   'a store in use, of another program, or of a later version is refused': (folder) async {
-    Future<RingsetClient> open() async =>
-        RingsetClient.open(server: Server.local(), store: await sqliteIn(folder));
+    Future<RingsetClient> open() async => RingsetClient.open(
+      server: Server.local(),
+      store: await sqliteIn(folder),
+      lockTimeout: Duration.zero,
+    );
     await (await open()).close();
     final first = await open();
     await fails(open(), ErrorCode.dataLocked);

@@ -47,6 +47,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "NOT_CONNECTED": (166, False, False, "The SDK client has not been connected yet.", "Await `connect()` before this call."),
     "STORE_FAILED": (167, True, False, "The store of the SDK client could not be read or written.", "Check that the path is that of a file in a writable folder, and that the disk has free space. `cause` is the error of the store."),
     "STORE_DAMAGED": (168, False, False, "The store of the SDK client does not contain the state of a client.", "Check the path: the file may belong to another program. A damaged store can be deleted. The client then begins as a new device."),
+    "STORE_OF_OTHER_SERVER": (1002, False, False, "The store of the SDK client belongs to a server at another address.", "Use a separate store for each server. If the server has moved, pass its former address as `movedFrom`."),
     "BAD_REQUEST": (96, False, False, "An HTTP request is malformed or too large, or its path does not exist.", "Compare it with `GET /v1/openapi.json` of the entry point."),
     "REQUEST_TOO_LARGE": (460, False, False, "The HTTP request is larger than the server API (1 MiB) or a proxy accepts, or the JSON of a request has too many levels or values.", "Send smaller batches, or raise the limit of the proxy, such as `client_max_body_size` of nginx."),
     "NO_ENTRY_POINT": (97, False, True, "The HTTP entry point, which signs users in, does not respond.", "Check the URL and the network. The client retries automatically."),

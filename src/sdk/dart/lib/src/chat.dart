@@ -1,6 +1,7 @@
 import 'dart:async';
 import 'dart:math';
 
+import 'clock.dart';
 import 'conversation_id.dart';
 import 'exception.dart';
 import 'files.dart';
@@ -11,9 +12,11 @@ import 'live.dart';
 import 'net/calls.dart';
 import 'net/transport.dart';
 import 'replica/apply.dart';
+import 'replica/history.dart';
 import 'replica/outgoing.dart';
 import 'replica/replica.dart';
 import 'sender.dart';
+import 'value.dart';
 
 const _pageMessages = 50;
 
@@ -28,7 +31,7 @@ const _typingTime = Duration(seconds: 5);
 const _typingInterval = Duration(seconds: 3);
 
 /// All that a chat screen shows. It is immutable.
-final class ChatSnapshot {
+final class ChatSnapshot with Value {
   /// Creates a snapshot. The defaults are those of a chat that has just been opened.
   const ChatSnapshot({
     this.messages = const [],
@@ -36,6 +39,7 @@ final class ChatSnapshot {
     this.conversation,
     this.typing = const {},
     this.hasOlder = true,
+    this.hasNewer = false,
     this.isLoading = true,
     this.error,
   });
@@ -57,11 +61,26 @@ final class ChatSnapshot {
   /// this is where the copy of the device ends.
   final bool hasOlder;
 
+  /// Whether [messages] end before the present, after [Chat.loadAround]. See [Chat.loadNewer].
+  final bool hasNewer;
+
   /// Whether messages are being read, from the store or from the server.
   final bool isLoading;
 
   /// Why the last read of older messages has failed, such as NOT_MEMBER.
   final RingsetException? error;
+
+  @override
+  Map<String, Object?> get properties => {
+    'messages': messages,
+    'outbox': outbox,
+    'conversation': conversation,
+    'typing': typing,
+    'hasOlder': hasOlder,
+    'hasNewer': hasNewer,
+    'isLoading': isLoading,
+    'error': error,
+  };
 }
 
 /// An open conversation or thread. It works offline, except where a method says otherwise.
@@ -81,20 +100,23 @@ abstract interface class Chat {
   /// Adds a message to the outbox, and completes when it is stored on the device. The client sends
   /// it once, in the order of the calls, also after a restart of the application.
   ///
-  /// Throws OVERLOADED if the outbox has 1,000 messages, and STORE_FAILED. A refusal by the server
-  /// appears in [Outgoing.error].
+  /// [uploads] wait in the outbox too; [files] are already on the server.
+  ///
+  /// Throws OVERLOADED above 1,000 messages or [StoreLimits.uploadBytes], and STORE_FAILED. A
+  /// refusal by the server appears in [Outgoing.error].
   Future<Outgoing> send(
     String text, {
     int? replyTo,
     List<String> mentions = const [],
     List<Attachment> files = const [],
+    List<Upload> uploads = const [],
   });
 
   /// Like [send], with all fields of a message. In a thread, the chat sets [Content.thread].
   ///
   /// [id], from 1 to 2^52 − 1, is for applications that may repeat a call: the server stores one
   /// message for it, while it is among the user's last 255 in the conversation.
-  Future<Outgoing> sendContent(Content content, {int? id});
+  Future<Outgoing> sendContent(Content content, {int? id, List<Upload> uploads = const []});
 
   /// Marks the messages up to [msgid] as read; by default all that the snapshot has.
   Future<void> markRead([int? msgid]);
@@ -104,6 +126,16 @@ abstract interface class Chat {
 
   /// Reads the next 50 older messages. It needs a network.
   Future<void> loadOlder();
+
+  /// Shows the messages around [msgid], such as a search result. It needs a network, unless the
+  /// store has that message.
+  Future<void> loadAround(int msgid);
+
+  /// Reads the next 50 newer messages, while [ChatSnapshot.hasNewer]. It needs a network.
+  Future<void> loadNewer();
+
+  /// Returns to the newest messages after [loadAround].
+  void showNewest();
 
   /// Replaces the text of an own message, and keeps its files and other fields. It needs a network.
   Future<void> edit(Message message, String text);
@@ -135,6 +167,9 @@ abstract interface class ChatHost {
   /// Whether the device gets events, and has caught up.
   bool get isOnline;
 
+  /// Whether the client is about to be online.
+  bool get isConnecting;
+
   /// A conversation as the list shows it.
   Conversation? conversationOf(String session);
 
@@ -148,13 +183,13 @@ abstract interface class ChatHost {
 /// The side of a [Chat] that the client drives.
 final class OpenChat implements Chat {
   /// Begins to read the stored messages.
-  OpenChat(this._host, this.session, this.thread) {
+  OpenChat(this._host, this.session, this.thread, this._target) {
     _change(() async {
       final history = await _replica.history(session);
       history
-        ..openCount += 1
+        ..chats.add(this)
         ..shownCount = history.count
-        ..usedAtMs = DateTime.now().millisecondsSinceEpoch;
+        ..usedAtMs = wallMs();
       _isOpened = true;
     });
   }
@@ -166,6 +201,18 @@ final class OpenChat implements Chat {
   List<Message> _messages = const [];
   bool _isOpened = false;
   Future<void>? _loading;
+
+  /// The reads that run or wait, so that a repeated call joins the earlier one.
+  final _loads = <String, Future<void>>{};
+
+  /// The older range that is shown instead of the newest messages.
+  History? _excerpt;
+
+  /// The message around which the chat has yet to read. It shows no messages until then.
+  int? _target;
+
+  /// Rises with each [showNewest], which outdates a jump in progress.
+  int _returns = 0;
   int _automaticPages = 0;
   RingsetException? _error;
   Timer? _retry;
@@ -203,16 +250,20 @@ final class OpenChat implements Chat {
     int? replyTo,
     List<String> mentions = const [],
     List<Attachment> files = const [],
-  }) => sendContent(Content(text: text, replyTo: replyTo, mentions: mentions, files: files));
+    List<Upload> uploads = const [],
+  }) => sendContent(
+    Content(text: text, replyTo: replyTo, mentions: mentions, files: files),
+    uploads: uploads,
+  );
 
   @override
-  Future<Outgoing> sendContent(Content content, {int? id}) async {
+  Future<Outgoing> sendContent(Content content, {int? id, List<Upload> uploads = const []}) async {
     _checkOpen();
     _sinceTyping.stop();
     final placed = thread == null
         ? content
         : Content.fromJson({...content.toJson(), 'thread': thread});
-    return _host.sender.add(session, placed, id);
+    return _host.sender.add(session, placed, id, List.of(uploads));
   }
 
   @override
@@ -256,7 +307,26 @@ final class OpenChat implements Chat {
       _api.updateConversation(session: session, settings: settings);
 
   @override
-  Future<void> loadOlder() => _loading ??= _load();
+  Future<void> loadOlder() => _enqueue('older', _loadOlder);
+
+  @override
+  Future<void> loadAround(int msgid) {
+    final returns = _returns;
+    return _enqueue('$msgid $returns', () => _loadAround(max(msgid, 1), returns));
+  }
+
+  @override
+  Future<void> loadNewer() => _enqueue('newer', () async {
+    final excerpt = _excerpt;
+    return excerpt == null || await _extend(excerpt, excerpt.messages.lastOrNull?.msgid ?? 0);
+  });
+
+  @override
+  void showNewest() {
+    _returns++;
+    _show(null);
+    publish(hasNewMessages: true);
+  }
 
   @override
   void close() {
@@ -269,7 +339,8 @@ final class OpenChat implements Chat {
     }
     snapshots.close();
     _host.onClosed(this);
-    _change(() async => _isOpened ? (await _replica.history(session)).openCount-- : null);
+    _show(null);
+    _change(() async => (await _replica.history(session)).chats.remove(this));
   }
 
   /// A member has begun or ended typing, or has sent a message.
@@ -291,14 +362,17 @@ final class OpenChat implements Chat {
   void publish({bool hasNewMessages = false}) {
     final history = _isOpened ? _replica.loadedHistory(session) : null;
     if (history == null || _closing.isCancelled) return;
-    if (hasNewMessages) {
+    final hasMoved = _followTarget(history);
+    final shown = _excerpt ?? history;
+    if (hasNewMessages || hasMoved) {
       final before = _messages.length;
-      _messages = history.view(thread);
+      _messages = _target == null ? shown.view(thread) : const [];
       if (_messages.length < before) _automaticPages = 0;
     }
     if (_host.isOnline) _host.needProfiles({for (final one in _messages) one.from});
-    final hasOlder = history.hasOlder(thread);
-    final needsPage = hasOlder && _messages.length < _initialMessages && _error == null;
+    final hasOlder = shown.hasOlder(thread);
+    final needsPage =
+        hasOlder && _messages.length < _initialMessages && _error == null && _target == null;
     if (needsPage && _host.isOnline && _loading == null && _automaticPages++ < _initialPages) {
       loadOlder().ignore();
     }
@@ -310,7 +384,8 @@ final class OpenChat implements Chat {
       conversation: _host.conversationOf(session),
       typing: Set.unmodifiable(_typing.keys),
       hasOlder: hasOlder,
-      isLoading: _loading != null,
+      hasNewer: _excerpt != null,
+      isLoading: _loading != null || _target != null,
       error: _error,
     );
   }
@@ -319,16 +394,48 @@ final class OpenChat implements Chat {
       one.session == session &&
       (one.content.thread == thread || (thread == null && one.content.broadcast == true));
 
-  Future<void> _load() async {
+  /// Reads around [_target] as soon as that is possible. Returns whether another range is shown.
+  bool _followTarget(History history) {
+    if (_excerpt != null && !history.excerpts.contains(_excerpt)) {
+      // The excerpt may have missed a recall, so it is read again.
+      _excerpt = null;
+      _target = _messages.elementAtOrNull(_messages.length ~/ 2)?.msgid;
+    } else if (_target == null) {
+      return false;
+    }
+    final target = _target;
+    if (target == null ||
+        _covers(history, target) ||
+        _error != null ||
+        !(_host.isOnline || _host.isConnecting)) {
+      _target = null;
+    } else if (_host.isOnline && _loading == null) {
+      loadAround(target).ignore();
+    }
+    return true;
+  }
+
+  bool _covers(History history, int msgid) => msgid >= (history.completeFrom(thread) ?? msgid + 1);
+
+  void _show(History? excerpt) {
+    _replica.loadedHistory(session)?.excerpts.remove(_excerpt);
+    _excerpt = excerpt;
+    _target = null;
+  }
+
+  Future<void> _enqueue(String name, Future<bool> Function() read) =>
+      _loads[name] ??= _loading = _load(name, _loading, read);
+
+  Future<void> _load(String name, Future<void>? earlier, Future<bool> Function() read) async {
+    // Also without an earlier read, this lets the snapshot see `_loading`.
+    await earlier?.onError<Object>((_, _) {});
     _retry?.cancel();
     _error = null;
-    // The snapshot must see `_loading`.
-    await Future<void>.value();
     try {
       _checkOpen();
       publish();
       // A page is outdated if the device deletes copies while it is read.
-      for (var attempts = 0; attempts < _initialPages && !await _loadPage(); attempts++) {}
+      for (var attempts = 0; attempts < _initialPages && !await read(); attempts++) {}
       _failures = 0;
     } on RingsetException catch (error) {
       _error = error;
@@ -336,42 +443,112 @@ final class OpenChat implements Chat {
       if (mayRetry) _retry = Timer(backoff(++_failures, error), retryLoading);
       rethrow;
     } finally {
-      _loading = null;
-      publish();
+      _loads.remove(name)?.ignore();
+      if (_loads.isEmpty) _loading = null;
+      publish(hasNewMessages: true);
     }
   }
 
-  Future<bool> _loadPage() async {
-    final (history, read) = await _replica.change(() {
-      // Only the events of a device that has begun keep the messages of a page up to date.
-      if (_replica.device.isListOutdated) {
-        const text = 'the client has not connected yet';
-        throw const RingsetException(ErrorCode.notConnected, text, mayRetry: true);
-      }
-      return _replica.beginRead(session, thread);
-    });
+  Future<(History, PageRead)> _beginRead() => _replica.change(() {
+    // Only the events of a device that has begun keep the messages of a page up to date.
+    if (_replica.device.isListOutdated) {
+      const text = 'the client has not connected yet';
+      throw const RingsetException(ErrorCode.notConnected, text, mayRetry: true);
+    }
+    return _replica.beginRead(session, thread);
+  });
+
+  /// A page that has messages, or is the last one in its direction.
+  Future<ListMessagesResponse> _page({int? before, int? after}) async {
+    ListMessagesResponse? page;
+    do {
+      page = await _api.listMessages(
+        session: session,
+        thread: thread,
+        beforeMsgid: before,
+        afterMsgid: after,
+        limit: _pageMessages,
+        pageToken: page?.nextPageToken,
+      );
+    } while (page.messages.isEmpty && page.nextPageToken != null);
+    return page;
+  }
+
+  Future<bool> _loadOlder() async {
+    if (_excerpt case final excerpt?) {
+      if (excerpt.hasOlder(thread)) await _prepend(excerpt, excerpt.completeFrom(thread));
+      return true;
+    }
+    final (history, read) = await _beginRead();
     try {
       if (!history.hasOlder(thread)) return true;
-      ListMessagesResponse? page;
-      do {
-        page = await _api.listMessages(
-          session: session,
-          thread: thread,
-          beforeMsgid: read.before,
-          limit: _pageMessages,
-          pageToken: page?.nextPageToken,
-        );
-      } while (page.messages.isEmpty && page.nextPageToken != null);
-      final ListMessagesResponse(:messages, :nextPageToken) = page;
+      final page = await _page(before: read.before);
+      return await _replica.change(() => _store(read, page.messages, page.nextPageToken == null));
+    } finally {
+      history.endRead(read);
+    }
+  }
+
+  /// Extends the complete range. Only for an edit.
+  Future<bool> _store(PageRead read, List<Message> messages, bool isLast) async {
+    final history = await _replica.history(session);
+    if (!history.addPage(read, messages, isLast: isLast)) return false;
+    history
+      ..delete(1, _replica.clearedTo(session))
+      ..shownCount = history.count;
+    return true;
+  }
+
+  Future<bool> _loadAround(int msgid, int returns) async {
+    final (history, read) = await _beginRead();
+    history.endRead(read);
+    final excerpt = History(session, {})..isVolatile = true;
+    try {
+      if (!_covers(history, msgid)) {
+        history.excerpts.add(excerpt);
+        await _prepend(excerpt, msgid);
+        if (!await _extend(excerpt, msgid - 1)) return false;
+      }
+      _checkOpen();
+      if (returns == _returns) _show(_covers(history, msgid) ? null : excerpt);
+      return true;
+    } finally {
+      if (_excerpt != excerpt) history.excerpts.remove(excerpt);
+    }
+  }
+
+  Future<void> _prepend(History excerpt, int? before) async {
+    final read = excerpt.beginRead(thread);
+    try {
+      final page = await _page(before: before);
+      await _replica.change(
+        () => excerpt.addPage(read, page.messages, isLast: page.nextPageToken == null),
+      );
+    } finally {
+      excerpt.endRead(read);
+    }
+  }
+
+  /// Appends a page to an excerpt. One that reaches the complete range becomes a part of it.
+  Future<bool> _extend(History excerpt, int after) async {
+    final (history, joining) = await _beginRead();
+    final read = excerpt.beginRead(thread);
+    try {
+      final ListMessagesResponse(:messages, :nextPageToken, :stale) = await _page(after: after);
       return await _replica.change(() async {
-        final present = await _replica.history(session);
-        if (!present.addPage(read, messages, isLast: nextPageToken == null)) return false;
-        present.delete(1, _replica.clearedTo(session));
-        present.shownCount = present.count;
+        if (!(await _replica.history(session)).excerpts.contains(excerpt)) return false;
+        if (messages.isNotEmpty) excerpt.addPage(read, messages, isLast: false);
+        final isAtEnd = nextPageToken == null && !stale;
+        if (!isAtEnd && !_covers(history, (messages.lastOrNull?.msgid ?? after) + 1)) return true;
+        final all = excerpt.messages;
+        final isLast = !excerpt.hasOlder(thread);
+        if ((isLast || all.isNotEmpty) && !await _store(joining, all, isLast)) return false;
+        if (_excerpt == excerpt) _show(null);
         return true;
       });
     } finally {
-      history.endRead(read);
+      history.endRead(joining);
+      excerpt.endRead(read);
     }
   }
 

@@ -12,8 +12,10 @@ import 'net/account.dart';
 import 'net/transport.dart';
 import 'open_client.dart';
 import 'people.dart';
+import 'platform/platform.dart';
 import 'push.dart';
 import 'replica/outgoing.dart';
+import 'replica/repair.dart';
 import 'replica/replica.dart';
 import 'status.dart';
 import 'store/store.dart';
@@ -27,30 +29,38 @@ abstract interface class RingsetClient {
   /// * [tokens] replaces [signIn] if your own back end issues the tokens.
   /// * [deviceClass] is `mobile`, `desktop`, `web` or `bot`. The default follows the platform. By
   ///   default, a user has one phone and one desktop online at a time.
-  /// * [httpClient] is for a proxy or a private certificate authority. The client closes it.
+  /// * [movedFrom] has the former addresses of [server]. A store belongs to one server, and no
+  ///   other one gets its sign-in or its outbox.
+  /// * [httpClient] creates clients for a proxy or a private certificate authority. They are closed
+  ///   after use. Browsers ignore it.
+  /// * [lockTimeout] limits each wait for a store that a client in another isolate is using.
   ///
-  /// Throws DATA_LOCKED if another client has the store, STORE_FAILED, STORE_DAMAGED and
-  /// FORMAT_TOO_NEW. The store is then closed.
+  /// It repairs a damaged store: see [storeDamage]. Throws STORE_OF_OTHER_SERVER, DATA_LOCKED,
+  /// STORE_FAILED, FORMAT_TOO_NEW, and STORE_DAMAGED for a file that is not a database. The store
+  /// is then closed.
   static Future<RingsetClient> open({
     required Server server,
     required Store store,
     TokenSource? tokens,
     String? deviceClass,
     StoreLimits limits = const StoreLimits(),
-    HttpClient? httpClient,
+    List<Server> movedFrom = const [],
+    HttpClient Function()? httpClient,
+    Duration lockTimeout = const Duration(seconds: 30),
   }) async {
-    final coded = CodedStore(store);
-    final kind = deviceClass ?? (Platform.isAndroid || Platform.isIOS ? 'mobile' : 'desktop');
+    final kind = deviceClass ?? platformClass;
     try {
       if (!const ['mobile', 'desktop', 'web', 'bot'].contains(kind)) {
         throw invalidArgument('deviceClass is mobile, desktop, web or bot, not $kind');
       }
-      final replica = await Replica.open(coded, limits);
-      // The first transaction stores the name of a new device before the server learns it.
-      await replica.change(() => tokens == null ? null : replica.claim(checkName(tokens.uid)));
-      return OpenClient(server, Transport(httpClient ?? HttpClient()), replica, tokens, kind);
+      final replica = await Replica.open(store, limits, lockTimeout: lockTimeout);
+      await replica.change(() async {
+        replica.bind(server, movedFrom);
+        if (tokens != null) await replica.claim(checkName(tokens.uid));
+      });
+      return OpenClient(server, Transport(PlatformHttp(httpClient)), replica, tokens, kind);
     } catch (_) {
-      await coded.close().onError<RingsetException>((_, _) {});
+      await CodedStore(store).close().onError<RingsetException>((_, _) {});
       rethrow;
     }
   }
@@ -70,6 +80,9 @@ abstract interface class RingsetClient {
 
   /// The messages of all conversations that are not sent yet, or were refused.
   Live<List<Outgoing>> get outbox;
+
+  /// What the store has lost, after the client has found it damaged and has repaired it.
+  Live<StoreDamage?> get storeDamage;
 
   /// What happens from now on.
   Stream<ClientEvent> get events;
@@ -105,8 +118,11 @@ abstract interface class RingsetClient {
 
   /// Opens a conversation, or the [thread] with this root. Close it when its screen ends.
   ///
+  /// It begins at the newest messages, or [around] a msgid, such as `conversation.readTo + 1`.
+  /// Without a network, it shows what the store has.
+  ///
   /// Throws SIGNED_OUT before the first sign-in, BAD_UID and BAD_SESSION.
-  Chat chat(ConversationId id, {int? thread});
+  Chat chat(ConversationId id, {int? thread, int? around});
 
   /// Sends a refused message again.
   Future<void> retry(Outgoing outgoing);
@@ -127,13 +143,20 @@ abstract interface class RingsetClient {
   });
 
   /// Ends the use of the network, for an application in the background. The user is offline about
-  /// 20 s later, and gets push notifications.
+  /// 20 s later, and gets push notifications. Another isolate can then open the store.
   void pause();
 
   /// Connects at once: after [pause], after a change of the network, or in the state `stopped`.
   ///
   /// After DEVICE_REPLACED it needs [takeOver], which stops the other device.
   void resume({bool takeOver = false});
+
+  /// Completes when the device has all messages, and the server has accepted or refused the whole
+  /// outbox. Background work calls this between [open] and [close].
+  ///
+  /// Throws TIMEOUT, CANCELLED if the client is paused, and the error that has stopped the client
+  /// or has signed it out.
+  Future<void> synchronize({Duration timeout = const Duration(seconds: 25)});
 
   /// Ends all streams, and closes the store. The outbox continues with the next client.
   Future<void> close();

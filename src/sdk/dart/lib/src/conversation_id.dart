@@ -2,9 +2,10 @@ import 'dart:convert';
 
 import 'exception.dart';
 import 'generated/error_code.dart';
+import 'value.dart';
 
 /// Names a conversation: by the other user, by the name of a group, or by its id.
-final class ConversationId {
+final class ConversationId with Value {
   /// The conversation with this user.
   const ConversationId.user(String uid) : _name = uid, _prefix = 'p2p/';
 
@@ -16,6 +17,15 @@ final class ConversationId {
 
   final String _name;
   final String _prefix;
+
+  /// A group equals its session. A user does not, because that session also names the reader.
+  @override
+  Map<String, Object?> get properties => switch (_prefix) {
+    'p2p/' => {'user': _name},
+    'group/' => {'group': _name},
+    _ when isGroup(_name) => {'group': _unescape(_name.substring('group/'.length))},
+    _ => {'session': _name},
+  };
 }
 
 final _controlCharacters = RegExp(r'\p{Cc}|\p{Cs}', unicode: true);

@@ -1,11 +1,12 @@
 import 'generated/types.dart';
 import 'replica/outgoing.dart';
+import 'value.dart';
 
 /// Something that has happened. The store has its result when the event is emitted.
 ///
 /// Events suit sounds and notifications. Build screens from the snapshots: an event is not repeated
 /// if the application is killed before it has handled it.
-sealed class ClientEvent {
+sealed class ClientEvent with Value {
   const ClientEvent();
 }
 
@@ -16,6 +17,9 @@ final class MessageReceived extends ClientEvent {
 
   /// The message.
   final Message message;
+
+  @override
+  Map<String, Object?> get properties => {'message': message};
 }
 
 /// A message was edited, recalled or pinned, or its reactions or replies have changed.
@@ -25,6 +29,9 @@ final class MessageChanged extends ClientEvent {
 
   /// The message as it is now.
   final Message message;
+
+  @override
+  Map<String, Object?> get properties => {'message': message};
 }
 
 /// Retention has deleted a range of messages.
@@ -40,6 +47,13 @@ final class MessagesDeleted extends ClientEvent {
 
   /// The last msgid of the range.
   final int lastMsgid;
+
+  @override
+  Map<String, Object?> get properties => {
+    'session': session,
+    'firstMsgid': firstMsgid,
+    'lastMsgid': lastMsgid,
+  };
 }
 
 /// A range of messages cannot be delivered. The history has those that still exist.
@@ -55,6 +69,13 @@ final class MessagesMissed extends ClientEvent {
 
   /// The last msgid of the range.
   final int lastMsgid;
+
+  @override
+  Map<String, Object?> get properties => {
+    'session': session,
+    'firstMsgid': firstMsgid,
+    'lastMsgid': lastMsgid,
+  };
 }
 
 /// The members or the settings of a group have changed.
@@ -79,6 +100,9 @@ final class GroupChanged extends ClientEvent {
 
   /// The users whose membership, role or mute has changed.
   final List<String> uids;
+
+  @override
+  Map<String, Object?> get properties => {'group': group, 'action': action, 'by': by, 'uids': uids};
 }
 
 /// The cluster or this device has gone back in time, or the device was off for 30 days. The client
@@ -86,6 +110,9 @@ final class GroupChanged extends ClientEvent {
 final class HistoryReset extends ClientEvent {
   /// Creates the event.
   const HistoryReset();
+
+  @override
+  Map<String, Object?> get properties => {};
 }
 
 /// The server has refused a message. It stays in the outbox until it is retried or discarded.
@@ -95,4 +122,29 @@ final class SendFailed extends ClientEvent {
 
   /// The message, with its [Outgoing.error].
   final Outgoing outgoing;
+
+  @override
+  Map<String, Object?> get properties => {'outgoing': outgoing};
+}
+
+/// A part of a file in the outbox was uploaded. A retry begins again at 0.
+final class UploadProgressed extends ClientEvent {
+  /// Creates the event.
+  const UploadProgressed(this.outgoing, this.index, this.doneBytes);
+
+  /// The message.
+  final Outgoing outgoing;
+
+  /// The position of the file in [Outgoing.uploads].
+  final int index;
+
+  /// The number of bytes so far.
+  final int doneBytes;
+
+  @override
+  Map<String, Object?> get properties => {
+    'outgoing': outgoing,
+    'index': index,
+    'doneBytes': doneBytes,
+  };
 }

@@ -1,5 +1,6 @@
 import 'dart:async';
 import 'dart:io';
+import 'dart:typed_data';
 
 import 'exception.dart';
 import 'generated/error_code.dart';
@@ -15,8 +16,38 @@ const _anyType = 'application/octet-stream';
 /// A transfer is retried after a temporary failure within this time.
 const _retryTime = Duration(seconds: 20);
 
-/// The files of one conversation. Transfers need a network, and the store keeps no files.
-final class Files {
+/// A file for `Chat.send`. It waits in the store with its message, so it needs no network.
+final class Upload {
+  /// [type] is a media type, such as `image/png`. For the other fields, see [Attachment].
+  Upload(
+    this.bytes, {
+    required String name,
+    String type = _anyType,
+    int? width,
+    int? height,
+    int? durationMs,
+    bool? voice,
+  }) : description = Attachment(
+         id: '',
+         name: name,
+         type: type,
+         sizeBytes: bytes.length,
+         width: width,
+         height: height,
+         durationMs: durationMs,
+         voice: voice,
+       );
+
+  /// The content. Do not change it until `send` has completed.
+  final Uint8List bytes;
+
+  /// The attachment that the message will have, without its id.
+  final Attachment description;
+}
+
+/// The files of one conversation. Transfers need a network. Browsers have no [File]: use
+/// [uploadStream] and [address] there.
+interface class Files {
   /// Applications get this from `Chat.files`.
   const Files(this._calls, this._session);
 
@@ -56,7 +87,13 @@ final class Files {
     final about = {'session': _session, 'name': name, 'type': type, 'sizeBytes': sizeBytes};
     // Each attempt has its own id, so that no request can replace the content of another one.
     final id = await _calls.transport.retried(time: _retryTime, () async {
-      final id = await _calls.entry('POST', 'files', (json) => json['id'] as String, about);
+      final id = await _calls.entry(
+        'POST',
+        'files',
+        (json) => json['id'] as String,
+        about,
+        cancellation,
+      );
       try {
         await _calls.authorized(
           (headers) => _calls.transport.exchange(

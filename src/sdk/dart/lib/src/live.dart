@@ -7,7 +7,7 @@ abstract class Live<T> extends Stream<T> {
   T get value;
 }
 
-/// The writing side of a [Live].
+/// The writing side of a [Live]. Applications need it for a fake client in their tests.
 final class LiveValue<T> extends Live<T> {
   /// Begins with this value.
   LiveValue(this._value);

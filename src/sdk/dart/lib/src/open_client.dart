@@ -17,6 +17,7 @@ import 'people.dart';
 import 'push.dart';
 import 'receiver.dart';
 import 'replica/outgoing.dart';
+import 'replica/repair.dart';
 import 'replica/replica.dart';
 import 'sender.dart';
 import 'status.dart';
@@ -31,12 +32,16 @@ const _interestsDelay = Duration(milliseconds: 100);
 const _listedProfileAge = Duration(days: 7);
 const _shownProfileAge = Duration(hours: 1);
 
+/// Timers stand still while a phone sleeps, so the wall clock is read at least this often.
+const _expiryInterval = Duration(seconds: 1);
+
 /// Connects the parts of a client, and publishes what each transaction has changed.
 final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
   /// Starts to connect if the replica has a sign-in.
   OpenClient(Server server, Transport transport, this.replica, this._tokens, this._deviceClass)
     : calls = Calls(server, transport, Account(server, transport, replica, _tokens)) {
     replica.onCommit = _publish;
+    replica.onRepair = _onRepair;
     _publish(const {});
     resume();
   }
@@ -53,6 +58,13 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
   Receiver? _receiver;
   String _poller = randomName();
   Timer? _interestsTimer;
+  Timer? _expiryTimer;
+
+  /// Emits after each transaction and each change of the status.
+  final _progress = StreamController<void>.broadcast();
+
+  /// The user whose chats are open.
+  String _shownUid = '';
   bool _isPaused = false;
 
   /// Rises with each sign-in and sign-out, so that only the latest one takes effect.
@@ -96,6 +108,12 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
   bool get isOnline => status.value.state == ClientState.online;
 
   @override
+  bool get isConnecting => status.value.state == ClientState.connecting;
+
+  @override
+  Live<StoreDamage?> get storeDamage => replica.damage;
+
+  @override
   Stream<ClientEvent> get events => _events.stream;
 
   @override
@@ -131,7 +149,10 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
     try {
       await replica.change(() async {
         await replica.claim(user);
-        replica.device.signIn = signIn;
+        replica.bind(calls.server, const []);
+        replica.device
+          ..signIn = signIn
+          ..isExpired = false;
       });
     } finally {
       _start();
@@ -145,24 +166,33 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
     _signInCalls++;
     _stop(ClientState.signedOut);
     _closeChats();
-    // An earlier transaction may still be storing a sign-in.
-    final signIn = await replica.change(() async {
-      final signIn = replica.device.signIn;
-      await replica.claim('');
-      return signIn;
-    });
+    var signIn = replica.device.signIn;
+    try {
+      await replica.erase('', () {
+        // An earlier transaction may have stored another sign-in.
+        signIn = replica.device.signIn ?? signIn;
+        return true;
+      });
+    } catch (_) {
+      // A secret that cannot be deleted must at least become useless.
+      await _logOut(signIn);
+      rethrow;
+    }
     if (!isSignedIn) _stop(ClientState.signedOut);
-    if (signIn == null) return true;
-    return calls.transport
-        .retried(() => calls.account.logOut(signIn))
-        .then((_) => true, onError: (Object _) => false);
+    return _logOut(signIn);
   }
 
+  Future<bool> _logOut(SignIn? signIn) async =>
+      signIn == null ||
+      await calls.transport
+          .retried(() => calls.account.logOut(signIn))
+          .then((_) => true, onError: (Object error) => isRefusedSecret(coded(error)));
+
   @override
-  Chat chat(ConversationId id, {int? thread}) {
+  Chat chat(ConversationId id, {int? thread, int? around}) {
     _checkOpen();
     if (uid.isEmpty) throw notSignedIn;
-    final chat = OpenChat(this, sessionOf(uid, id), thread);
+    final chat = OpenChat(this, sessionOf(uid, id), thread, around);
     _chats.add(chat);
     _onInterests();
     return chat;
@@ -208,15 +238,48 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
   void pause() {
     _isPaused = true;
     if (_receiver != null) _stop(ClientState.paused);
+    replica.isShared = true;
   }
 
   @override
   void resume({bool takeOver = false}) {
-    _isPaused = false;
+    final wasPaused = _isPaused;
+    replica.isShared = _isPaused = false;
+    calls.transport.reconnect();
+    // This deletes expired messages, and reads what another isolate has stored.
+    replica.change(() {}).ignore();
     if (status.value.error?.code == ErrorCode.deviceReplaced && !takeOver) return;
     // The server refuses the name of a poller that another one has replaced.
-    if (status.value.state == ClientState.stopped) _poller = randomName();
+    if (wasPaused || status.value.state == ClientState.stopped) _poller = randomName();
     _start();
+  }
+
+  @override
+  Future<void> synchronize({Duration timeout = const Duration(seconds: 25)}) async {
+    _checkOpen();
+    final done = Completer<RingsetException?>();
+    void end(RingsetException? error) => done.isCompleted ? null : done.complete(error);
+    void check([void _]) => switch (status.value.state) {
+      ClientState.online when sender.isIdle => end(null),
+      ClientState.paused => end(cancelled),
+      ClientState.stopped || ClientState.signedOut => end(status.value.error ?? notSignedIn),
+      _ => null,
+    };
+    final timer = Timer(timeout, () {
+      const text = 'the client has not caught up in time';
+      end(RingsetException(ErrorCode.timeout, text, mayRetry: true, cause: status.value.error));
+    });
+    // Messages that are still being stored count too.
+    StreamSubscription<void>? listening;
+    try {
+      await Future.any([replica.change(() {}), done.future]);
+      listening = _progress.stream.listen(check);
+      check();
+      if (await done.future case final error?) throw error;
+    } finally {
+      timer.cancel();
+      await listening?.cancel();
+    }
   }
 
   @override
@@ -226,6 +289,7 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
     _closeChats();
     _stop(ClientState.paused);
     _interestsTimer?.cancel();
+    _expiryTimer?.cancel();
     calls.transport.close();
     await replica.close();
     for (final live in [status, conversations, outbox, people.profiles, people.online]) {
@@ -241,7 +305,10 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
 
   void _start() {
     if (_closing != null) return;
-    if (!isSignedIn) return _stop(ClientState.signedOut, status.value.error);
+    if (!isSignedIn) {
+      if (replica.device.signIn != null && !_isPaused) unawaited(_checkExpired());
+      return _stop(ClientState.signedOut, status.value.error);
+    }
     _stop(_isPaused ? ClientState.paused : ClientState.connecting);
     if (!_isPaused) _receiver = Receiver(calls, replica, this, _deviceClass, _poller);
   }
@@ -255,11 +322,16 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
   void _setStatus(ClientState state, RingsetException? error) {
     final wasOnline = isOnline;
     status.value = (state: state, error: error);
-    sender.isOnline = isOnline;
+    sender.isOnline = _receiver?.maySend ?? false;
+    _progress.add(null);
     if (isOnline && !wasOnline) {
       _needListedProfiles();
       for (final chat in _chats) {
         chat.retryLoading();
+      }
+    } else if (!isOnline && !isConnecting) {
+      for (final chat in _chats) {
+        chat.publish();
       }
     }
     _publishPresence();
@@ -274,20 +346,34 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
 
   /// An expired sign-in keeps the data. A revoked one must leave none on a lost device.
   Future<void> _end(RingsetException error) async {
-    final isBanned = error.code == ErrorCode.banned;
-    final isRevoked = error.code == ErrorCode.tokenRevoked || error.code == ErrorCode.signedOut;
-    final hasEnded = isBanned || isRefusedSecret(error);
     final signIn = replica.device.signIn;
-    await replica
-        .change(() async {
-          if (!hasEnded || replica.device.signIn != signIn) return;
-          if (isBanned || isRevoked) await replica.clearReceived();
-          replica.device.signIn = null;
-        })
-        .onError<RingsetException>((_, _) {});
+    bool isSame() => replica.device.signIn == signIn;
+    final stored = isRevocation(error)
+        ? replica.erase(_tokens == null ? '' : uid, isSame)
+        : replica.change<void>(
+            () => replica.device.isExpired |= isRefusedSecret(error) && isSame(),
+          );
+    // If the store fails, the server repeats its answer at the next start.
+    await stored.onError<RingsetException>((_, _) {});
     // The application may have signed in, resumed or closed the client meanwhile.
     if (_receiver != null || _closing != null) return;
     _setStatus(isSignedIn ? ClientState.stopped : ClientState.signedOut, error);
+  }
+
+  /// Asks whether a sign-in that has expired was revoked since, as that of a lost phone would be.
+  Future<void> _checkExpired() async {
+    try {
+      await calls.account.renew();
+      _start();
+    } on RingsetException catch (error) {
+      if (isRefusedSecret(error) || isRevocation(error)) await _end(error);
+    }
+  }
+
+  /// An answer to the former position must not be stored.
+  void _onRepair() {
+    _emit(const HistoryReset());
+    if (_receiver != null) _start();
   }
 
   void _publishPresence() {
@@ -361,7 +447,20 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
     });
   }
 
+  void _scheduleExpiry(int? atMs) {
+    _expiryTimer?.cancel();
+    if (atMs == null || _closing != null) return;
+    _expiryTimer = Timer(_expiryInterval, () async {
+      if (replica.serverNowMs < atMs) return _scheduleExpiry(atMs);
+      await replica.change<void>(() {}).onError<Object>((_, _) => _scheduleExpiry(atMs));
+    });
+  }
+
   void _publish(Set<String> sessions) {
+    if (uid != _shownUid) _closeChats();
+    _shownUid = uid;
+    _scheduleExpiry(replica.nextExpiryMs);
+    _progress.add(null);
     final hasNewList = replica.conversations.isChanged || replica.reads.isChanged;
     final hasNewOutbox = replica.outbox.isChanged;
     replica.conversations.isChanged = replica.reads.isChanged = replica.outbox.isChanged = false;

@@ -2,6 +2,7 @@ import 'dart:async';
 import 'dart:convert';
 import 'dart:typed_data';
 
+import 'clock.dart';
 import 'conversation_id.dart';
 import 'exception.dart';
 import 'generated/types.dart';
@@ -113,7 +114,7 @@ final class KnownPeople implements People {
   /// Reads those profiles in the background that are missing, or older than [maxAge].
   void need(Iterable<String> uids, Duration maxAge) {
     if (_calls.server.entry == null) return;
-    final oldestMs = DateTime.now().subtract(maxAge).millisecondsSinceEpoch;
+    final oldestMs = wallMs() - maxAge.inMilliseconds;
     _wanted.addAll(
       uids.where((uid) => uid.isNotEmpty && (_replica.profiles[uid]?.readAtMs ?? 0) < oldestMs),
     );
@@ -148,7 +149,7 @@ final class KnownPeople implements People {
 
   Future<void> _store(String own, Map<String, Profile?> found) => _replica.change(() {
     if (_replica.device.uid != own || !_calls.account.isSignedIn) return;
-    final readAtMs = DateTime.now().millisecondsSinceEpoch;
+    final readAtMs = wallMs();
     found.forEach(
       (uid, profile) => _replica.profiles[uid] = (profile: profile, readAtMs: readAtMs),
     );

@@ -1,3 +1,6 @@
+import 'dart:convert';
+
+import 'generated/api.dart';
 import 'generated/types.dart';
 import 'net/calls.dart';
 import 'replica/replica.dart';
@@ -16,7 +19,7 @@ enum PushService {
 /// Subscribe after the client was online once, and again at each start: that extends the
 /// subscription. It ends with the sign-in. Calls throw PUSH_DISABLED if the operator has not set up
 /// the service.
-final class Push {
+interface class Push {
   /// Applications get this from `RingsetClient.push`.
   const Push(this._calls, this._replica);
 
@@ -42,6 +45,31 @@ final class Push {
 
   /// The public VAPID key of the cluster, which UnifiedPush may ask for.
   Future<String> key() async => _calls.entry('GET', 'push/key', (json) => json['key'] as String);
+
+  /// Reads the message of a notification from the server, also while the client is paused.
+  ///
+  /// [data] is the data of FCM, the user info of APNs, or the JSON of UnifiedPush. Returns null if
+  /// it names no message for this user, or if the message is gone.
+  Future<Message?> messageOf(Map<Object?, Object?> data) async {
+    Object? payload = data['ringset'] ?? data;
+    try {
+      if (payload is String) payload = jsonDecode(payload);
+    } on FormatException {
+      return null;
+    }
+    if (payload case {
+      'type': 'message',
+      'uid': final uid,
+      'session': final String session,
+      'msgid': final int msgid,
+    } when uid == _replica.device.uid && msgid > 0) {
+      final page = await Api(
+        _calls.api,
+      ).listMessages(session: session, afterMsgid: msgid - 1, limit: 1);
+      return page.messages.where((one) => one.msgid == msgid && !one.recalled).firstOrNull;
+    }
+    return null;
+  }
 
   /// Ends the subscription.
   Future<void> unsubscribe() => _send('DELETE', null);

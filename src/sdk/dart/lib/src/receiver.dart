@@ -13,8 +13,11 @@ import 'status.dart';
 /// Proxies close a silent connection after a minute.
 const _waitSeconds = 50;
 
-/// A device that is always behind counts as online after this number of answers.
+/// A device that is always behind sends its outbox after this number of answers.
 const _catchUpAnswers = 20;
+
+/// The `Date` of an answer is rounded and delayed, so a smaller difference of clocks is ignored.
+const _clockToleranceMs = 5000;
 
 /// The users and the conversations that the application shows.
 typedef Interests = ({List<String> watch, List<String> shown});
@@ -51,6 +54,9 @@ final class Receiver {
   bool _isCurrent = false;
   int _answers = 0;
 
+  /// Whether the device has caught up, or has tried for so long that its outbox must not wait.
+  bool get maySend => _isCurrent || _answers >= _catchUpAnswers;
+
   /// Ends the loop. It changes and reports nothing afterwards.
   void stop() => _stopping.cancel();
 
@@ -79,21 +85,28 @@ final class Receiver {
 
   Future<void> _receive() async {
     // Messages that were acknowledged before this call are in its answer, or in no later one.
-    final acknowledged = {
-      for (final one in _replica.outbox.rows.values)
-        if (one.msgid != null) one.id,
-    };
+    // The transaction also reads the position that another isolate may have stored.
+    final acknowledged = await _change(
+      () async => {
+        for (final one in _replica.outbox.rows.values)
+          if (one.msgid != null) one.id,
+      },
+    );
     final answer = await _sync();
     final events = await _change(() {
       if (answer.events.isEmpty) {
         _replica.outbox.removeWhere((_, one) => acknowledged.contains(one.id));
       }
+      final device = _replica.device;
+      final leadMs = _calls.transport.clockLeadMs ?? device.clockLeadMs;
+      if ((leadMs - device.clockLeadMs).abs() > _clockToleranceMs) device.clockLeadMs = leadMs;
       return _replica.applySync(answer);
     });
     // The events are stored, so they are reported also after a stop.
     _listener.onAnswer(answer, events);
     if (_replica.device.isListOutdated) await _readList();
-    _isCurrent |= answer.isCurrent == true || ++_answers >= _catchUpAnswers;
+    _isCurrent |= answer.isCurrent == true;
+    _answers++;
     if (_stopping.isCancelled) return;
     _listener.onStatus(_isCurrent ? ClientState.online : ClientState.connecting);
   }

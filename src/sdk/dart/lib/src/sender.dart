@@ -2,8 +2,10 @@ import 'dart:async';
 import 'dart:convert';
 import 'dart:math';
 
+import 'clock.dart';
 import 'events.dart';
 import 'exception.dart';
+import 'files.dart';
 import 'generated/error_code.dart';
 import 'generated/types.dart';
 import 'net/account.dart';
@@ -13,6 +15,7 @@ import 'replica/outgoing.dart';
 import 'replica/replica.dart';
 
 const _outboxMax = 1000;
+const _filesMax = 10;
 
 /// The largest request that a server reads.
 const _contentBytesMax = 1 << 20;
@@ -34,6 +37,9 @@ final class Sender {
   /// The lanes with a request or a pause. A lane is a session, or the key of a read cursor.
   final _busy = <String>{};
   final _sending = <int>{};
+
+  /// Ends the upload in progress, for each message that has one.
+  final _uploading = <Outgoing, Cancellation>{};
 
   /// The messages that were written while online, and have not failed. The others are deferred:
   /// they do not mark the messages that have arrived in the meantime as read.
@@ -58,19 +64,43 @@ final class Sender {
   }
 
   /// Stores a message. Throws OVERLOADED if the outbox is full.
-  Future<Outgoing> add(String session, Content content, int? id) {
-    if (id != null && (id < 1 || id >= 1 << 52)) throw invalidArgument('an id is 1 to 2^52 − 1');
-    final outgoing = _checked(newOutgoing(id ?? randomId(), session, content));
+  Future<Outgoing> add(String session, Content content, int? id, List<Upload> uploads) {
+    if (id != null && (id < 1 || id >= idLimit)) throw invalidArgument('an id is 1 to 2^52 − 1');
+    if (content.files.length + uploads.length > _filesMax) {
+      throw invalidArgument('a message has at most $_filesMax files');
+    }
+    final files = [for (final one in uploads) one.description];
+    final outgoing = _checked(
+      Outgoing(
+        id: id ?? randomId(),
+        session: session,
+        content: content,
+        createdAtMs: wallMs(),
+        uploads: files,
+      ),
+    );
+    final uid = _replica.device.uid;
     return _replica.change(() {
+      if (_replica.device.uid != uid) throw notSignedIn;
       final rows = _replica.outbox.rows;
       final same = rows.values.where((one) => one.id == id && one.session == session);
       if (same.isNotEmpty) return same.first;
       if (rows.length >= _outboxMax) {
         throw const RingsetException(ErrorCode.overloaded, 'the outbox has $_outboxMax messages');
       }
-      if (_online != null) _fresh.add(outgoing.id);
+      final waiting = [outgoing, ...rows.values].expand((one) => one.uploads);
+      if (files.isNotEmpty &&
+          waiting.fold(0, (sum, file) => sum + (file.sizeBytes ?? 0)) >
+              _replica.limits.uploadBytes) {
+        throw const RingsetException(ErrorCode.overloaded, 'the files exceed `uploadBytes`');
+      }
+      if (_online != null && files.isEmpty) _fresh.add(outgoing.id);
       final number = int.parse(rows.keys.lastOrNull ?? '0') + 1;
-      return _replica.outbox['$number'.padLeft(16, '0')] = outgoing;
+      final key = '$number'.padLeft(16, '0');
+      for (final (index, file) in files.indexed) {
+        _replica.putUpload(uploadKeys(key, index, file), uploads[index].bytes);
+      }
+      return _replica.outbox[key] = outgoing;
     });
   }
 
@@ -88,6 +118,11 @@ final class Sender {
   Future<void> retry(Outgoing outgoing) =>
       _replace(outgoing, (one) => one.error == null ? one : answered(one));
 
+  /// Whether the server has all messages and read cursors, or has refused them.
+  bool get isIdle =>
+      _replica.outbox.rows.values.every((one) => one.msgid != null || one.error != null) &&
+      _replica.reads.rows.entries.every((row) => _confirmedReads[row.key] == row.value);
+
   /// Stores a read cursor.
   Future<void> markRead(String session, int? thread, int msgid) => _replica.change(() {
     final key = '${thread ?? 0} $session';
@@ -97,6 +132,7 @@ final class Sender {
 
   /// Starts the requests that may start. It must be called after each transaction.
   void pump() {
+    _uploading.forEach((one, upload) => _keyOf(one) == null ? upload.cancel() : null);
     _confirmedReads.removeWhere((key, _) => _replica.reads[key] == null);
     for (final one in _replica.outbox.rows.values) {
       if (one.msgid == null && one.error == null) _start(one.session, () => _send(one));
@@ -133,7 +169,68 @@ final class Sender {
   }
 
   Future<Duration> _send(Outgoing outgoing) async {
-    final content = outgoing.content.toJson();
+    final network = _calls.transport.network;
+    try {
+      final files = [...outgoing.uploads];
+      for (final (index, file) in outgoing.uploads.indexed) {
+        if (file.id.isNotEmpty) continue;
+        files[index] = _withId(file, await _upload(outgoing, index, network));
+        // A retry of the message must name the same files.
+        await _replace(outgoing, (one) {
+          // Another isolate may have uploaded and sent it while this one was paused.
+          if (one.uploads[index].id.isNotEmpty) throw cancelled;
+          return answered(one, uploads: List.unmodifiable(files));
+        });
+      }
+      await _post(outgoing, files, network);
+    } on RingsetException catch (error) {
+      if (!_isFinal(error)) rethrow;
+      // The server deletes an upload that no message has used within a day.
+      if (error.code == ErrorCode.fileNotAttachable &&
+          outgoing.uploads.any((file) => file.id.isNotEmpty)) {
+        final files = [for (final file in outgoing.uploads) _withId(file, '')];
+        await _replace(outgoing, (one) => answered(one, uploads: List.unmodifiable(files)));
+      } else {
+        await _replace(outgoing, (one) => answered(one, error: error));
+        _emit(SendFailed(answered(outgoing, error: error)));
+      }
+    }
+    return Duration.zero;
+  }
+
+  /// Uploads one stored file of a message, and returns its id.
+  Future<String> _upload(Outgoing outgoing, int index, Cancellation network) async {
+    final file = outgoing.uploads[index];
+    final ended = Completer<void>();
+    final upload = _uploading[outgoing] = Cancellation()..onCancel(ended.complete);
+    final remove = network.onCancel(upload.cancel);
+    try {
+      final parts = await _replica.change(
+        () => _replica.readUpload(uploadKeys(_keyOf(outgoing) ?? (throw cancelled), index, file)),
+      );
+      final uploaded = await Files(_calls, outgoing.session).uploadStream(
+        () => Stream.fromIterable(parts),
+        name: file.name,
+        type: file.type,
+        sizeBytes: file.sizeBytes ?? 0,
+        onProgress: (doneBytes, _) => _emit(UploadProgressed(outgoing, index, doneBytes)),
+        cancel: ended.future,
+      );
+      return uploaded.id;
+    } finally {
+      remove();
+      _uploading.remove(outgoing);
+    }
+  }
+
+  Attachment _withId(Attachment file, String id) =>
+      Attachment.fromJson({...file.toJson(), 'id': id});
+
+  Future<void> _post(Outgoing outgoing, List<Attachment> uploaded, Cancellation network) async {
+    final files = [
+      for (final file in [...outgoing.content.files, ...uploaded]) file.toJson(),
+    ];
+    final content = {...outgoing.content.toJson(), if (files.isNotEmpty) 'files': files};
     final isPlain = content.keys.every((name) => name == 'text');
     final request = {
       // The server refuses the message if another user has signed in before it is sent.
@@ -146,17 +243,17 @@ final class Sender {
     _sending.add(outgoing.id);
     try {
       // A transaction that is in progress may fail, or may discard the message.
-      if (await _replica.change(() => _keyOf(outgoing)) == null) return Duration.zero;
-      final sent = await _calls.attempt('send-message', request, SentMessage.fromJson);
+      if (await _replica.change(() => _keyOf(outgoing)) == null) return;
+      final sent = await _calls.attempt(
+        'send-message',
+        request,
+        SentMessage.fromJson,
+        cancellation: network,
+      );
       await _replace(outgoing, (one) => answered(one, msgid: sent.msgid));
-    } on RingsetException catch (error) {
-      if (!_isFinal(error)) rethrow;
-      await _replace(outgoing, (one) => answered(one, error: error));
-      _emit(SendFailed(answered(outgoing, error: error)));
     } finally {
       _sending.remove(outgoing.id);
     }
-    return Duration.zero;
   }
 
   Future<Duration> _sendRead(String key, int msgid) async {
@@ -164,7 +261,12 @@ final class Sender {
     final (root, session) = (int.parse(key.substring(0, space)), key.substring(space + 1));
     final request = {'session': session, 'msgid': msgid, if (root > 0) 'thread': root};
     try {
-      final state = await _calls.attempt('mark-read', request, ReadState.fromJson);
+      final state = await _calls.attempt(
+        'mark-read',
+        request,
+        ReadState.fromJson,
+        cancellation: _calls.transport.network,
+      );
       final listed = _replica.conversations[session];
       if (state.readTo < msgid && listed != null && listed.latestMsgid < msgid) {
         // The message is from a page of its home set, and has not reached the user's set yet.

@@ -37,6 +37,7 @@ export function shownMessage(session: string, stored: Message): Plain<api.Messag
         ? { ...content, mentions: content.mentions ?? [], files: content.files ?? [] }
         : undefined,
     data: isOpaque ? Buffer.from(message.body) : undefined,
+    disappearsAtMs: message.disappearsAtMs,
     notice: message.isNotice,
     thread: message.thread?.root,
     broadcast: message.thread?.broadcast,

@@ -79,6 +79,24 @@ describe('a deferred message', () => {
   })
 })
 
+it('a message keeps the lifetime of its timer, also in a retry after a change', () => {
+  const world = new World()
+  const setTimer = (version: number, maxAgeMs: number) =>
+    world.get(world.name, 'RETENTION', {
+      uid: ann,
+      session: world.session,
+      version,
+      policy: { maxAgeMs, maxCount: 0 }
+    })
+  const lifetime = () => world.listed(bob)!.message.header?.lifetimeMs
+  const { version } = setTimer(0, 60_000)
+  const msgid = world.write(ann, {}, 77)
+  setTimer(version, 0)
+  expect([world.write(ann, {}, 77), lifetime()]).toEqual([msgid, 60_000])
+  world.write(ann, {})
+  expect(lifetime()).toBeUndefined()
+})
+
 it('a permit allows one message of its user, also after the window of deduplication', () => {
   const world = new World()
   const owner = world.name

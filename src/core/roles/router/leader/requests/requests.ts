@@ -308,6 +308,7 @@ export class Requests {
       blocksPeer,
       isOverQuota,
       isToDeactivated,
+      statesLifetime: hasLevel(this.#with.parts.env.table().table, featureLevels.messageLifetimes),
       editWindowMs,
       archived
     }

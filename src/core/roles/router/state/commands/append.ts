@@ -96,6 +96,8 @@ const unrestricted: SenderRights & {
   readonly blocksPeer: boolean
   readonly isOverQuota?: boolean
   readonly isToDeactivated?: boolean
+  /** All replicas know `lifetimeMs`, so a message under a timer gets that field. */
+  readonly statesLifetime?: boolean
   readonly archived?: ArchivedTarget | undefined
 } = {
   isBackEnd: false,
@@ -106,6 +108,7 @@ const backEndFlag = 1
 const blocksPeerFlag = 2
 const overQuotaFlag = 4
 const toDeactivatedFlag = 64
+const lifetimeFlag = 128
 
 export function writeAppend(
   writer: ByteWriter,
@@ -134,6 +137,7 @@ export function writeAppend(
   writer.u8(
     (rights.isBackEnd ? backEndFlag : 0) |
       (rights.isToDeactivated ? toDeactivatedFlag : 0) |
+      (rights.statesLifetime ? lifetimeFlag : 0) |
       (rights.blocksPeer ? blocksPeerFlag : 0) |
       (rights.isOverQuota ? overQuotaFlag : 0)
   )
@@ -286,7 +290,7 @@ function executeAppend(
   const msgid = row.latest + 1
   const ordinal = row.state.ordinal + Number(kind === messageKinds.content)
   const laid = layTimelineRow(msgid, wallMs, ordinal, sent)
-  const stored = verdict === undefined ? laid : judgedRow(laid, verdict)
+  const stored = withLifetime(verdict ? judgedRow(laid, verdict) : laid, state, rows, row, sent)
   applyMessage(state, entry, row, localMembers, msgid, stored)
   attach?.(msgid)
   if (permit !== undefined) state.permits.use(entry, row, permit, msgid)
@@ -387,14 +391,30 @@ function judgedRow(sent: Buffer, { hasEffect, ...marks }: Verdict): Buffer {
   return timelineRow(encodeMessage(hasEffect ? message : voided(message)))
 }
 
+/** Adds the lifetime to the timeline row of a content message, if its conversation has a timer. */
+function withLifetime(
+  stored: Buffer,
+  { retention }: RouterState,
+  rows: Rows,
+  row: SessionRow,
+  { kind, flags }: Append
+): Buffer {
+  if ((flags & lifetimeFlag) === 0 || kind !== messageKinds.content) return stored
+  if (!retention.ofSlot(rows, row.slot).hasOwnPolicies) return stored
+  const lifetimeMs = retention.ownPolicy(rows, row).maxAgeMs
+  if (lifetimeMs === 0) return stored
+  const message = messageIn(stored)
+  return timelineRow(encodeMessage(marked(message, { ...message.header, lifetimeMs })))
+}
+
 /** Adds the fields of the header that the home decides. */
 function marked(
   message: Message,
-  { withheld, late, thread, indexed }: Partial<MessageHeader>
+  { withheld, late, thread, indexed, lifetimeMs }: Partial<MessageHeader>
 ): Message {
   return {
     ...message,
-    header: { ...(message.header ?? plainHeader), withheld, late, thread, indexed }
+    header: { ...(message.header ?? plainHeader), withheld, late, thread, indexed, lifetimeMs }
   }
 }
 

@@ -11,7 +11,7 @@ typedef ApiCall = Future<T> Function<T>(
 
 /// The methods of the server API, as the signed-in user. Each call needs a network, is retried for
 /// some seconds, and takes effect once. It throws `RingsetException`.
-final class Api {
+interface class Api {
   /// Applications get this from `RingsetClient.api`.
   const Api(this._call);
 

@@ -150,6 +150,9 @@ extension type const ErrorCode(String name) {
   /// The store of the SDK client does not contain the state of a client.
   static const storeDamaged = ErrorCode('STORE_DAMAGED');
 
+  /// The store of the SDK client belongs to a server at another address.
+  static const storeOfOtherServer = ErrorCode('STORE_OF_OTHER_SERVER');
+
   /// An HTTP request is malformed or too large, or its path does not exist.
   static const badRequest = ErrorCode('BAD_REQUEST');
 

@@ -3,11 +3,13 @@
 import 'dart:convert';
 import 'dart:typed_data';
 
+import '../value.dart';
+
 /// An object of JSON.
 typedef Json = Map<String, Object?>;
 
 /// A file of a message, as its sender describes it.
-final class Attachment {
+final class Attachment with Value {
   /// Creates a value from its fields.
   const Attachment({
     required this.id,
@@ -73,10 +75,13 @@ final class Attachment {
     if (voice case final value?) 'voice': value,
     if (thumbnail case final value?) 'thumbnail': value.toJson(),
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The structured content of a message.
-final class Content {
+final class Content with Value {
   /// Creates a value from its fields.
   const Content({
     this.text,
@@ -155,10 +160,13 @@ final class Content {
     if (mentionsAll case final value?) 'mentionsAll': value,
     if (preview case final value?) 'preview': value.toJson(),
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// A conversation as one member sees it.
-final class Conversation {
+final class Conversation with Value {
   /// Creates a value from its fields.
   const Conversation({
     required this.session,
@@ -291,11 +299,14 @@ final class Conversation {
     'threadsVersion': threadsVersion,
     'checksum': checksum,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// What one member has set for a conversation. In a request, absent fields stay as they are. An
 /// answer omits those that have their default.
-final class ConversationSettings {
+final class ConversationSettings with Value {
   /// Creates a value from its fields.
   const ConversationSettings({
     this.pinned,
@@ -349,10 +360,13 @@ final class ConversationSettings {
     if (blocked case final value?) 'blocked': value,
     if (accepted case final value?) 'accepted': value,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// Something that has happened in a conversation of the user, also by the user.
-final class Event {
+final class Event with Value {
   /// Creates a value from its fields.
   const Event({
     required this.type,
@@ -501,10 +515,13 @@ final class Event {
     if (typing case final value?) 'typing': value,
     if (profile case final value?) 'profile': value.toJson(),
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The address of a download. It needs no key, and supports ranges.
-final class FileAddress {
+final class FileAddress with Value {
   /// Creates a value from its fields.
   const FileAddress({
     required this.url,
@@ -528,10 +545,13 @@ final class FileAddress {
     'url': url,
     'expiresAtMs': expiresAtMs,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The original of a forwarded message.
-final class Forwarded {
+final class Forwarded with Value {
   /// Creates a value from its fields.
   const Forwarded({
     required this.from,
@@ -555,10 +575,13 @@ final class Forwarded {
     'from': from,
     if (atMs case final value?) 'atMs': value,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// What a key may do.
-final class GetKeyResponse {
+final class GetKeyResponse with Value {
   /// Creates a value from its fields.
   const GetKeyResponse({
     required this.name,
@@ -613,10 +636,13 @@ final class GetKeyResponse {
     'callsPerSecond': callsPerSecond,
     if (features.isNotEmpty) 'features': features,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The state of a group.
-final class Group {
+final class Group with Value {
   /// Creates a value from its fields.
   const Group({
     required this.group,
@@ -688,10 +714,13 @@ final class Group {
     if (invitation case final value?) 'invitation': value.toJson(),
     'version': version,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The result of a change of a group.
-final class GroupChange {
+final class GroupChange with Value {
   /// Creates a value from its fields.
   const GroupChange({
     required this.msgid,
@@ -715,10 +744,13 @@ final class GroupChange {
     'msgid': msgid,
     'changed': changed,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// A member of a group.
-final class GroupMember {
+final class GroupMember with Value {
   /// Creates a value from its fields.
   const GroupMember({
     required this.uid,
@@ -754,10 +786,13 @@ final class GroupMember {
     'sinceMs': sinceMs,
     'mutedUntilMs': mutedUntilMs,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The settings of a group. In a request, absent fields keep their value or get their default.
-final class GroupSettings {
+final class GroupSettings with Value {
   /// Creates a value from its fields.
   const GroupSettings({
     this.title,
@@ -835,10 +870,13 @@ final class GroupSettings {
     if (slowMode case final value?) 'slowMode': value,
     if (reading case final value?) 'reading': value,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// An invitation to a group.
-final class Invitation {
+final class Invitation with Value {
   /// Creates a value from its fields.
   const Invitation({
     required this.code,
@@ -862,10 +900,13 @@ final class Invitation {
     'code': code,
     if (expiresAtMs case final value?) 'expiresAtMs': value,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The result of joining.
-final class JoinGroupResponse {
+final class JoinGroupResponse with Value {
   /// Creates a value from its fields.
   const JoinGroupResponse({
     required this.state,
@@ -883,10 +924,13 @@ final class JoinGroupResponse {
   Json toJson() => {
     'state': state,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// What a web page says about itself.
-final class LinkPreview {
+final class LinkPreview with Value {
   /// Creates a value from its fields.
   const LinkPreview({
     this.url,
@@ -916,10 +960,13 @@ final class LinkPreview {
     if (title case final value?) 'title': value,
     if (description case final value?) 'description': value,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// A page of conversations. It may be short or empty although more pages follow.
-final class ListConversationsResponse {
+final class ListConversationsResponse with Value {
   /// Creates a value from its fields.
   const ListConversationsResponse({
     this.conversations = const [],
@@ -949,10 +996,13 @@ final class ListConversationsResponse {
     if (nextPageToken case final value?) 'nextPageToken': value,
     if (isUnchanged case final value?) 'isUnchanged': value,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// A page of the members of a group.
-final class ListGroupMembersResponse {
+final class ListGroupMembersResponse with Value {
   /// Creates a value from its fields.
   const ListGroupMembersResponse({
     this.members = const [],
@@ -976,10 +1026,13 @@ final class ListGroupMembersResponse {
     if (members.isNotEmpty) 'members': [for (final e in members) e.toJson()],
     if (nextPageToken case final value?) 'nextPageToken': value,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The members who have received a message.
-final class ListGroupReadersResponse {
+final class ListGroupReadersResponse with Value {
   /// Creates a value from its fields.
   const ListGroupReadersResponse({
     this.read = const [],
@@ -1003,10 +1056,13 @@ final class ListGroupReadersResponse {
     if (read.isNotEmpty) 'read': read,
     if (unread.isNotEmpty) 'unread': unread,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// A part of a history.
-final class ListMessagesResponse {
+final class ListMessagesResponse with Value {
   /// Creates a value from its fields.
   const ListMessagesResponse({
     this.messages = const [],
@@ -1042,10 +1098,13 @@ final class ListMessagesResponse {
     'stale': stale,
     if (nextPageToken case final value?) 'nextPageToken': value,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The users with one reaction.
-final class ListReactorsResponse {
+final class ListReactorsResponse with Value {
   /// Creates a value from its fields.
   const ListReactorsResponse({
     this.uids = const [],
@@ -1063,10 +1122,13 @@ final class ListReactorsResponse {
   Json toJson() => {
     if (uids.isNotEmpty) 'uids': uids,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The reminders and scheduled messages of a user.
-final class ListScheduledResponse {
+final class ListScheduledResponse with Value {
   /// Creates a value from its fields.
   const ListScheduledResponse({
     this.items = const [],
@@ -1084,10 +1146,13 @@ final class ListScheduledResponse {
   Json toJson() => {
     if (items.isNotEmpty) 'items': [for (final e in items) e.toJson()],
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The threads that a user follows.
-final class ListThreadsResponse {
+final class ListThreadsResponse with Value {
   /// Creates a value from its fields.
   const ListThreadsResponse({
     this.threads = const [],
@@ -1105,10 +1170,13 @@ final class ListThreadsResponse {
   Json toJson() => {
     if (threads.isNotEmpty) 'threads': [for (final e in threads) e.toJson()],
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// A stored message.
-final class Message {
+final class Message with Value {
   /// Creates a value from its fields.
   const Message({
     required this.session,
@@ -1127,6 +1195,7 @@ final class Message {
     this.thread,
     this.broadcast,
     this.replies,
+    this.disappearsAtMs,
   });
 
   /// Reads the JSON form of the server API.
@@ -1147,6 +1216,7 @@ final class Message {
     thread: json['thread'] == null ? null : json['thread'] as int,
     broadcast: json['broadcast'] == null ? null : json['broadcast'] as bool,
     replies: json['replies'] == null ? null : Replies.fromJson(json['replies'] as Json),
+    disappearsAtMs: json['disappearsAtMs'] == null ? null : json['disappearsAtMs'] as int,
   );
 
   /// The id of the conversation.
@@ -1198,6 +1268,9 @@ final class Message {
   /// Of the root of a thread.
   final Replies? replies;
 
+  /// When its timer ends. A client that stores it deletes it then, also without a network.
+  final int? disappearsAtMs;
+
   /// The JSON form of the server API.
   Json toJson() => {
     'session': session,
@@ -1216,11 +1289,15 @@ final class Message {
     if (thread case final value?) 'thread': value,
     if (broadcast case final value?) 'broadcast': value,
     if (replies case final value?) 'replies': value.toJson(),
+    if (disappearsAtMs case final value?) 'disappearsAtMs': value,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// Names a message.
-final class MessageRef {
+final class MessageRef with Value {
   /// Creates a value from its fields.
   const MessageRef({
     required this.session,
@@ -1244,10 +1321,13 @@ final class MessageRef {
     'session': session,
     'msgid': msgid,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// How a user appears to others.
-final class Profile {
+final class Profile with Value {
   /// Creates a value from its fields.
   const Profile({
     required this.uid,
@@ -1313,10 +1393,13 @@ final class Profile {
     if (isBot case final value?) 'isBot': value,
     if (isGuest case final value?) 'isGuest': value,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The users who have reacted with one emoji.
-final class Reaction {
+final class Reaction with Value {
   /// Creates a value from its fields.
   const Reaction({
     required this.emoji,
@@ -1352,10 +1435,13 @@ final class Reaction {
     if (uids.isNotEmpty) 'uids': uids,
     if (own case final value?) 'own': value,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// How far a user has read.
-final class ReadState {
+final class ReadState with Value {
   /// Creates a value from its fields.
   const ReadState({
     required this.readTo,
@@ -1379,10 +1465,13 @@ final class ReadState {
     'readTo': readTo,
     'unread': unread,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The replies to a message.
-final class Replies {
+final class Replies with Value {
   /// Creates a value from its fields.
   const Replies({
     required this.count,
@@ -1406,10 +1495,13 @@ final class Replies {
     'count': count,
     if (uids.isNotEmpty) 'uids': uids,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// A reminder or a scheduled message that has not been sent.
-final class Scheduled {
+final class Scheduled with Value {
   /// Creates a value from its fields.
   const Scheduled({
     required this.id,
@@ -1470,10 +1562,13 @@ final class Scheduled {
     if (about case final value?) 'about': value.toJson(),
     if (error case final value?) 'error': value,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// A reminder or a message that is scheduled.
-final class ScheduledId {
+final class ScheduledId with Value {
   /// Creates a value from its fields.
   const ScheduledId({
     required this.id,
@@ -1497,10 +1592,13 @@ final class ScheduledId {
     'id': id,
     'atMs': atMs,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// A page of results. It may be short or empty although more pages follow.
-final class SearchMessagesResponse {
+final class SearchMessagesResponse with Value {
   /// Creates a value from its fields.
   const SearchMessagesResponse({
     this.messages = const [],
@@ -1530,10 +1628,13 @@ final class SearchMessagesResponse {
     if (nextPageToken case final value?) 'nextPageToken': value,
     'partial': partial,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The permanent position of a message.
-final class SentMessage {
+final class SentMessage with Value {
   /// Creates a value from its fields.
   const SentMessage({
     required this.session,
@@ -1563,10 +1664,13 @@ final class SentMessage {
     'msgid': msgid,
     'atMs': atMs,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// The next events of a device.
-final class SyncResponse {
+final class SyncResponse with Value {
   /// Creates a value from its fields.
   const SyncResponse({
     this.events = const [],
@@ -1596,10 +1700,13 @@ final class SyncResponse {
     'next': next,
     if (isCurrent case final value?) 'isCurrent': value,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// A thread as one member sees it.
-final class Thread {
+final class Thread with Value {
   /// Creates a value from its fields.
   const Thread({
     required this.session,
@@ -1641,10 +1748,13 @@ final class Thread {
     'readTo': readTo,
     'unread': unread,
   };
+
+  @override
+  Json get properties => toJson();
 }
 
 /// A small picture for a file. It is downloaded like a file.
-final class Thumbnail {
+final class Thumbnail with Value {
   /// Creates a value from its fields.
   const Thumbnail({
     required this.id,
@@ -1686,4 +1796,7 @@ final class Thumbnail {
     'width': width,
     'height': height,
   };
+
+  @override
+  Json get properties => toJson();
 }

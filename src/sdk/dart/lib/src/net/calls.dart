@@ -57,11 +57,18 @@ final class Calls {
   }
 
   /// An idempotent request to the entry point, with retries.
-  Future<T> entry<T>(String method, String path, T Function(Json) read, [Json? body]) {
+  Future<T> entry<T>(
+    String method,
+    String path,
+    T Function(Json) read, [
+    Json? body,
+    Cancellation? cancellation,
+  ]) {
     final uri = account.entryUri(path);
     return transport.retried(() async {
       final answer = await authorized(
-        (headers) => transport.json(method, uri, body: body, headers: headers),
+        (headers) =>
+            transport.json(method, uri, body: body, headers: headers, cancellation: cancellation),
       );
       return readAnswer(answer, read);
     });

@@ -3,12 +3,15 @@ import 'dart:convert';
 import 'dart:io';
 import 'dart:math';
 
+import '../clock.dart';
 import '../exception.dart';
 import '../generated/error_code.dart';
 import '../generated/types.dart';
+import '../value.dart';
+import 'http.dart';
 
 /// The addresses of a cluster.
-final class Server {
+final class Server with Value {
   /// A deployment, or a Helm release, by its public address, such as `https://chat.example.com`.
   Server(String url) : this.at(entry: url, api: '${_withoutSlash(url)}/api');
 
@@ -33,8 +36,11 @@ final class Server {
     if (uri == null || !isHttp(uri)) {
       throw invalidArgument('the address of a server begins with https:// or http://, not: $url');
     }
-    return url.replaceFirst(RegExp(r'/+$'), '');
+    return '$uri'.replaceFirst(RegExp(r'/+$'), '');
   }
+
+  @override
+  Map<String, Object?> get properties => {'api': api, 'entry': entry};
 }
 
 /// Whether a request can be sent to this address.
@@ -80,8 +86,11 @@ final class Cancellation {
 
 final _random = Random.secure();
 
+/// 2^52. In JavaScript, a shift has only 32 bits.
+const idLimit = 0x10000000000000;
+
 /// A random number from 1 to 2^52 − 1.
-int randomId() => max(1, _random.nextInt(1 << 26) << 26 | _random.nextInt(1 << 26));
+int randomId() => max(1, _random.nextInt(1 << 26) * (1 << 26) + _random.nextInt(1 << 26));
 
 /// A random text of 22 letters, digits, `-` and `_`.
 String randomName() =>
@@ -117,7 +126,13 @@ final class Transport {
   /// Uses the client, and closes it at the end.
   Transport(this._http);
 
-  final HttpClient _http;
+  final Http _http;
+
+  /// How far the clock of the device was ahead of the server's at the last answer.
+  int? clockLeadMs;
+
+  /// Ends the client's own requests at the next [reconnect]. Their owners repeat them at once.
+  Cancellation network = Cancellation();
 
   /// Ends all requests and pauses.
   final closing = Cancellation();
@@ -159,10 +174,13 @@ final class Transport {
       for (final one in [closing, ?cancellation]) one.onCancel(() => attempt.fail(cancelled)),
     ];
     try {
-      final response = await attempt.race(attempt.send(_http, method, uri, headers, body));
-      final content = attempt.watch(response);
-      if (response.statusCode ~/ 100 != 2) throw await attempt.race(_refusal(response, content));
-      return await attempt.race(read(response.statusCode, response.contentLength, content));
+      final call = (method: method, uri: uri, headers: headers, body: body);
+      final response = await attempt.race(attempt.send(_http, call));
+      final content = attempt.watch(response.content);
+      if (response.status ~/ 100 != 2) throw await attempt.race(_refusal(response, content));
+      // A cache may have kept the answer to another method, with its date.
+      if (response.dateMs case final dateMs? when method == 'POST') clockLeadMs = wallMs() - dateMs;
+      return await attempt.race(read(response.status, response.sizeBytes, content));
     } on RingsetException {
       rethrow;
     } on Exception catch (error) {
@@ -208,10 +226,19 @@ final class Transport {
     }
   }
 
+  /// Abandons the pooled connections. After a change of the network they are dead, and only a
+  /// timeout would show that.
+  void reconnect() {
+    final former = network;
+    network = Cancellation();
+    _http.closeConnections();
+    former.cancel();
+  }
+
   /// Ends all connections.
   void close() {
     closing.cancel();
-    _http.close(force: true);
+    _http.closeConnections(force: true);
   }
 }
 
@@ -225,37 +252,26 @@ final class _Attempt {
   final Duration _timeout;
   final _failure = Completer<Never>();
   Timer? _timer;
-  HttpClientRequest? _request;
+  final _ended = Cancellation();
   StreamSubscription<void>? _reading;
 
-  bool get isSent => _request != null;
+  bool isSent = false;
 
   Future<T> race<T>(Future<T> step) => Future.any([step, _failure.future]);
 
-  Future<HttpClientResponse> send(
-    HttpClient http,
-    String method,
-    Uri uri,
-    Map<String, String> headers,
-    (Stream<List<int>>, int)? body,
-  ) async {
-    final request = await http.openUrl(method, uri);
-    request.done.ignore();
-    if (_failure.isCompleted) {
-      request.abort();
-      throw cancelled;
-    }
-    _request = request..followRedirects = false;
-    headers.forEach(request.headers.set);
-    if (body case (final content, final sizeBytes)) {
-      request.contentLength = sizeBytes;
-      await request.addStream(content.map(_passed));
-    }
-    return request.close();
+  Future<HttpAnswer> send(Http http, HttpCall call) async {
+    if (_failure.isCompleted) throw cancelled;
+    final (:method, :uri, :headers, :body) = call;
+    final watched = body == null ? null : (body.$1.map(_passed), body.$2);
+    return http.send(
+      (method: method, uri: uri, headers: headers, body: watched),
+      _ended,
+      () => isSent = true,
+    );
   }
 
   /// The content of the answer. [end] closes the connection if it was not read to its end.
-  Stream<List<int>> watch(HttpClientResponse response) {
+  Stream<List<int>> watch(Stream<List<int>> response) {
     final content = StreamController<List<int>>(sync: true);
     final reading = response
         .map(_passed)
@@ -274,7 +290,7 @@ final class _Attempt {
   void end() {
     fail(cancelled);
     _timer?.cancel();
-    _request?.abort();
+    _ended.cancel();
     _reading?.cancel().ignore();
   }
 
@@ -302,10 +318,10 @@ Future<Object?> _decode(Stream<List<int>> content) {
 }
 
 /// Reads a problem of the server API, an error of the entry point, or the page of a proxy.
-Future<RingsetException> _refusal(HttpClientResponse response, Stream<List<int>> content) async {
-  final status = response.statusCode;
+Future<RingsetException> _refusal(HttpAnswer response, Stream<List<int>> content) async {
+  final status = response.status;
   final answer = await _decode(content).onError<FormatException>((_, _) => null);
-  final seconds = int.tryParse(response.headers['retry-after']?.first ?? '');
+  final seconds = int.tryParse(response.retryAfter ?? '');
   Duration? wait(num? milliseconds) => milliseconds == null
       ? null
       : Duration(milliseconds: milliseconds.clamp(0, Duration.millisecondsPerDay).ceil());

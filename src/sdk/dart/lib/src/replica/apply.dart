@@ -1,3 +1,4 @@
+import '../clock.dart';
 import '../conversation_id.dart';
 import '../events.dart';
 import '../generated/types.dart';
@@ -51,7 +52,7 @@ extension Answers on Replica {
         final history = await this.history(session);
         if (history.isVolatile) history.clear();
         history
-          ..usedAtMs = DateTime.now().millisecondsSinceEpoch
+          ..usedAtMs = wallMs()
           ..append(message);
         return MessageReceived(message);
       case 'update' when message != null:
@@ -70,10 +71,7 @@ extension Answers on Replica {
       case 'conversation':
         await _applyConversation(session, event.conversation);
       case 'profile':
-        profiles[event.from] = (
-          profile: event.profile,
-          readAtMs: DateTime.now().millisecondsSinceEpoch,
-        );
+        profiles[event.from] = (profile: event.profile, readAtMs: wallMs());
       case 'outdated':
         device.isListOutdated = true;
       case 'reset':

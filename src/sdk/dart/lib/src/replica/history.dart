@@ -12,12 +12,12 @@ const _threadsMax = 50;
 /// Counts for the key of each row, and for the index of SQLite.
 const _rowBytes = 100;
 
-/// A stored message. It is decoded only when it is shown.
+/// A stored message.
 final class _Row {
-  _Row(this.text);
+  _Row(this.text) : message = Message.fromJson(jsonDecode(text) as Json);
 
   final String text;
-  late final message = Message.fromJson(jsonDecode(text) as Json);
+  final Message message;
   late final int sizeBytes = _rowBytes + utf8.encode(text).length;
 }
 
@@ -50,6 +50,7 @@ final class History {
     _from = json['from'] as int?;
     sizeBytes = json['sizeBytes'] as int;
     usedAtMs = json['usedAtMs'] as int;
+    nextExpiryMs = json['nextExpiryMs'] as int?;
     (json['threads'] as Json).forEach((root, from) => _threads[int.parse(root)] = from as int);
   }
 
@@ -71,8 +72,15 @@ final class History {
   /// When the user has last opened it, or it has got a message.
   int usedAtMs = 0;
 
-  /// The number of its open chats.
-  int openCount = 0;
+  /// No timer of a message ends before this time of the server; null if none has a timer.
+  int? nextExpiryMs;
+
+  /// Its open chats.
+  final chats = <Object>{};
+
+  /// Older ranges that chats show, and that do not border on the complete range. They are only in
+  /// memory, and get the same changes. One that may have missed a change is removed from this set.
+  final excerpts = <History>{};
 
   /// While it is open: the number of messages that the user has asked for.
   int shownCount = 0;
@@ -94,20 +102,28 @@ final class History {
     'from': _from,
     'sizeBytes': sizeBytes,
     'usedAtMs': usedAtMs,
+    'nextExpiryMs': nextExpiryMs,
     'threads': {for (final MapEntry(:key, :value) in _threads.entries) '$key': value},
   });
 
   String get _prefix => 'message/$session\t';
 
   /// Reads the messages. All other methods need them.
-  Future<void> load(Store store) async => _rows ??= SplayTreeMap.of({
-    for (final (key, value) in await store.read(_prefix))
-      int.parse(key.substring(_prefix.length)): _Row(value),
-  });
+  Future<void> load(Store store) async {
+    if (isLoaded) return;
+    final entries = await store.read(_prefix);
+    _rows = decoded(() {
+      final rows = {
+        for (final (key, value) in entries) int.parse(key.substring(_prefix.length)): _Row(value),
+      };
+      final isComplete = rows.values.fold(0, (sum, row) => sum + row.sizeBytes) == sizeBytes;
+      return isComplete ? SplayTreeMap.of(rows) : throw const FormatException('rows are missing');
+    });
+  }
 
   /// Frees the memory of the messages, unless they are in use.
   void unload() {
-    if (openCount == 0 && _reads.isEmpty) _rows = null;
+    if (chats.isEmpty && _reads.isEmpty) _rows = null;
   }
 
   /// The lowest msgid from which the conversation or a thread is complete; null for none.
@@ -144,10 +160,36 @@ final class History {
   }
 
   /// Replaces a message, if it is stored.
-  void update(Message message) => _alsoInPages(() => has(message.msgid) ? _put(message) : null);
+  void update(Message message) {
+    for (final one in [this, ...excerpts]) {
+      one._alsoInPages(() => one.has(message.msgid) ? one._put(message) : null);
+    }
+  }
+
+  /// The messages of all threads, oldest first.
+  List<Message> get messages => [for (final row in _rows!.values) row.message];
+
+  /// Deletes the messages whose timers have ended at this time of the server.
+  void expire(int nowMs) {
+    for (final one in [this, ...excerpts]) {
+      one.nextExpiryMs = null;
+      for (final Message(:msgid, :disappearsAtMs) in one.messages) {
+        if (disappearsAtMs == null) continue;
+        disappearsAtMs <= nowMs ? one._set(msgid, null) : one._noteExpiry(disappearsAtMs);
+      }
+    }
+  }
+
+  /// The values of [nextExpiryMs] of this history and its excerpts.
+  Iterable<int> get expiries => [this, ...excerpts].map((one) => one.nextExpiryMs).nonNulls;
+
+  void _noteExpiry(int atMs) => nextExpiryMs = min(nextExpiryMs ?? atMs, atMs);
 
   /// The messages in this range do not exist any more.
   void delete(int first, int last) => _alsoInPages(() {
+    for (final one in excerpts) {
+      one._alsoInPages(() => one._removeRange(first, last));
+    }
     _removeRange(first, last);
     if (first > 1) return _recountReplies(first);
     int extended(int from) => from <= last + 1 ? 0 : from;
@@ -157,6 +199,11 @@ final class History {
 
   /// Deletes the copies up to this msgid. The server may still have these messages.
   void forgetThrough(int msgid) {
+    excerpts.clear();
+    _dropThrough(msgid);
+  }
+
+  void _dropThrough(int msgid) {
     _removeRange(0, msgid);
     if (_from case final from?) _from = max(from, msgid + 1);
     _threads.updateAll((_, from) => max(from, msgid + 1));
@@ -169,12 +216,14 @@ final class History {
     _from = null;
     _threads.clear();
     _reads.clear();
+    excerpts.clear();
+    nextExpiryMs = null;
     isVolatile = false;
   }
 
   /// Keeps the newest [count] messages.
   void trim(int count) {
-    if (this.count > count) forgetThrough(_rows!.keys.elementAt(this.count - count - 1));
+    if (this.count > count) _dropThrough(_rows!.keys.elementAt(this.count - count - 1));
   }
 
   /// Begins the read of the page before the complete range. [endRead] must follow.
@@ -208,7 +257,7 @@ final class History {
   /// The server cannot tell the threads of the replies that a timer has removed. A root is shown
   /// only in a complete range, which has all its remaining replies.
   void _recountReplies(int before) {
-    final all = [for (final row in _rows!.values) row.message];
+    final all = messages;
     for (final root in all.where((one) => one.replies != null && one.msgid < before)) {
       final replies = all.where((one) => one.thread == root.msgid && !one.recalled).toList();
       final uids = {for (final one in replies.reversed) one.from}.take(3).toList();
@@ -228,6 +277,7 @@ final class History {
   /// recalled message must not return even until then.
   void _put(Message message) {
     if (!message.recalled && _rows![message.msgid]?.message.recalled == true) return;
+    if (message.disappearsAtMs case final atMs?) _noteExpiry(atMs);
     _set(message.msgid, _Row(jsonEncode(message.toJson())));
   }
 

@@ -1,22 +1,32 @@
 import 'dart:async';
 import 'dart:convert';
+import 'dart:math';
+import 'dart:typed_data';
 
+import '../clock.dart';
 import '../exception.dart';
 import '../generated/error_code.dart';
 import '../generated/types.dart';
+import '../live.dart';
 import '../net/transport.dart';
 import '../store/store.dart';
+import '../value.dart';
 import 'device.dart';
 import 'history.dart';
 import 'outgoing.dart';
+import 'repair.dart';
 import 'table.dart';
 
 export 'device.dart' show SignIn;
 
 /// The bounds of a store. Open chats may exceed them until they are closed.
-final class StoreLimits {
+final class StoreLimits with Value {
   /// Creates limits. Each must be at least 1.
-  const StoreLimits({this.messagesPerConversation = 500, this.messageBytes = 64 << 20});
+  const StoreLimits({
+    this.messagesPerConversation = 500,
+    this.messageBytes = 64 << 20,
+    this.uploadBytes = 100 << 20,
+  });
 
   /// The newest messages of each conversation that are kept.
   final int messagesPerConversation;
@@ -24,6 +34,16 @@ final class StoreLimits {
   /// The size of all messages. Above it, the conversations that were used least recently lose
   /// theirs.
   final int messageBytes;
+
+  /// The size of all files that wait in the outbox.
+  final int uploadBytes;
+
+  @override
+  Map<String, Object?> get properties => {
+    'messagesPerConversation': messagesPerConversation,
+    'messageBytes': messageBytes,
+    'uploadBytes': uploadBytes,
+  };
 }
 
 /// The newest conversations that the list has. It equals the largest page of the server.
@@ -32,36 +52,59 @@ const _profilesMax = 5000;
 
 /// The number of closed conversations whose messages stay in memory.
 const _loadedMax = 20;
+const _lockRetryDelay = Duration(milliseconds: 100);
 
 /// A profile, or null for a user without one, and the time at which it was read.
 typedef KnownProfile = ({Profile? profile, int readAtMs});
 
 /// Everything that the device keeps. It changes only in [change], which is one transaction.
+///
+/// Each transaction first takes the lock of the store, and reads the store again if another isolate
+/// has written it. One that finds the store damaged repairs it, and then runs again.
 final class Replica {
-  Replica._(this._store, this._limits);
+  Replica._(this._store, this.limits, this._lockTimeout);
 
   /// Reads a store. Throws STORE_FAILED, STORE_DAMAGED, DATA_LOCKED and FORMAT_TOO_NEW.
-  static Future<Replica> open(Store store, StoreLimits limits) async {
-    if (limits.messagesPerConversation < 1 || limits.messageBytes < 1) {
+  static Future<Replica> open(
+    Store store,
+    StoreLimits limits, {
+    Duration lockTimeout = Duration.zero,
+  }) async {
+    if (limits.messagesPerConversation < 1 || limits.messageBytes < 1 || limits.uploadBytes < 1) {
       throw invalidArgument('each of the `limits` must be at least 1');
     }
-    await migrate(store, migrations);
-    final replica = Replica._(store, limits);
-    await replica._load();
+    final replica = Replica._(CodedStore(store), limits, lockTimeout);
+    // The first transaction stores the name of a new device before the server learns it.
+    await replica.change(() {});
     return replica;
   }
 
-  final Store _store;
-  final StoreLimits _limits;
+  /// The bounds of the store.
+  final StoreLimits limits;
+
+  /// What the last repair has lost.
+  final damage = LiveValue<StoreDamage?>(null);
+
+  final DurableStore _store;
+  final Duration _lockTimeout;
   final Changes _changes = {};
   final _histories = <String, History>{};
 
   /// The histories with messages in memory, the one that was used longest ago first.
   final _loaded = <History>{};
   final _touched = <History>{};
-  String _storedDevice = '';
+
+  /// The open conversations that were read again since the last call of [onCommit].
+  final _reloaded = <String>{};
+
+  /// The stored rows with [vitalPrefixes], for a repair; null while they are unknown.
+  Map<String, String>? _vital;
   Future<void> _last = Future.value();
-  bool _isBroken = false;
+
+  /// Whether the memory may differ from the store.
+  bool _isStale = true;
+  bool _hasLock = false;
+  bool _isShared = false;
   bool _isClosed = false;
 
   /// The identity and the position.
@@ -69,6 +112,9 @@ final class Replica {
 
   /// Called after each transaction, with the conversations whose histories may have changed.
   void Function(Set<String> sessions) onCommit = (_) {};
+
+  /// Called after a repair, which has deleted the copies and the position.
+  void Function() onRepair = () {};
 
   /// By session.
   late final conversations = Table<Conversation>(
@@ -79,7 +125,17 @@ final class Replica {
   );
 
   /// By a number that rises with each message.
-  late final outbox = Table<Outgoing>('outbox/', _changes, encodeOutgoing, decodeOutgoing);
+  late final outbox = Table<Outgoing>(
+    'outbox/',
+    _changes,
+    (one) => encodeOutgoing(one, device),
+    decodeOutgoing,
+    onRemove: (key, one) {
+      for (final (index, file) in one.uploads.indexed) {
+        _changes.addAll({for (final part in uploadKeys(key, index, file)) part: null});
+      }
+    },
+  );
 
   /// The read cursors that the server does not have yet, by `ROOT SESSION`. The root of the main
   /// timeline is 0.
@@ -106,11 +162,78 @@ final class Replica {
 
   /// Runs [edit] after all earlier ones, and stores its changes together. If that fails, the memory
   /// returns to the stored state.
-  Future<T> change<T>(FutureOr<T> Function() edit) {
-    final result = _last.then((_) => _commit(edit));
-    _last = result.then((_) {}, onError: (Object _) {});
-    return result;
+  Future<T> change<T>(FutureOr<T> Function() edit) => _inTurn(() async {
+    try {
+      return await _commit(edit);
+    } catch (error) {
+      if (!isDamage(error)) rethrow;
+      _isStale = true;
+      final lost = await repair(_store, _vital);
+      await _commit(() {});
+      damage.value = lost;
+      onRepair();
+      return await _commit(edit);
+    }
+  });
+
+  /// Whether the lock is released after each transaction, so that another isolate can take it.
+  set isShared(bool isShared) {
+    _isShared = isShared;
+    if (isShared) _inTurn(() async {}).ignore();
   }
+
+  /// The time of the server, as far as the device can tell.
+  int get serverNowMs => wallMs() - device.clockLeadMs;
+
+  /// When the next timer of a message ends. The first transaction after that deletes the message.
+  int? get nextExpiryMs => [
+    for (final history in _histories.values) ...history.expiries,
+    for (final one in conversations.rows.values) ?one.latest?.disappearsAtMs,
+  ].fold<int?>(null, (first, atMs) => min(first ?? atMs, atMs));
+
+  /// Stores the content of a file under its [uploadKeys]. Only for an edit.
+  void putUpload(List<String> keys, Uint8List bytes) {
+    for (final (part, key) in keys.indexed) {
+      final start = part * uploadPartBytes;
+      _changes[key] = base64Encode(
+        Uint8List.sublistView(bytes, start, min(start + uploadPartBytes, bytes.length)),
+      );
+    }
+  }
+
+  /// The parts of a stored file. Throws FILE_NOT_FOUND if it is damaged. Only for an edit.
+  Future<List<Uint8List>> readUpload(List<String> keys) async {
+    const lost = RingsetException(ErrorCode.fileNotFound, 'the store has lost the file');
+    try {
+      return [
+        for (final key in keys)
+          base64Decode((await _store.read(key)).firstOrNull?.$2 ?? (throw lost)),
+      ];
+    } on FormatException {
+      throw lost;
+    }
+  }
+
+  /// Deletes all data of the user, unless [isWanted] says no. The store then belongs to [uid].
+  Future<void> erase(String uid, bool Function() isWanted) => _inTurn(() async {
+    try {
+      await _commit(() async {
+        if (!isWanted()) return;
+        await claim('');
+        device.uid = uid;
+      });
+    } on RingsetException catch (error) {
+      // A transaction needs an intact file, and room for its journal. Emptying the file does not.
+      if (error.code == ErrorCode.dataLocked || !isWanted()) rethrow;
+      final blank = Device()
+        ..key = device.key
+        ..server = device.server
+        ..uid = uid;
+      _isStale = true;
+      await _store.reset({...blankEntries, 'device/': blank.encode()});
+      await _commit(() {});
+    }
+  });
 
   /// The history of a conversation, for a change. Only an edit may call this.
   Future<History> history(String session) async {
@@ -131,52 +254,105 @@ final class Replica {
     reads.removeWhere((_, _) => true);
   }
 
-  /// Deletes what the server has given to the device, and begins a new device. Only for an edit.
-  Future<void> clearReceived() async {
-    await clearMessages();
-    conversations.removeWhere((_, _) => true);
-    profiles.removeWhere((_, _) => true);
-    outbox.removeWhere((_, one) => one.msgid != null);
-    device
-      ..name = randomName()
-      ..position = null
-      ..isListOutdated = true;
-  }
-
   /// Makes it the store of this user, or of none. Only for an edit.
   Future<void> claim(String uid) async {
     if (uid == device.uid) return;
-    await clearReceived();
-    outbox.removeWhere((_, _) => true);
+    await clearMessages();
+    for (final table in <Table<Object>>[conversations, profiles, outbox]) {
+      table.removeWhere((_, _) => true);
+    }
     device
+      ..forgetPosition()
       ..uid = uid
       ..signIn = null;
+  }
+
+  /// Makes it the store of [server]. Throws STORE_OF_OTHER_SERVER. Only for an edit.
+  ///
+  /// Addresses identify a server: any server could claim a cluster id, and a restore changes it.
+  void bind(Server server, List<Server> movedFrom) {
+    String nameOf(Server one) => {?one.entry, one.api}.join(' ');
+    final owner = device.server;
+    if (owner == nameOf(server)) return;
+    final isUsed = device.signIn != null || device.position != null || outbox.rows.isNotEmpty;
+    if (isUsed && owner != null && !movedFrom.map(nameOf).contains(owner)) {
+      throw RingsetException(ErrorCode.storeOfOtherServer, 'this store belongs to $owner');
+    }
+    device.server = nameOf(server);
+    // Each row of the outbox names the server too.
+    Map.of(outbox.rows).forEach((key, one) => outbox[key] = one);
   }
 
   /// Waits for the transactions that have begun, and closes the store.
   Future<void> close() async {
     _last = _last.then((_) => _isClosed = true);
     await _last;
+    damage.close();
     await _store.close();
   }
 
+  Future<T> _inTurn<T>(Future<T> Function() work) {
+    final result = _last.then((_) async {
+      if (_isClosed) throw const RingsetException(ErrorCode.clientClosed, 'the client is closed');
+      try {
+        return await work();
+      } finally {
+        if (_isShared && _hasLock) {
+          _hasLock = false;
+          // The result of the transaction stands. The next one tries to release the lock again.
+          await _store.release().onError<RingsetException>((_, _) {});
+        }
+      }
+    });
+    _last = result.then((_) {}, onError: (Object _) {});
+    return result;
+  }
+
+  Future<void> _lock() async {
+    for (final waited = Stopwatch()..start(); !_hasLock;) {
+      try {
+        if (await _store.acquire()) {
+          _isStale = true;
+          _vital = null;
+        }
+        _hasLock = true;
+      } on RingsetException catch (error) {
+        if (error.code != ErrorCode.dataLocked || waited.elapsed >= _lockTimeout) rethrow;
+        await Future<void>.delayed(_lockRetryDelay);
+      }
+    }
+  }
+
   Future<T> _commit<T>(FutureOr<T> Function() edit) async {
-    if (_isClosed) throw const RingsetException(ErrorCode.clientClosed, 'the client is closed');
-    if (_isBroken) await _load();
+    await _lock();
+    if (_isStale) {
+      await _load();
+      await _write(() {});
+    }
+    return _write(edit);
+  }
+
+  Future<T> _write<T>(FutureOr<T> Function() edit) async {
     final T result;
     try {
       result = await edit();
+      await _expire();
       await _keepLimits();
       _noteSummaries();
       if (_changes.isNotEmpty) await _store.write(Map.of(_changes));
-    } catch (_) {
-      _isBroken = _changes.isNotEmpty || _touched.isNotEmpty || device.encode() != _storedDevice;
+    } catch (error) {
+      _isStale =
+          _changes.isNotEmpty || _touched.isNotEmpty || device.encode() != _vital!['device/'];
       // The next change tries again if the store cannot be read either.
-      if (_isBroken) await _load().onError<RingsetException>((_, _) {});
+      if (_isStale && !isDamage(error)) await _load().onError<RingsetException>((_, _) {});
       rethrow;
     }
-    final sessions = {for (final history in _touched) history.session};
-    _storedDevice = device.encode();
+    final sessions = {..._reloaded, for (final history in _touched) history.session};
+    _reloaded.clear();
+    for (final MapEntry(:key, :value) in _changes.entries) {
+      if (!vitalPrefixes.any(key.startsWith)) continue;
+      value == null ? _vital!.remove(key) : _vital![key] = value;
+    }
     _changes.clear();
     _touched.clear();
     for (final history in _loaded.toList().reversed.skip(_loadedMax)) {
@@ -186,21 +362,33 @@ final class Replica {
     return result;
   }
 
+  Future<void> _expire() async {
+    final nowMs = serverNowMs;
+    bool isOver(int? atMs) => atMs != null && atMs <= nowMs;
+    for (final due in _histories.values.where((one) => one.expiries.any(isOver)).toList()) {
+      (await history(due.session)).expire(nowMs);
+    }
+    for (final one in conversations.rows.values.toList()) {
+      if (!isOver(one.latest?.disappearsAtMs)) continue;
+      conversations[one.session] = Conversation.fromJson({...one.toJson(), 'latest': null});
+    }
+  }
+
   Future<void> _keepLimits() async {
     conversations.keep(conversationsMax, rankOf);
     profiles.keep(_profilesMax, (known) => known.readAtMs);
     if (_touched.isEmpty) return;
     for (final history in _touched) {
-      if (history.openCount == 0 && history.isVolatile) history.clear();
-      if (history.openCount == 0) history.shownCount = 0;
-      history.trim(history.shownCount + _limits.messagesPerConversation);
+      if (history.chats.isEmpty && history.isVolatile) history.clear();
+      if (history.chats.isEmpty) history.shownCount = 0;
+      history.trim(history.shownCount + limits.messagesPerConversation);
     }
     var sizeBytes = _histories.values.fold(0, (sum, history) => sum + history.sizeBytes);
-    if (sizeBytes <= _limits.messageBytes) return;
-    final closed = _histories.values.where((history) => history.openCount == 0).toList()
+    if (sizeBytes <= limits.messageBytes) return;
+    final closed = _histories.values.where((history) => history.chats.isEmpty).toList()
       ..sort((a, b) => a.usedAtMs.compareTo(b.usedAtMs));
     for (final oldest in closed) {
-      if (sizeBytes <= _limits.messageBytes) break;
+      if (sizeBytes <= limits.messageBytes) break;
       sizeBytes -= oldest.sizeBytes;
       (await history(oldest.session)).clear();
     }
@@ -209,52 +397,50 @@ final class Replica {
   void _noteSummaries() {
     for (final history in _touched) {
       _changes['history/${history.session}'] = history.isBlank ? null : history.summary;
-      if (!history.isBlank || history.openCount > 0) continue;
+      if (!history.isBlank || history.chats.isNotEmpty) continue;
       _histories.remove(history.session);
       _loaded.remove(history);
     }
+    device.outboxCount = outbox.rows.length;
     final encoded = device.encode();
-    if (encoded != _storedDevice) _changes['device/'] = encoded;
+    if (encoded != _vital!['device/']) _changes['device/'] = encoded;
   }
 
   Future<void> _load() async {
-    try {
-      await _read();
-    } on RingsetException {
-      rethrow;
-    } catch (error) {
-      throw RingsetException(ErrorCode.storeDamaged, 'the store is damaged: $error', cause: error);
-    }
-  }
-
-  Future<void> _read() async {
     _changes.clear();
     _touched.clear();
-    _storedDevice = (await _store.read('device/')).firstOrNull?.$2 ?? '';
-    device = _storedDevice.isEmpty ? Device() : Device.decode(_storedDevice);
+    await migrate(_store, migrations);
+    final vital = {
+      for (final prefix in vitalPrefixes)
+        for (final (key, value) in await _store.read(prefix)) key: value,
+    };
+    final text = vital['device/'];
+    device = vital.isEmpty ? Device() : decoded(() => Device.decode(text!));
     for (final table in [conversations, outbox, reads, profiles]) {
       await table.load(_store);
     }
     final stored = {
       for (final (key, summary) in await _store.read('history/'))
         if (key.substring('history/'.length) case final session)
-          session: History.decode(session, _changes, summary),
+          session: decoded(() => History.decode(session, _changes, summary)),
     };
-    final open = _histories.values.where((history) => history.openCount > 0).toList();
-    for (final History(:session, :openCount, :shownCount) in open) {
+    final open = _histories.values.where((history) => history.chats.isNotEmpty).toList();
+    for (final History(:session, :chats, :shownCount) in open) {
       final history = stored[session] ??= History(session, _changes);
       await history.load(_store);
+      _reloaded.add(session);
       history
-        ..openCount = openCount
+        ..chats.addAll(chats)
         ..shownCount = shownCount;
     }
     _loaded.clear();
     _histories
       ..clear()
       ..addAll(stored);
-    _isBroken = false;
+    _vital = vital;
+    _isStale = false;
   }
 }
 
 /// The list has the conversation with the highest rank first.
-int rankOf(Conversation one) => one.atMs + (one.settings.pinned == true ? 1 << 52 : 0);
+int rankOf(Conversation one) => one.atMs + (one.settings.pinned == true ? idLimit : 0);

@@ -6,12 +6,15 @@ typedef Changes = Map<String, String?>;
 /// The rows with one prefix, all in memory. Each change is also noted for the next transaction.
 final class Table<T extends Object> {
   /// Begins empty. [_prefix] ends with `/`.
-  Table(this._prefix, this._changes, this._encode, this._decode);
+  Table(this._prefix, this._changes, this._encode, this._decode, {this.onRemove});
 
   final String _prefix;
   final Changes _changes;
   final String Function(T) _encode;
   final T Function(String) _decode;
+
+  /// Deletes what belongs to a row that is deleted.
+  final void Function(String key, T value)? onRemove;
 
   /// The rows by their keys: the stored ones in the order of the keys, then the later ones.
   final Map<String, T> rows = {};
@@ -22,10 +25,12 @@ final class Table<T extends Object> {
   /// Replaces the rows by the stored ones.
   Future<void> load(Store store) async {
     final entries = [...await store.read(_prefix)]..sort((a, b) => a.$1.compareTo(b.$1));
-    rows.clear();
-    for (final (key, value) in entries) {
-      rows[key.substring(_prefix.length)] = _decode(value);
-    }
+    final stored = decoded(
+      () => {for (final (key, value) in entries) key.substring(_prefix.length): _decode(value)},
+    );
+    rows
+      ..clear()
+      ..addAll(stored);
     isChanged = true;
   }
 
@@ -35,7 +40,9 @@ final class Table<T extends Object> {
   /// Stores a row, or deletes it for null.
   void operator []=(String key, T? value) {
     if (value == null) {
-      if (rows.remove(key) == null) return;
+      final removed = rows.remove(key);
+      if (removed == null) return;
+      onRemove?.call(key, removed);
     } else {
       rows[key] = value;
     }

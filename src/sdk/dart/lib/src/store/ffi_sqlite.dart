@@ -12,8 +12,10 @@ typedef _Task = Object? Function(NativeSqlite);
 /// A binding to a shared library of SQLite, by `dart:ffi`. An isolate of its own runs the
 /// statements, so that the user interface never waits for the disk.
 final class FfiSqlite implements SqliteBinding {
-  FfiSqlite._(this._tasks);
+  FfiSqlite._(this._path, this._library);
 
+  final String _path;
+  final String _library;
   SendPort? _tasks;
 
   /// Opens or creates the database at [path]. Throws STORE_FAILED.
@@ -21,9 +23,15 @@ final class FfiSqlite implements SqliteBinding {
   /// [library] is the name or the path of the shared library. The default is that of the operating
   /// system. Android offers none to applications, so they must bundle `libsqlite3.so`.
   static Future<FfiSqlite> open(String path, {String? library}) async {
+    final binding = FfiSqlite._(path, library ?? _systemLibrary);
+    await binding._connect();
+    return binding;
+  }
+
+  Future<void> _connect() async {
     final opened = ReceivePort();
-    await Isolate.spawn(_serve, (opened.sendPort, path, library ?? _systemLibrary));
-    return FfiSqlite._(_unwrap(await opened.first) as SendPort);
+    await Isolate.spawn(_serve, (opened.sendPort, _path, _library));
+    _tasks = _unwrap(await opened.first) as SendPort;
   }
 
   static String get _systemLibrary => switch (Platform.operatingSystem) {
@@ -39,6 +47,22 @@ final class FfiSqlite implements SqliteBinding {
 
   @override
   Future<void> transaction(List<SqlStatement> statements) => _run(_transactionTask(statements));
+
+  @override
+  Future<void> recreate() async {
+    final file = File(_path);
+    final start = String.fromCharCodes(await file.openRead(0, 6).expand((bytes) => bytes).toList());
+    // A database consists of whole pages. The file of another program must not be overwritten.
+    if (start != 'SQLite' && await file.length() % 512 != 0) {
+      throw RingsetException(ErrorCode.storeDamaged, '$_path is not a database');
+    }
+    await close();
+    try {
+      await file.writeAsBytes(const [], flush: true);
+    } finally {
+      await _connect();
+    }
+  }
 
   @override
   Future<void> close() async {

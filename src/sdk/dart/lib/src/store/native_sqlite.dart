@@ -1,10 +1,12 @@
 import 'dart:convert';
 import 'dart:ffi';
 import 'dart:io';
+import 'dart:typed_data';
 
 import '../exception.dart';
 import '../generated/error_code.dart';
 import 'sqlite_store.dart';
+import 'store.dart';
 
 typedef _Handle = Pointer<Void>;
 typedef _Text = Pointer<Uint8>;
@@ -134,7 +136,9 @@ final class NativeSqlite implements Finalizable {
 
   String? _column(_Handle statement, int index) {
     final text = _c.columnText(statement, index);
-    return text == nullptr ? null : utf8.decode(text.asTypedList(_c.columnBytes(statement, index)));
+    if (text == nullptr) return null;
+    final bytes = Uint8List.fromList(text.asTypedList(_c.columnBytes(statement, index)));
+    return decoded(() => utf8.decode(bytes));
   }
 
   _Handle _allocate(int sizeBytes) {
@@ -172,7 +176,11 @@ final class NativeSqlite implements Finalizable {
     }
     final message = 'SQLite: ${utf8.decode(text.asTypedList(length), allowMalformed: true)}';
     return switch (code) {
-      _busy => RingsetException(ErrorCode.dataLocked, '$message; another client has the store'),
+      _busy => RingsetException(
+        ErrorCode.dataLocked,
+        '$message; another client has the store',
+        mayRetry: true,
+      ),
       _corrupt || _notADatabase => RingsetException(ErrorCode.storeDamaged, message),
       _ => RingsetException(ErrorCode.storeFailed, message, mayRetry: true),
     };

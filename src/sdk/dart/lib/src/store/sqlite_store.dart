@@ -1,3 +1,5 @@
+import '../exception.dart';
+import '../generated/error_code.dart';
 import 'store.dart';
 
 /// A statement of SQL, and the texts for its `?`.
@@ -9,8 +11,12 @@ abstract interface class SqliteBinding {
   /// Runs one statement outside a transaction, and returns its rows.
   Future<List<List<Object?>>> query(String sql, List<String> arguments);
 
-  /// Runs the statements in one transaction. After an error, none has an effect.
+  /// Runs the statements in one exclusive transaction. After an error, none has an effect.
   Future<void> transaction(List<SqlStatement> statements);
+
+  /// Closes the connection, truncates the file to 0 bytes, and opens it again. SQL cannot empty a
+  /// damaged database. Do not delete the file: another isolate may have it open.
+  Future<void> recreate();
 
   /// Closes the connection.
   Future<void> close();
@@ -22,50 +28,56 @@ const _pageBytes = 512;
 
 /// Keeps the data of a client in the table `ringset` of an SQLite database.
 ///
-/// It locks the database for its lifetime, and makes SQLite overwrite deleted content. So give it a
-/// file of its own.
-final class SqliteStore implements Store {
+/// It locks the database until its client pauses, and makes SQLite overwrite deleted content. So
+/// give it a file of its own.
+final class SqliteStore implements DurableStore {
   /// Uses the connection, and closes it at the end.
   SqliteStore(this._sqlite);
 
   final SqliteBinding _sqlite;
-  late final Future<void> _ready = _prepare();
+  bool _isLocked = false;
 
-  Future<void> _prepare() async {
-    // A write-ahead log would keep the pages with a recalled text until they are overwritten.
-    for (final pragma in const [
-      'locking_mode = EXCLUSIVE',
-      'journal_mode = TRUNCATE',
-      'synchronous = FULL',
-      'secure_delete = ON',
-      'page_size = $_pageBytes',
-    ]) {
-      await _sqlite.query('PRAGMA $pragma', const []);
+  /// Changes when another connection writes; null before the first lock.
+  String? _dataVersion;
+
+  @override
+  Future<bool> acquire() async {
+    if (_isLocked) return false;
+    if (_dataVersion == null) await _configure();
+    await _pragma('locking_mode = EXCLUSIVE');
+    try {
+      const columns = 'key TEXT PRIMARY KEY, padding BLOB, value TEXT NOT NULL';
+      await _transaction(const [('CREATE TABLE IF NOT EXISTS ringset ($columns)', [])]);
+    } catch (_) {
+      // Two connections that kept their shared locks would block each other for ever.
+      await release().onError<Object>((_, _) {});
+      rethrow;
     }
-    // A binding may have created the file with another size of pages.
-    final [[pageBytes]] = await _sqlite.query('PRAGMA page_size', const []);
-    if ('$pageBytes' != '$_pageBytes') await _sqlite.query('VACUUM', const []);
-    const columns = 'key TEXT PRIMARY KEY, padding BLOB, value TEXT NOT NULL';
-    await _sqlite.transaction(const [('CREATE TABLE IF NOT EXISTS ringset ($columns)', [])]);
+    final before = _dataVersion;
+    _dataVersion = await _pragma('data_version');
+    _isLocked = true;
+    return _dataVersion != before;
+  }
+
+  @override
+  Future<void> release() async {
+    _isLocked = false;
+    // SQLite gives up its lock with the next read.
+    for (final pragma in const ['locking_mode = NORMAL', 'schema_version', 'shrink_memory']) {
+      await _pragma(pragma);
+    }
   }
 
   @override
   Future<List<StoreEntry>> read(String prefix) async {
-    await _ready;
-    // All keys begin with a letter of ASCII, and a prefix ends with a character of ASCII.
-    final last = prefix.length - 1;
-    final end = last < 0
-        ? '~'
-        : prefix.replaceRange(last, null, String.fromCharCode(prefix.codeUnitAt(last) + 1));
-    const sql = 'SELECT key, value FROM ringset WHERE key >= ? AND key < ?';
-    final rows = await _sqlite.query(sql, [prefix, end]);
-    return [for (final [key, value] in rows) (key as String, value as String)];
+    await acquire();
+    return _select('WHERE $_inRange', _rangeOf(prefix));
   }
 
   @override
   Future<void> write(Map<String, String?> changes) async {
-    await _ready;
-    await _sqlite.transaction([
+    await acquire();
+    await _transaction([
       for (final MapEntry(:key, :value) in changes.entries)
         value == null
             ? ('DELETE FROM ringset WHERE key = ?', [key])
@@ -73,6 +85,107 @@ final class SqliteStore implements Store {
     ]);
   }
 
+  /// Reads row by row, so that a damaged page costs only the rows in it.
+  @override
+  Future<List<StoreEntry>> salvage(String prefix) async {
+    final range = _rangeOf(prefix);
+    final indexed = await _unlessDamaged(
+      _query('SELECT rowid FROM ringset WHERE $_inRange', range),
+    );
+    if (indexed == null) return _scan(range);
+    return [
+      for (final [id] in indexed) ...?await _unlessDamaged(_select('WHERE rowid = ?', ['$id'])),
+    ];
+  }
+
+  @override
+  Future<void> reset(Map<String, String> entries) async {
+    await _sqlite.recreate();
+    _isLocked = false;
+    _dataVersion = null;
+    await write(entries);
+  }
+
   @override
   Future<void> close() => _sqlite.close();
+
+  /// Searches the table without its index. A span of rowids that fails is halved, which narrows
+  /// the loss down to the damaged pages.
+  Future<List<StoreEntry>> _scan(List<String> range) async {
+    final found = <StoreEntry>[];
+    // Without the first page, SQLite cannot find the table.
+    if (await _unlessDamaged(_select('LIMIT 0', const [])) == null) return found;
+    final spans = [(0, _rowidMax)];
+    for (var i = 0; i < spans.length && i < _scansMax; i++) {
+      final (first, last) = spans[i];
+      final clause = 'NOT INDEXED WHERE rowid BETWEEN $first AND $last AND $_inRange';
+      final rows = await _unlessDamaged(_select(clause, range));
+      found.addAll(rows ?? const []);
+      if (rows != null || first == last) continue;
+      // Low rowids come first: if the last page is damaged, every span above it fails.
+      final middle = (first + last) ~/ 2;
+      spans.insertAll(i + 1, [(first, middle), (middle + 1, last)]);
+    }
+    return found;
+  }
+
+  Future<void> _configure() async {
+    // A write-ahead log would keep the pages with a recalled text until they are overwritten.
+    for (final pragma in const [
+      'journal_mode = TRUNCATE',
+      'synchronous = FULL',
+      'secure_delete = ON',
+      'page_size = $_pageBytes',
+    ]) {
+      await _pragma(pragma);
+    }
+    // A binding may have created the file with another size of pages.
+    if (await _pragma('page_size') != '$_pageBytes') await _query('VACUUM', const []);
+  }
+
+  Future<List<StoreEntry>> _select(String clause, List<String> arguments) async {
+    final rows = await _query('SELECT key, value FROM ringset $clause', arguments);
+    return decoded(() => [for (final [key, value] in rows) (key as String, value as String)]);
+  }
+
+  Future<String> _pragma(String text) async =>
+      '${(await _query('PRAGMA $text', const [])).firstOrNull?.first}';
+
+  Future<List<List<Object?>>> _query(String sql, List<String> arguments) =>
+      _sqlite.query(sql, arguments).onError<Object>(_classify);
+
+  Future<void> _transaction(List<SqlStatement> statements) =>
+      _sqlite.transaction(statements).onError<Object>(_classify);
+}
+
+const _inRange = 'key >= ? AND key < ?';
+const _rowidMax = 0xffffffffff;
+
+/// The limit of the queries with which one prefix is searched in a damaged table.
+const _scansMax = 2000;
+
+/// All keys begin with a letter of ASCII, and a prefix ends with a character of ASCII.
+List<String> _rangeOf(String prefix) {
+  final last = prefix.length - 1;
+  if (last < 0) return const ['', '~'];
+  return [
+    prefix,
+    prefix.replaceRange(last, null, String.fromCharCode(prefix.codeUnitAt(last) + 1)),
+  ];
+}
+
+Future<T?> _unlessDamaged<T>(Future<T> read) =>
+    read.then<T?>((value) => value).catchError((Object _) => null, test: isDamage);
+
+/// Each binding has its own exceptions, but all quote the message of SQLite. Some append the
+/// statement with its arguments, which other users have written and which must not match.
+Never _classify(Object error, StackTrace trace) {
+  final text = error is RingsetException ? '' : '$error'.split(RegExp('INSERT|DELETE|SELECT'))[0];
+  if (text.contains(RegExp('malformed|not a database'))) {
+    throw RingsetException(ErrorCode.storeDamaged, text, cause: error);
+  }
+  if (text.contains('database is locked')) {
+    throw RingsetException(ErrorCode.dataLocked, text, mayRetry: true, cause: error);
+  }
+  Error.throwWithStackTrace(error, trace);
 }

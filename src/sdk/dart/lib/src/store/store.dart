@@ -20,13 +20,35 @@ abstract interface class Store {
   Future<void> close();
 }
 
+/// A store in a file, which several isolates take turns to use, and which can be damaged.
+abstract interface class DurableStore implements Store {
+  /// Takes the lock, or throws DATA_LOCKED. Returns whether others may have written meanwhile.
+  Future<bool> acquire();
+
+  /// Lets another client take the lock.
+  Future<void> release();
+
+  /// Like [read] for a damaged store: the entries that are still readable.
+  Future<List<StoreEntry>> salvage(String prefix);
+
+  /// Replaces the whole content, however damaged it is.
+  Future<void> reset(Map<String, String> entries);
+}
+
 /// Converts a store to the next format. It returns the changes, which are written together.
 typedef Migration = Future<Map<String, String?>> Function(Store store);
 
 /// The migration at index N leads to the format N + 1. A released entry never changes.
-final List<Migration> migrations = [(_) async => {}];
+final List<Migration> migrations = [
+  (_) async => {},
+  // Only adds fields. Version 2.2.0 must refuse them: it would send messages without their files.
+  (_) async => {},
+];
 
 const _formatKey = 'format/';
+
+/// The content of a new store.
+Map<String, String> get blankEntries => {_formatKey: '${migrations.length}'};
 
 /// Brings a store to the newest format. Throws FORMAT_TOO_NEW and STORE_DAMAGED.
 Future<void> migrate(Store store, List<Migration> steps) async {
@@ -46,8 +68,8 @@ Future<void> migrate(Store store, List<Migration> steps) async {
   }
 }
 
-/// Gives the errors of another store the code STORE_FAILED.
-final class CodedStore implements Store {
+/// Gives any store the methods of a [DurableStore], and gives its errors a code.
+final class CodedStore implements DurableStore {
   /// Wraps the store of the application.
   const CodedStore(this._store);
 
@@ -62,6 +84,21 @@ final class CodedStore implements Store {
   @override
   Future<void> close() => _guard(_store.close);
 
+  @override
+  Future<bool> acquire() async => _store is DurableStore && await _guard(_store.acquire);
+
+  @override
+  Future<void> release() async => _store is DurableStore ? _guard(_store.release) : null;
+
+  @override
+  Future<List<StoreEntry>> salvage(String prefix) =>
+      _store is DurableStore ? _guard(() => _store.salvage(prefix)) : read(prefix);
+
+  @override
+  Future<void> reset(Map<String, String> entries) async => _store is DurableStore
+      ? _guard(() => _store.reset(entries))
+      : write({for (final (key, _) in await read('')) key: null, ...entries});
+
   Future<T> _guard<T>(Future<T> Function() call) async {
     try {
       return await call();
@@ -72,3 +109,15 @@ final class CodedStore implements Store {
     }
   }
 }
+
+/// Runs a function that decodes stored values. Throws STORE_DAMAGED if it fails.
+T decoded<T>(T Function() decode) {
+  try {
+    return decode();
+  } catch (error) {
+    throw RingsetException(ErrorCode.storeDamaged, 'a stored value is damaged', cause: error);
+  }
+}
+
+/// Whether the content of the store is damaged, so that a retry cannot help.
+bool isDamage(Object? error) => error is RingsetException && error.code == ErrorCode.storeDamaged;

@@ -1,0 +1,101 @@
+import { type Log, parseJson, RingsetError } from '@ringset/core/portable'
+import type { StoreDamage } from '../api.ts'
+import { signInKey } from '../connection/sign-in.ts'
+import { unsentIdOf } from '../sending/unsent.ts'
+import { repair } from './damage.ts'
+import { deviceState, serverKey } from './device-state.ts'
+import { keptPrefix } from './kept-rows.ts'
+import type { SavedState } from './saved-state.ts'
+import type { StoredValues } from './store.ts'
+
+interface GuardOptions {
+  readonly entry: readonly string[] | undefined
+  readonly addresses: readonly string[]
+  readonly movedFrom: readonly string[]
+  readonly messageStoreBytes: number
+  readonly log: Log
+}
+
+interface ServerAddresses {
+  readonly entries?: readonly string[] | undefined
+  readonly gateways: readonly string[]
+}
+
+/**
+ * Decides which server may get the content of a store, and what a revocation deletes (ADR 412).
+ *
+ * A server is identified by the URLs of its entry points: any server could claim a cluster id, and
+ * a restore changes it. A client that only has the addresses of gateways stores no secret, and
+ * those addresses change often. Its outbox may also go to new addresses of the same cluster.
+ */
+export class StoreGuard {
+  /** What the store had lost when it was loaded. */
+  damage: StoreDamage | undefined
+  readonly #options: GuardOptions
+  #owner: ServerAddresses | undefined
+  /** Set while the outbox was written for other addresses: the only cluster that may get it. */
+  #required: { readonly cluster: string | undefined } | undefined
+
+  constructor(options: GuardOptions) {
+    this.#options = options
+  }
+
+  /** The values that the store should have. Throws STORE_OF_OTHER_SERVER and FORMAT_TOO_NEW. */
+  readonly admit = (found: StoredValues): StoredValues => {
+    const { entry, addresses, movedFrom, log } = this.#options
+    const { values, damage } = repair(found)
+    const { cluster } = deviceState(values)
+    const hasUnsent = [...values.keys()].some(key => unsentIdOf(key) !== undefined)
+    const hasSecret = parseJson<{ renewal?: string }>(values.get(signInKey))?.renewal !== undefined
+    const owner = parseJson<ServerAddresses>(values.get(serverKey))
+    const isAmong = (known: readonly string[], given: readonly string[]): boolean =>
+      [...given, ...movedFrom].some(address => known.includes(address))
+    this.#owner = owner
+    if (owner?.entries && entry) {
+      if (!isAmong(owner.entries, entry)) {
+        if (hasSecret || hasUnsent) throw this.#refusal()
+        // The stored gateways must not get a token of this server.
+        values.delete(signInKey)
+      }
+    } else if (owner && hasUnsent) {
+      const known = [...(owner.entries ?? []), ...owner.gateways]
+      if (!isAmong(known, addresses)) this.#required = { cluster }
+    }
+    this.damage = damage
+    if (damage) log.warn('client_store_damaged', { ...damage })
+    return this.#required ? values : values.set(serverKey, this.#ownerText())
+  }
+
+  /** The client has reached a cluster, and has sent it nothing yet. Returns why it must not. */
+  checkCluster(clusterId: number, saved: SavedState | undefined): RingsetError | undefined {
+    if (this.#required === undefined) return undefined
+    if (Number.parseInt(this.#required.cluster ?? '', 16) !== clusterId) return this.#refusal()
+    this.#required = undefined
+    saved?.set(serverKey, this.#ownerText())
+    return undefined
+  }
+
+  /** False while the client may be talking to another server, whose refusals delete nothing. */
+  get isServerKnown(): boolean {
+    return this.#required === undefined
+  }
+
+  /**
+   * Whether a revocation deletes a value. A client without copies, such as a bot, keeps its
+   * cursors: it would otherwise process all messages again when its access returns.
+   */
+  readonly isRevocable = (key: string): boolean => {
+    if (this.#options.messageStoreBytes > 0) return key !== 'deviceKey'
+    return key === signInKey || key.startsWith(keptPrefix) || unsentIdOf(key) !== undefined
+  }
+
+  #ownerText(): string {
+    const { entry, addresses } = this.#options
+    return JSON.stringify({ entries: entry ?? this.#owner?.entries, gateways: addresses })
+  }
+
+  #refusal(): RingsetError {
+    const [owner] = this.#owner!.entries ?? this.#owner!.gateways
+    return new RingsetError('STORE_OF_OTHER_SERVER', `this store belongs to ${owner}`, { owner })
+  }
+}
