@@ -56,6 +56,7 @@ export class StoreGuard {
         if (hasSecret || hasUnsent) throw this.#refusal()
         // The stored gateways must not get a token of this server.
         values.delete(signInKey)
+        values.delete('deviceKey')
       }
     } else if (owner && hasUnsent) {
       const known = [...(owner.entries ?? []), ...owner.gateways]
@@ -85,7 +86,7 @@ export class StoreGuard {
    * cursors: it would otherwise process all messages again when its access returns.
    */
   readonly isRevocable = (key: string): boolean => {
-    if (this.#options.messageStoreBytes > 0) return key !== 'deviceKey'
+    if (this.#options.messageStoreBytes > 0) return key !== 'deviceKey' && key !== serverKey
     return key === signInKey || key.startsWith(keptPrefix) || unsentIdOf(key) !== undefined
   }
 

@@ -275,8 +275,12 @@ final class Replica {
     final owner = device.server;
     if (owner == nameOf(server)) return;
     final isUsed = device.signIn != null || device.position != null || outbox.rows.isNotEmpty;
-    if (isUsed && owner != null && !movedFrom.map(nameOf).contains(owner)) {
-      throw RingsetException(ErrorCode.storeOfOtherServer, 'this store belongs to $owner');
+    if (owner != null && !movedFrom.map(nameOf).contains(owner)) {
+      if (isUsed) {
+        throw RingsetException(ErrorCode.storeOfOtherServer, 'this store belongs to $owner');
+      }
+      // The former server recognizes the device by its key.
+      device.key = Device().key;
     }
     device.server = nameOf(server);
     // Each row of the outbox names the server too.
