@@ -21,5 +21,10 @@ export const scheduleErrors = {
     964,
     'The scheduled message is from a backup or a recovered set, and may have been sent, changed or cancelled since.',
     'Change it to confirm it, or cancel it.'
+  ),
+  SCHEDULE_SIGNED_OUT: refusal(
+    1012,
+    'The message was scheduled on a device that has been signed out since.',
+    'Change it to confirm it, or cancel it.'
   )
 } as const

@@ -44,6 +44,10 @@ const item = z.looseObject({
   slotEpoch: z.int().optional(),
   /** The epoch of the last takeover then, or 0. Missing unless the cluster was in production. */
   takeoverEpoch: z.int().optional(),
+  /** The sign-in that has last confirmed the item. Missing if a key or an operator has. */
+  signInId: z.number().optional(),
+  /** The account of that sign-in. */
+  accountId: z.string().optional(),
   /** The last of the earlier messages with the same conversation and time, and their number. */
   after: z.object({ id: z.string(), count: z.int() }).optional(),
   /** The permit of the present attempt to send the item or, after a failure, its notice. */

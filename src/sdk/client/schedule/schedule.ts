@@ -32,6 +32,11 @@ export class Schedule {
     this.#client = client
   }
 
+  /** The id of the item that a call with this idempotency key creates. */
+  static idOf(key: string): string {
+    return idOfKey(rules.key(key, 'options.key')).toString(36)
+  }
+
   /**
    * Schedules a message. It is sent with the permissions that the user has at its time. After a
    * refusal it stays in `list`, and the user's own notes get a notice.
@@ -88,8 +93,8 @@ export class Schedule {
   }
 
   async #add(path: string, fields: object, { key, ...options }: ScheduleOptions = {}) {
-    const id = key === undefined ? freshKeyId() : idOfKey(rules.key(key, 'options.key'))
-    const body = { ...fields, id: id.toString(36) }
+    const id = key === undefined ? freshKeyId().toString(36) : Schedule.idOf(key)
+    const body = { ...fields, id }
     return await this.#post<Pick<Scheduled, 'id' | 'atMs'>>(path, body, options)
   }
 

@@ -37,6 +37,8 @@ export interface Caller extends Omit<ApiOperator, 'via'> {
   readonly bot?: string
   /** For the key of a bot and the token of a user: the only user as whom it acts. */
   readonly actsAs?: string
+  /** For the token of a user: its sign-in. */
+  readonly signInId?: number | undefined
   /** Whether it may use this uid, group or room. */
   owns(name: string): boolean
   hasScope(scope: string): boolean
@@ -173,8 +175,9 @@ export class KeyCaller implements Caller {
 export class UserCaller extends KeyCaller {
   readonly actsAs = this.name
   override readonly shape = userShape
+  readonly signInId: number | undefined
 
-  constructor(name: string, hash: string, limits: CallLimits) {
+  constructor(name: string, hash: string, limits: CallLimits, signInId?: number) {
     const { callsPerSecond } = botLimits
     const key = {
       name,
@@ -186,6 +189,7 @@ export class UserCaller extends KeyCaller {
       expiresAtMs: 0
     }
     super(key, limits.context.table().table!, limits)
+    this.signInId = signInId
   }
 
   override owns(name: string): boolean {
@@ -249,10 +253,12 @@ export class UserCallers {
    */
   async authenticate(token: string, isConnected: boolean): Promise<KeyCaller> {
     const claim = this.#tokens.claimOf(token)
-    const { uid } = claim
+    const { uid, issuedAtMs } = claim
     if (this.#ports.table().table === undefined) throw new RingsetError('NO_TABLE')
     if (!isConnected) await this.#tokens.check(claim)
-    const caller = this.#byUid.get(uid) ?? new UserCaller(uid, '', this.#limits)
+    const known = this.#byUid.get(uid)
+    const caller =
+      known?.signInId === issuedAtMs ? known : new UserCaller(uid, '', this.#limits, issuedAtMs)
     this.#byUid.set(uid, caller)
     return caller
   }

@@ -30,7 +30,7 @@ export const scheduleMethods = {
       checkUid(from)
       const message = { session: sessionAt(from, request), body: oneOf<unknown>({ text, content }) }
       const draft = { ...message, atMs, localTime, timeZone, kind: 'message' } as const
-      return await new Schedule(call).add(from, newId(call), draft)
+      return await new Schedule(call, call.caller.signInId).add(from, newId(call), draft)
     }
   },
   createReminder: {
@@ -62,7 +62,12 @@ export const scheduleMethods = {
     async run({ uid, id, text, content, atMs, localTime, timeZone }, call) {
       checkUid(uid)
       const body = (text ?? content) === undefined ? undefined : oneOf<unknown>({ text, content })
-      await new Schedule(call).change(uid, id, { body, atMs, localTime, timeZone }, visibleTo(call))
+      await new Schedule(call, call.caller.signInId).change(
+        uid,
+        id,
+        { body, atMs, localTime, timeZone },
+        visibleTo(call)
+      )
       return {}
     }
   },

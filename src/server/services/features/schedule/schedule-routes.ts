@@ -2,10 +2,13 @@ import { RingsetError } from '@ringset/core/base'
 import { withBase64 } from '@ringset/core/protocol'
 import { scheduleLimits } from '@ringset/core/protocol/records'
 import { z } from 'zod'
+import type { Caller } from '../../foundation/callers/callers.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { EntryContext, EntryService } from '../../foundation/routes/service.ts'
 import { Schedule } from './schedule.ts'
 import { ScheduleTasks } from './schedule-tasks.ts'
+
+type ScheduleOf = (caller: Caller) => Schedule
 
 const id = z.string().regex(/^[\w-]{1,64}$/)
 const newId = id.describe('The caller chooses it. A retry with this id has no effect.')
@@ -33,15 +36,15 @@ const post = { method: 'POST', access: 'guest', options } as const
 
 /** Reminders and scheduled messages: see docs/reference/rules.md. */
 export function scheduleService(context: ServiceContext): EntryService {
-  const schedule = new Schedule(context)
+  const scheduleOf: ScheduleOf = ({ signInId }) => new Schedule(context, signInId)
   return entry => {
     new ScheduleTasks(context).handle()
-    addCreatingRoutes(entry, schedule)
-    addItemRoutes(entry, schedule)
+    addCreatingRoutes(entry, scheduleOf)
+    addItemRoutes(entry, scheduleOf)
   }
 }
 
-function addCreatingRoutes({ routes }: EntryContext, schedule: Schedule): void {
+function addCreatingRoutes({ routes }: EntryContext, scheduleOf: ScheduleOf): void {
   routes.add(
     {
       ...post,
@@ -53,7 +56,7 @@ function addCreatingRoutes({ routes }: EntryContext, schedule: Schedule): void {
     async ({ caller, body: { id, text, content, ...fields } }) => {
       const body = content ?? text
       if (body === undefined) throw new RingsetError('BAD_REQUEST', 'text or content is required')
-      return await schedule.add(caller.uid, id, { ...fields, kind: 'message', body })
+      return await scheduleOf(caller).add(caller.uid, id, { ...fields, kind: 'message', body })
     }
   )
   routes.add(
@@ -65,11 +68,11 @@ function addCreatingRoutes({ routes }: EntryContext, schedule: Schedule): void {
       answer: added
     },
     ({ caller, body: { id, text = '', about, ...time } }) =>
-      schedule.add(caller.uid, id, { ...time, kind: 'reminder', about, body: text })
+      scheduleOf(caller).add(caller.uid, id, { ...time, kind: 'reminder', about, body: text })
   )
 }
 
-function addItemRoutes({ routes }: EntryContext, schedule: Schedule): void {
+function addItemRoutes({ routes }: EntryContext, scheduleOf: ScheduleOf): void {
   routes.add(
     {
       method: 'GET',
@@ -78,7 +81,8 @@ function addItemRoutes({ routes }: EntryContext, schedule: Schedule): void {
       summary: 'The reminders and scheduled messages that wait or have failed, the earliest first',
       answer: z.array(listed)
     },
-    async ({ caller }) => withBase64(await schedule.list(caller.uid)) as z.input<typeof listed>[]
+    async ({ caller }) =>
+      withBase64(await scheduleOf(caller).list(caller.uid)) as z.input<typeof listed>[]
   )
   routes.add(
     {
@@ -89,7 +93,7 @@ function addItemRoutes({ routes }: EntryContext, schedule: Schedule): void {
       answer: z.object({})
     },
     async ({ caller, body: { id, text, content, ...time } }) => {
-      await schedule.change(caller.uid, id, { ...time, body: content ?? text })
+      await scheduleOf(caller).change(caller.uid, id, { ...time, body: content ?? text })
       return {}
     }
   )
@@ -102,7 +106,7 @@ function addItemRoutes({ routes }: EntryContext, schedule: Schedule): void {
       answer: z.object({})
     },
     async ({ caller, body }) => {
-      await schedule.cancel(caller.uid, body.id)
+      await scheduleOf(caller).cancel(caller.uid, body.id)
       return {}
     }
   )

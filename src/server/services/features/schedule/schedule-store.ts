@@ -23,7 +23,7 @@ import { duePollMs, type Records } from '../../foundation/records/records.ts'
 export type StoredItem = Item<ScheduledRecord>
 export type Confirmation = Pick<
   ScheduledRecord,
-  'clusterId' | 'recoveryEra' | 'slotEpoch' | 'takeoverEpoch'
+  'clusterId' | 'recoveryEra' | 'slotEpoch' | 'takeoverEpoch' | 'signInId' | 'accountId'
 >
 
 /** A permit is examined at this interval, and is deleted once its item no longer has it. */

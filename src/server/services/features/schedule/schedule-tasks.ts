@@ -8,7 +8,13 @@ import {
   scheduleNotices
 } from '@ringset/core/protocol'
 import { type ScheduledRecord, scheduleLimits } from '@ringset/core/protocol/records'
-import { isProduction, type TableView } from '@ringset/core/protocol/table'
+import {
+  credentialRefusal,
+  isProduction,
+  refusalError,
+  type TableView,
+  type UserAccess
+} from '@ringset/core/protocol/table'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { taskRetryMs } from '../../foundation/records/records.ts'
 import {
@@ -36,20 +42,52 @@ export function confirmationOf(uid: string, view: TableView): Confirmation {
 
 /**
  * Whether a message may come from older data, and so may have been sent, changed or cancelled: from
- * a backup, or from the survivor of a lost set. The table does not list the recovered slots, so
- * each slot counts that may have moved after a set was lost.
+ * a backup, a resumed set, or the survivor of a lost set. The table does not list the recovered
+ * slots, so each slot counts that may have moved after a set was lost.
  */
-export function mayBeOutdated({ owner, value }: StoredItem, view: TableView): boolean {
+function mayBeOutdated({ owner, value }: StoredItem, view: TableView): boolean {
   if (value.kind !== 'message' || view.table === undefined) return false
-  const { clusterId, recovery, lineage } = view.table
+  const { clusterId, recovery, lineage, resumptions = [] } = view.table
   if (value.clusterId !== clusterId) return true
   // This cluster has taken over again, so another one may have served the user meanwhile.
   if ((value.takeoverEpoch ?? Infinity) < (lineage?.takeoverEpoch ?? 0)) return true
   const { recoveryEra = 0, slotEpoch = 1 } = value
+  const now = view.owner(view.slotOf(owner))!
+  const resumedEpoch = resumptions.find(({ setId }) => setId === now.setId)?.epoch ?? 0
+  if (slotEpoch < Math.min(resumedEpoch, now.slotEpoch)) return true
   if (recovery === undefined || recovery.era <= recoveryEra) return false
   // Only the epoch of the last recovery is known.
   const lostEpoch = recovery.era === recoveryEra + 1 ? recovery.epoch : 0
-  return view.owner(view.slotOf(owner))!.slotEpoch > Math.max(slotEpoch, lostEpoch)
+  return now.slotEpoch > Math.max(slotEpoch, lostEpoch)
+}
+
+/**
+ * For each item of one user, why it waits for its author's confirmation, if it does. The sign-in
+ * that has scheduled a message may have been stolen, so its revocation holds the message back.
+ * Rejects with SET_UNAVAILABLE while access is closed.
+ */
+export async function holdsOf(
+  context: ServiceContext,
+  uid: string,
+  items: readonly StoredItem[]
+): Promise<(ErrorCode | undefined)[]> {
+  const signIns = items.map(({ value }) => (value.kind === 'message' ? value.signInId : undefined))
+  const access = signIns.some(id => id !== undefined) ? await accessOf(context, uid) : undefined
+  const view = context.table()
+  return items.map((item, i) => {
+    if (mayBeOutdated(item, view)) return 'SCHEDULE_RESTORED'
+    const issuedAtMs = signIns[i]
+    if (issuedAtMs === undefined) return undefined
+    const { accountId } = item.value
+    const refusal = credentialRefusal({ uid, issuedAtMs, accountId }, view.table, access)
+    if (refusal === 'SET_UNAVAILABLE') throw refusalError(refusal)
+    // The attempt to send reports a ban.
+    return refusal === undefined || refusal === 'BANNED' ? undefined : 'SCHEDULE_SIGNED_OUT'
+  })
+}
+
+export async function accessOf({ asBackend }: ServiceContext, uid: string): Promise<UserAccess> {
+  return (await asBackend().request(uid, 'LOOKUP', { uids: [uid] })).users[0]!
 }
 
 /** The notice of a reminder. It names the message, and has none of its text. */
@@ -103,8 +141,9 @@ export class ScheduleTasks {
   }
 
   async #send(due: StoredItem, body: Content): Promise<void> {
-    const { asUser, table, clock } = this.#context
-    if (mayBeOutdated(due, table())) return await this.#fail(due, 'SCHEDULE_RESTORED')
+    const { asUser, clock } = this.#context
+    const [hold] = await holdsOf(this.#context, due.owner, [due])
+    if (hold) return await this.#fail(due, hold)
     const lateMs = clock.wallMs() - due.value.atMs
     if (lateMs > scheduleLimits.lateMs) return await this.#fail(due, 'SCHEDULE_MISSED')
     if (await this.#followsAnother(due)) {

@@ -29,6 +29,13 @@ class World {
   /** By session. */
   readonly refusals = new Map<string, ErrorCode>()
   readonly schedule: Schedule
+  readonly context: ServiceContext
+  readonly access = {
+    accountId: 'a',
+    bannedSinceMs: 0,
+    notBeforeMs: 0,
+    endedSignIns: [] as number[]
+  }
   deliver = <T>(request: () => Promise<T>): Promise<T> => request()
   readonly #records = new Records({
     wallMs: () => this.nowMs,
@@ -44,7 +51,7 @@ class World {
       table: () => ({
         table: this.table,
         slotOf: () => 0,
-        owner: () => ({ slotEpoch: this.slotEpoch })
+        owner: () => ({ setId: 's1', slotEpoch: this.slotEpoch })
       }),
       asUser: () => ({
         check: async () => {},
@@ -53,10 +60,13 @@ class World {
           this.#append(message.session, message.body, fields.permit)
       }),
       asBackend: () => ({
-        request: (_uid: string, _kind: string, message: PayloadOf<'APPEND'>) =>
-          this.#append(message.session, decodeBody(message).content, message.header!.permit!)
+        request: (_uid: string, kind: string, message: PayloadOf<'APPEND'>) =>
+          kind === 'LOOKUP'
+            ? { users: [this.access] }
+            : this.#append(message.session, decodeBody(message).content, message.header!.permit!)
       })
     } as unknown as ServiceContext
+    this.context = context
     this.schedule = new Schedule(context)
     new ScheduleTasks(context).handle()
   }
@@ -289,4 +299,44 @@ it('a short content with many values takes several parts of the quota', async ()
   )
   expect(parts).toHaveLength(10)
   expect(await world.schedule.list('ann')).toMatchObject([{ content: body }])
+})
+
+it.each([{ notBeforeMs: 6 }, { endedSignIns: [5] }])(
+  'a message of an ended sign-in waits for a confirmation (%j)',
+  async revocation => {
+    const world = new World()
+    const [ended, valid] = [new Schedule(world.context, 5), new Schedule(world.context, 7)]
+    const draft = { kind: 'message', session, atMs: world.nowMs } as const
+    await valid.add('ann', 'a', { ...draft, body: 'valid' })
+    await ended.add('ann', 'b', { ...draft, body: 'held' })
+    Object.assign(world.access, revocation)
+    expect((await valid.list('ann')).map(one => one.error)).toEqual([
+      undefined,
+      'SCHEDULE_SIGNED_OUT'
+    ])
+    await world.pass(hourMs)
+    expect(world.textsIn(session)).toEqual(['valid'])
+    await valid.change('ann', 'b', { atMs: world.nowMs })
+    await world.pass(1)
+    expect(world.textsIn(session)).toEqual(['valid', 'held'])
+  }
+)
+
+it('a message needs a confirmation after its set was resumed from older data', async () => {
+  const world = new World()
+  await world.add('before')
+  world.slotEpoch = 4
+  Object.assign(world.table, { resumptions: [{ setId: 's1', epoch: 4 }] })
+  await world.add('after', 'after', 2 * hourMs)
+  await world.pass(2 * hourMs)
+  expect(world.textsIn(session)).toEqual(['after'])
+})
+
+it('a new account with the same name does not send the messages of the former one', async () => {
+  const world = new World()
+  const draft = { kind: 'message', session, body: 'old', atMs: world.nowMs } as const
+  await new Schedule(world.context, 5).add('ann', 'a', draft)
+  world.access.accountId = 'b'
+  await world.pass(hourMs)
+  expect(world.textsIn(session)).toEqual([])
 })

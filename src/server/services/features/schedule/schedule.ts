@@ -14,7 +14,7 @@ import { fileRecords, type ScheduledRecord, scheduleLimits } from '@ringset/core
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
 import { hasEnded, ScheduleStore, type StoredItem } from './schedule-store.ts'
-import { confirmationOf, mayBeOutdated, reminderContent } from './schedule-tasks.ts'
+import { accessOf, confirmationOf, holdsOf, reminderContent } from './schedule-tasks.ts'
 import { zonedTimeMs } from './zoned-time.ts'
 
 /** A request has `atMs`, or `localTime` and `timeZone`. */
@@ -46,8 +46,11 @@ const everything: Visibility = () => true
 export class Schedule {
   readonly #context: ServiceContext
   readonly #store: ScheduleStore
+  readonly #signInId: number | undefined
 
-  constructor(context: ServiceContext) {
+  /** @param signInId of the user who makes the calls; undefined for a key or an operator. */
+  constructor(context: ServiceContext, signInId?: number) {
+    this.#signInId = signInId
     this.#context = context
     this.#store = new ScheduleStore(context.records)
   }
@@ -81,10 +84,11 @@ export class Schedule {
         .filter(({ value }) => isVisible(value))
         .sort((a, b) => a.value.atMs - b.value.atMs || a.value.writtenAtMs - b.value.writtenAtMs)
       const contents = await this.#store.contents(items)
+      const holds = await holdsOf(this.#context, uid, items)
       const listed: Scheduled[] = []
       for (const [i, item] of items.entries()) {
         const content = contents[i]
-        if (content !== undefined) listed.push(this.#shown(item, content))
+        if (content !== undefined) listed.push(this.#shown(item, content, holds[i]))
         else {
           // The item was sent, cancelled or changed after it was read.
           const now = await this.#store.items.get(uid, item.key)
@@ -199,7 +203,13 @@ export class Schedule {
       before?.value.atMs === fields.atMs
         ? { writtenAtMs: before.value.writtenAtMs, after: before.value.after }
         : { writtenAtMs, after: last && { id: last.key, count: earlier.length } }
-    const confirmation = confirmationOf(at.owner, this.#context.table())
+    const access =
+      this.#signInId === undefined ? undefined : await accessOf(this.#context, at.owner)
+    const confirmation = {
+      ...confirmationOf(at.owner, this.#context.table()),
+      signInId: this.#signInId,
+      accountId: access?.accountId
+    }
     return await this.#store.write(at, before, { ...fields, ...order, ...confirmation }, encoded)
   }
 
@@ -231,11 +241,10 @@ export class Schedule {
     }
   }
 
-  #shown(item: StoredItem, content: Content): Scheduled {
+  #shown(item: StoredItem, content: Content, hold: string | undefined): Scheduled {
     const { key: id, value } = item
     const { kind, atMs, session, about } = value
-    const isHeld = mayBeOutdated(item, this.#context.table())
-    const error = value.error ?? (isHeld ? 'SCHEDULE_RESTORED' : undefined)
+    const error = value.error ?? hold
     return { id, kind, state: error ? 'failed' : 'waiting', atMs, session, content, about, error }
   }
 }

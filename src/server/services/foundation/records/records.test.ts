@@ -1,7 +1,8 @@
 import { silentLog } from '@ringset/core/base'
 import { erasureTask } from '@ringset/core/protocol'
-import { botRecords, webhooksPerGroup } from '@ringset/core/protocol/records'
+import { botRecords, scheduleRecords, webhooksPerGroup } from '@ringset/core/protocol/records'
 import { compileTable } from '@ringset/core/protocol/table'
+import { defaultRouterLimits } from '@ringset/core/roles/router'
 import { codeOf } from '@ringset/test/support/codes.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { uidsOf } from '@ringset/test/support/router-table.ts'
@@ -273,4 +274,39 @@ it('deletes the tasks that only version 1.1.0 creates', async () => {
   }
   await store.runDue()
   expect(store.stored.size).toBe(0)
+})
+
+it('after an outage, reminders come on time while deletions wait', async () => {
+  const world = new RoutedRecords({
+    retention: { ...defaultRouterLimits.retention, graceMs: 3_600_000 }
+  })
+  const [owner = ''] = uidsOf(world.view, 's1', 1)
+  const reminders = world.records.collection({ ...scheduleRecords.item, schema })
+  const deletions = world.records.collection({
+    name: 'job',
+    scope: 'shared',
+    schema,
+    hasTasks: true
+  })
+  const runs: string[] = []
+  for (const tasks of [reminders, deletions])
+    world.records.onDue(tasks, async ({ key }) => void runs.push(key))
+  const poll = async (): Promise<string[]> => {
+    for (let i = 0; i < 3; i++) {
+      world.pass(1_000)
+      await world.runDue()
+    }
+    return runs.splice(0)
+  }
+  await poll()
+  for (const key of ['a', 'b'])
+    await deletions.put(owner, key, 1, { dueAtMs: world.wallMs() + 60_000 })
+  await reminders.put(owner, 'missed', 1, { dueAtMs: world.wallMs() + 120_000 })
+  world.leader('s1').env.aheadMs = 1_200_000
+  expect(await poll(), 'one wrong clock').toEqual([])
+  for (const { env } of world.nodes.values()) env.aheadMs = 1_200_000
+  world.pass(10_000)
+  expect(await poll()).toEqual(['missed'])
+  await reminders.put(owner, 'new', 1, { dueAtMs: world.wallMs() + 500 })
+  expect(await poll()).toEqual(['new'])
 })

@@ -13,6 +13,7 @@ import { atQuotaOf, quotaOf } from '#protocol/records/collections.ts'
 import { keyIn } from '#protocol/records/declaration.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
 import { scheduleRecords } from '#protocol/records/schedule-records.ts'
+import { teamRecords } from '#protocol/records/team-records.ts'
 import { isDrainedService } from '#protocol/table/zones.ts'
 import { workOfValue } from '#protocol/work/work.ts'
 import type { RowPage } from '#raft/replica/store.ts'
@@ -45,9 +46,11 @@ const followUps = [
   keyIn(fileRecords.message),
   keyIn(fileRecords.sweep)
 ]
+/** People wait for these tasks, so they follow the majority's clock without the grace period. */
+const punctual = [keyIn(scheduleRecords.item), keyIn(teamRecords.guestChange)]
 /**
- * While the clock is not trusted, the leader searches these tasks among the records that are due
- * within this time.
+ * While the clock is not trusted, the leader searches both kinds of tasks among the records that it
+ * holds back: once among all, and at each poll among those that became due within this time.
  */
 const followUpMs = 600_000
 
@@ -58,6 +61,8 @@ export class RecordRequests {
   readonly #tenantQuota: TenantQuota
   /** No record is due before this time, so the index need not be read. */
   #earliestMs = 0
+  /** Up to this position, the index has only records that wait for the trusted clock. */
+  #searchedTo = ''
 
   constructor(ports: SharedPorts, fence: Pick<Fence, 'mayBeOutdated'>, tenantQuota: TenantQuota) {
     this.#tenantQuota = tenantQuota
@@ -67,6 +72,7 @@ export class RecordRequests {
 
   onLeadership(): void {
     this.#earliestMs = 0
+    this.#searchedTo = ''
   }
 
   /** Notes that a record with this due time was written. */
@@ -168,7 +174,7 @@ export class RecordRequests {
     }
     const range = { after: duePrefix + after, before: `${duePrefix}~`, maxBytes: duePageBytes }
     parts.readRows(range, page => {
-      const due = this.#dueIn(page)
+      const due = this.#dueIn(page, after)
       if (isDrainedService(parts.env.table().table, from)) {
         const overdueAtMs = parts.env.wallMs() - drainedWaitMs
         due.records = due.records.filter(({ dueAtMs }) => dueAtMs <= overdueAtMs)
@@ -182,11 +188,13 @@ export class RecordRequests {
     return undefined
   }
 
-  #dueIn(page: RowPage): PayloadOf<'RECORDS_DUE_OK'> {
+  #dueIn(page: RowPage, after: string): PayloadOf<'RECORDS_DUE_OK'> {
     const { env, machine, rows } = this.#ports.parts
     const records: StoredRecord[] = []
     const nowMs = env.wallMs()
     const recentMs = Math.floor(nowMs) - followUpMs
+    const { clock } = this.#ports
+    let extendsSearch = after <= this.#searchedTo
     let next = ''
     for (const [indexKey] of page.rows) {
       if (records.length === recordLimits.page) return { records, next }
@@ -196,14 +204,22 @@ export class RecordRequests {
       const rowKey = next.slice(at + 1)
       this.scheduled(dueAtMs)
       if (dueAtMs > nowMs) return { records, next: '' }
-      const isHeld = dueAtMs > this.#ports.clock.wallMs()
-      if (isHeld && dueAtMs < recentMs) return { records, next: sortable(recentMs + 1_000) }
+      const isHeld = dueAtMs > clock.wallMs()
+      if (isHeld && dueAtMs < recentMs && next < this.#searchedTo) {
+        const recent = sortable(recentMs + 1_000)
+        return { records, next: [recent, this.#searchedTo].sort()[0]! }
+      }
       const slot = env.table().slotOf(recordOwner.nameOf(slotRowName(rowKey).id))
       const isOwned = machine.ownership.state(rows, slot) === 'owned'
       const row = isOwned ? rows.get(rowKey) : undefined
       const record = row && decodeRecord(rowKey, row)
+      const isAmong = (prefixes: string[]) => prefixes.some(one => record?.key.startsWith(one))
+      extendsSearch &&= !isAmong(followUps) && !isAmong(punctual)
+      if (extendsSearch && next > this.#searchedTo) this.#searchedTo = next
       if (record?.dueAtMs !== dueAtMs) continue
-      if (!isHeld || followUps.some(prefix => record.key.startsWith(prefix))) records.push(record)
+      const isDue =
+        !isHeld || isAmong(followUps) || (isAmong(punctual) && dueAtMs <= clock.majorityMs())
+      if (isDue) records.push(record)
     }
     return { records, next: page.more ? next : '' }
   }

@@ -88,7 +88,7 @@ export class DeletionClock {
    * enough replicas have answered.
    */
   wallMs(): number {
-    const wallMs = Math.max(Math.floor(Math.min(this.#steadyMs(), this.#majorityMs())), 0)
+    const wallMs = Math.max(Math.floor(Math.min(this.#steadyMs(), this.majorityMs())), 0)
     const aheadMs = Math.round(this.#parts.env.wallMs() - wallMs)
     if (wallMs > 0) this.#setAhead(aheadMs > aheadMaxMs ? aheadMs : 0)
     return wallMs
@@ -119,7 +119,8 @@ export class DeletionClock {
     return wallMs
   }
 
-  #majorityMs(): number {
+  /** The time that most replicas have reached, also right after an outage or a jump. */
+  majorityMs(): number {
     const { env } = this.#parts
     const { table } = env.table()
     if (table === undefined) return 0
