@@ -49,7 +49,7 @@ beforeAll(async () => {
   await filler.fill()
   const { left, removed, banned, deactivated, blocked, removedGuest, expiredGuest } = world.people
   const losers = [left, removed, banned, deactivated, blocked, removedGuest, expiredGuest]
-  await Promise.all(losers.map(connectEarly))
+  await Promise.all([...losers, world.people.demoted].map(connectEarly))
   await filler.endPermissions()
 }, timeout)
 
@@ -61,7 +61,8 @@ afterAll(async () => {
 
 /** The caller with the permission for the early data, which it has got before it lost access. */
 function withEarlyAccess(caller: Caller): Caller {
-  const hasLostAccess = caller.relation === 'lockedOut' || caller === world.people.removedGuest
+  const hasLostAccess =
+    caller.relation === 'lockedOut' || caller.isDemoted || caller === world.people.removedGuest
   return hasLostAccess ? { ...caller, relation: 'removed' } : caller
 }
 
@@ -110,7 +111,8 @@ const isLeave = ({ name }: Operation, { change }: { change?: unknown }, scene: S
 /** A short run tries the former guests only in their groups, and in a few other places. */
 function placesOf(caller: Caller): Place[] {
   const { people, places, fewPlaces, guestPlaces } = world
-  const isBrief = !isLongRun && [people.removedGuest, people.expiredGuest].includes(caller)
+  const isBrief =
+    !isLongRun && [people.removedGuest, people.expiredGuest, people.demoted].includes(caller)
   return isBrief ? [...new Set([...fewPlaces, ...guestPlaces])] : places
 }
 
@@ -344,7 +346,7 @@ it('a key that deletes gets only the data of its scopes', { timeout }, async () 
 const neverPermitted = [
   /\/(admin|console)\/|\/login$|\/calls\/(answer|decline|leave|media)$|^PUT \/v1\/files/,
   /^(REQUEST|Request|SetAccountRole|InviteGuest|SendSms|GetCallServers|ImportMessages)$/,
-  /^DialConference$/
+  /^(DialConference|DemoteMember)$/
 ]
 
 it('each operation has got a request that succeeds for some caller', () => {

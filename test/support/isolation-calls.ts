@@ -122,6 +122,8 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await api('list-guests')
     await atEntry('admin/guests/list', {}, token)
     await atEntry('groups-with-guests', { groups }, token)
+    await api('demote-member', { uid: guests[0], groups })
+    await atEntry('admin/guests/demote', { uid: guests[1], groups }, token)
     await api('promote-guest', { uid: guests[0] })
     await atEntry('admin/guests/promote', { uid: guests[1] }, token)
 

@@ -12,7 +12,6 @@ import { withApi } from '../../target.ts'
 interface ImportOptions extends ClusterOptions {
   readonly yes?: true
   readonly files: boolean
-  readonly activateGuests?: true
   readonly prefix?: string
   readonly users?: string
   readonly report?: string
@@ -28,10 +27,6 @@ export function configureImport(command: Command): void {
     .option('--yes', 'do not ask')
     .option('--no-files', 'link to the files at Slack instead of copying them')
     .option('--users <file>', 'lines with a name or id of Slack, a space, and its uid')
-    .option(
-      '--activate-guests',
-      'make the guests of Slack ordinary users, who can join open groups'
-    )
     .option('--prefix <prefix>', 'import into the tenant with this prefix')
     .option('--report <file>', 'gets all that is not converted (default: FILE.report.txt)')
   withCluster(slack, 'ringset import slack export.zip --yes').action(run)
@@ -50,7 +45,6 @@ async function run(path: string, options: ImportOptions): Promise<void> {
       prefix,
       files,
       uids,
-      activatesGuests: options.activateGuests === true,
       token: process.env.SLACK_TOKEN,
       confirm: plan => {
         line.end()

@@ -100,8 +100,8 @@ async function createLink(
       ...(await linkOf(control))
     })
   )
-  const link = `${page}/#invitation=${code}`
-  const expires = new Date(expiresAtMs).toISOString()
+  const link = code ? `${page}/#invitation=${code}` : `${page}/`
+  const expires = expiresAtMs > 0 ? timeOf(expiresAtMs) : null
   const isUnsent = email !== undefined && !mailed
   if (isUnsent || (phone && !texted)) process.exitCode = exitCodes.refused
   if (options.json) {
@@ -116,7 +116,8 @@ async function createLink(
     mailed || texted
       ? `This link was sent to ${mailed ? email : phone}`
       : `Send this link to ${uid}`
-  note(`${delivery}. It works once, until ${expires}.`)
+  const usage = code ? `It works once, until ${expires}` : 'The guest signs in with this address'
+  note(`${delivery}. ${usage}.`)
   print(link)
 }
 

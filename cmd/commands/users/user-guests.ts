@@ -9,6 +9,7 @@ interface GuestOptions extends ClusterOptions {
   readonly until?: number
   readonly group?: string[]
   readonly promote?: true
+  readonly demote?: true
 }
 
 const dayMs = 86_400_000
@@ -36,17 +37,16 @@ export function addGuestCommands(command: Command): void {
   withCluster(listing, 'ringset user guests').action(listGuests)
   const changing = command
     .command('guest <name>')
-    .description("extend a guest's access, or make the guest a member")
+    .description("change a guest's access, or convert between guest and member")
     .addOption(untilOption())
     .option('--group <names...>', 'add the guest to these groups')
+    .option('--demote', 'make a member a guest, who loses all groups but --group, and their past')
     .addOption(
-      new Option('--promote', 'make the guest a member; it cannot be undone').conflicts([
-        'until',
-        'group'
-      ])
+      new Option('--promote', 'make the guest a member').conflicts(['demote', 'until', 'group'])
     )
   withCluster(changing, 'ringset user guest kim --until 2027-03-31').action(
     async (uid: string, options: GuestOptions) => {
+      if (options.demote && !options.group) changing.error('error: --demote needs --group')
       if ((options.until ?? options.group ?? options.promote) === undefined) {
         changing.error('error: give --until, --group or --promote')
       }
@@ -56,11 +56,14 @@ export function addGuestCommands(command: Command): void {
 }
 
 async function changeGuest(uid: string, options: GuestOptions): Promise<void> {
-  const { until: untilMs, group: groups = [], promote } = options
+  const { until: untilMs, group: groups = [], promote, demote } = options
   await withApi(options, api =>
-    promote ? api.promoteGuest({ uid }) : api.updateGuest({ uid, untilMs, groups })
+    promote
+      ? api.promoteGuest({ uid })
+      : api[demote ? 'demoteMember' : 'updateGuest']({ uid, untilMs, groups })
   )
   if (options.json) printJson({ uid, isGuest: !promote })
+  else if (demote) print(`${uid} is a guest of ${groups.join(', ')}`)
   else print(promote ? `${uid} is a member` : `The access of ${uid} is changed`)
 }
 

@@ -20,8 +20,6 @@ export interface SlackImportOptions extends FileOptions {
   readonly prefix: string
   /** The uids for some people, by their id or name in Slack. */
   readonly uids: ReadonlyMap<string, string>
-  /** Otherwise the new accounts of Slack's guests are deactivated. */
-  readonly activatesGuests?: boolean
   /** Nothing has changed until it resolves with true. */
   confirm(plan: ImportPlan): Promise<boolean>
   readonly onLoss: OnLoss
@@ -130,10 +128,11 @@ class SlackImport {
       if (state === 'matched' && ['viewer', 'administrator'].includes(role))
         warn(withRole, `${uid} (${role}; ${user.handle} in Slack)`)
       if (state === 'erased') warn('the messages of erased users are left out', user.id)
+      if (user.isGuest && role !== 'guest' && ['matched', 'known'].includes(state))
+        warn('guests of Slack are members here; see `ringset user guest --demote`', uid)
       if (state !== 'new' || user.bot || user.deactivated) continue
-      if (user.isGuest && this.#options.activatesGuests)
-        warn('guests become ordinary users, who can join open groups', uid)
-      else if (user.isGuest) warn('guests are deactivated, unless you add --activate-guests', uid)
+      if (user.isGuest && role !== 'guest')
+        warn('guests are deactivated, unless you finalize the upgrade first', uid)
       if (signIn === 'oidc')
         warn(
           'these people will never have access to their history, unless they sign in before the import',
@@ -231,7 +230,7 @@ class SlackImport {
 
   /** Returns the sign-in method. */
   async #importUsers(dryRun: boolean): Promise<string> {
-    const { api, prefix, signal, uids, activatesGuests, onProgress } = this.#options
+    const { api, prefix, signal, uids, onProgress } = this.#options
     // People get their handles before bots do.
     const all = [...this.#source.users.values()].sort((a, b) => +a.bot - +b.bot)
     for (const name of uids.keys()) {
@@ -250,7 +249,9 @@ class SlackImport {
         .map(({ isGuest = false, botId: _, ...user }) => ({
           ...user,
           uid: this.#chosenUid(user),
-          deactivated: user.deactivated || (isGuest && !activatesGuests)
+          guest: isGuest || undefined,
+          // An older node would create an ordinary member, which the dry run has shown.
+          deactivated: user.deactivated || (isGuest && this.#users.get(user.id)?.role !== 'guest')
         }))
       const answer = await retried(
         () => api.importUsers({ source: 'slack', prefix, users, dryRun }),

@@ -2,7 +2,9 @@ import type { ApiCalls } from '@ringset/net/rpc'
 import { type BasicClient, connect, Directory, Onboarding, Team } from '@ringset/sdk/client'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
+import { singleConsoleConfig } from '../../support/console.ts'
 import { get, post } from '../../support/entry-harness.ts'
+import { startProviderCluster } from '../../support/provider-cluster.ts'
 import { teamPassword as password, startTeamCluster } from '../../support/team.ts'
 import { smallNodes, type TestCluster } from '../../support/test-cluster.ts'
 
@@ -247,4 +249,80 @@ describe('the end of the status', () => {
     await test.logicClient().unban('val')
     await endOf(await connected('val'))
   })
+})
+
+describe('the demotion of a member', () => {
+  it.each(['active', 'deactivated'])(
+    'ends the other memberships and their past (%s)',
+    async state => {
+      const [uid, kept, lost] = [state, `kept-${state}`, `lost-${state}`]
+      await api.inviteAccount({ uid, role: 'viewer' })
+      for (const group of [kept, lost]) {
+        await api.createGroup({
+          group,
+          owner: uid,
+          members: ['root'],
+          settings: { joining: 'open' }
+        })
+        await api.sendMessage({ from: 'root', group, text: 'figures' })
+      }
+      if (state === 'deactivated') await api.deactivateUser({ uid })
+      expect((await call('admin/guests/demote', { uid, groups: [] }, root)).code).toBe('FORBIDDEN')
+      expect(await codeOf(api.demoteMember({ uid, groups: ['typo'] }))).toBe('GROUP_NOT_FOUND')
+      await api.demoteMember({ uid, groups: [kept] })
+      await api.demoteMember({ uid, groups: [kept] })
+      await api.reactivateUser({ uid })
+
+      const client = await connected(uid)
+      const textsIn = async (group: string) =>
+        (await client.history({ group }, { newest: 9 })).messages.map(({ text }) => text)
+      expect([await textsIn(kept), await textsIn(lost)]).toEqual([['figures'], []])
+      expect(await client.group(kept).info()).toMatchObject({ owner: 'root', role: 'member' })
+      expect(await codeOf(client.group(lost).join())).toBe('FORBIDDEN')
+      expect(await membersOf(lost)).toEqual(['root'])
+      await api.promoteGuest({ uid })
+      expect(await codeOf(client.group(lost).join())).toBe('done')
+      expect((await api.listAccounts({})).accounts.find(one => one.uid === uid)?.role).toBe('none')
+    }
+  )
+})
+
+it('with OpenID Connect, an invitation or a claim makes a guest', async () => {
+  const { config } = await singleConsoleConfig()
+  const email = 'Kim@studio.example'
+  const { test, provider, url, close } = await startProviderCluster(
+    {
+      ...config,
+      directory: { defaultGroups: ['all'] },
+      entry: { oidc: { roles: { guest: ['ext'] } } }
+    },
+    { kim: { email, email_verified: true }, eve: { email }, lou: { groups: ['ext'] }, max: {} }
+  )
+  onTestFinished(close)
+  const { api } = test.cluster.control
+  const signIn = async (subject: string) => {
+    const secret = subject.repeat(12)
+    const started = await post(`${url}/v1/oidc/start`, { secret })
+    const response = (await provider.signIn(started.body.url, subject)).search
+    return (await post(`${url}/v1/oidc/finish`, { secret, response })).body
+  }
+  const listed = async () =>
+    Object.fromEntries((await api.listGuests({})).guests.map(one => [one.uid, one.groups]))
+  for (const group of ['all', 'project']) await api.createGroup({ group, owner: 'ann' })
+  await api.inviteGuest({ uid: email, groups: ['project'] })
+  expect(await listed()).toEqual({ 'kim@studio.example': ['project'] })
+  expect((await signIn('eve')).code).toBe('NOT_ADMITTED')
+  const [kim, lou, max] = [await signIn('kim'), await signIn('lou'), await signIn('max')]
+  await eventually(listed).toEqual({ [kim.uid]: ['project'], [lou.uid]: [] })
+  const { token } = (await post(`${url}/v1/token`, { renewal: kim.renewal })).body
+  const own = await get(`${url}/v1/profile`, { authorization: `Bearer ${token}` })
+  expect(own.body).toMatchObject({ isGuest: true, canSearch: false })
+  expect(await codeOf(api.inviteGuest({ uid: email, groups: ['all'] }))).toBe('ACCOUNT_EXISTS')
+
+  await eventually(async () => (await api.listGroupMembers({ group: 'all' })).members.length).toBe(
+    2
+  )
+  provider.users.max = { groups: ['ext'] }
+  await signIn('max')
+  await eventually(listed).toMatchObject({ [max.uid]: [] })
 })

@@ -360,7 +360,7 @@ it('an erasure during an import leaves no text of the user', async () => {
   expect(losses.join()).toContain('USER_ERASED')
 })
 
-it('names accounts with a role, deactivates guests, and keeps a third sender', async () => {
+it('names accounts with a role, keeps guests, and keeps a third sender', async () => {
   await api.inviteAccount({ uid: "sean.o'neil@a.test", role: 'administrator' })
   const sean = { id: 'Us', name: 'sean', profile: { email: "Sean.O'Neil@a.test" } }
   const guest = (id: string) => ({ id, name: id, is_restricted: true })
@@ -371,9 +371,10 @@ it('names accounts with a role, deactivates guests, and keeps a third sender', a
   expect(plan.warnings.join()).toContain("sean.o'neil@a.test (administrator; sean in Slack)")
   expect(dropped).toBe(0)
   expect(await textsOf("sean.o'neil@a.test", 'slack-d5')).toEqual(['hi', 'zoom'])
-  await run({ 'users.json': [guest('Ug2')] }, { activatesGuests: true })
-  expect((await api.getProfiles({ uids: ['ug1@slack', 'ug2@slack'] })).profiles).toMatchObject([
-    { state: 'deactivated' },
+  expect((await api.listGuests({})).guests).toMatchObject([
+    { uid: 'ug1@slack', state: 'invited', groups: ['slack-d5'] }
+  ])
+  expect((await api.getProfiles({ uids: ['ug1@slack'] })).profiles).toMatchObject([
     { state: 'invited' }
   ])
 })

@@ -52,8 +52,10 @@ export class Filler {
     const { groups, pair, people } = this.#world
     await this.#addVictim()
     await this.#addOutsiders()
-    const { left, removed, banned, deactivated, blocked } = people
-    const formerMembers = [left, removed, banned, deactivated].map(({ uid }) => uid)
+    const { left, removed, banned, deactivated, blocked, demoted } = people
+    await this.#api.inviteAccount({ uid: demoted.uid })
+    await this.#addPerson(demoted)
+    const formerMembers = [left, removed, banned, deactivated, demoted].map(({ uid }) => uid)
     await Promise.all(groups.map(group => this.#createGroup(group, formerMembers)))
     await this.#addGuests()
     await this.#addContacts()
@@ -72,6 +74,7 @@ export class Filler {
       await this.#api.removeGroupMembers({ group: place.name, uids: [removedGuest.uid] })
       removedGuest.former.add(place)
     }
+    await this.#api.demoteMember({ uid: people.demoted.uid, groups: [otherGroup] })
     const ban = [removed.uid, `acme-${this.#mark('roomBan', 'ban', room)}`]
     await this.#api.updateRoom({ room: room.name, keep: 50, ban, exact: true })
     await this.#victim.block(blocked.uid)
@@ -209,6 +212,7 @@ export class Filler {
       deactivated,
       removedGuest,
       expiredGuest,
+      people.demoted,
       blocked
     ]) {
       const label = `scheduled message of ${writer.name}`

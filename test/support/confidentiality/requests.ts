@@ -206,6 +206,7 @@ const values: Readonly<Record<string, Values>> = {
   'InviteGuest.uid': always('acme-new-guest'),
   'UpdateGuest.groups': always([]),
   'UpdateGuest.uid': always(spareGuest),
+  'DemoteMember.uid': always(spareGuest),
   'PromoteGuest.uid': always(spareGuest),
   'RevokeTeamLink.id': ({ world }) => [world.ids.teamLink],
   'UpdateScheduled.id': ({ world }) => [world.ids.changed],

@@ -48,6 +48,8 @@ export interface Viewer {
   readonly joined: Set<Place>
   /** The groups from which a guest has been removed. */
   readonly former: Set<Place>
+  /** A guest who was a member of all groups at first, and keeps only their titles of that time. */
+  readonly isDemoted?: boolean
 }
 
 /** When an item was written: before the removals and bans, after them, or after the joins. */
@@ -180,6 +182,7 @@ function mayShowToGuest(viewer: Viewer, { kind, place, era, writer }: Item): boo
     return writer === viewer || (isActive && [...joined].some(isOpen))
   }
   if (kind === 'profile' || kind === 'account') return joined.size > 0
+  if (viewer.isDemoted) return kind === 'description' && era === 'early'
   if (kind === 'deviceId') return joined.size + former.size > 0
   return ofGroups.includes(kind) && (joined.has(place!) || (former.has(place!) && era === 'early'))
 }

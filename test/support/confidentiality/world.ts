@@ -91,6 +91,10 @@ export class World {
     otherGuest: person('a guest of another group', 'acme-gil', 'guest'),
     removedGuest: person('a removed guest', 'acme-greg', 'guest'),
     expiredGuest: person('an expired guest', 'acme-gina', 'lockedOut'),
+    demoted: {
+      ...person('a member who has become a guest', 'acme-dean', 'guest'),
+      isDemoted: true
+    },
     foreignBot: person('a bot of another tenant', 'beta-spy:bot', 'bot')
   }
   readonly anonymous = person('an anonymous caller', '', 'stranger')

@@ -62,6 +62,8 @@ const account = z.looseObject({
   isOfNarrowKey: z.boolean().optional(),
   /** The uid had no conversations at its first invitation. */
   isOfNewUser: z.boolean().optional(),
+  /** The name of the administrator who has sent the invitation, until it is accepted. */
+  inviter: z.string().optional(),
   /** The link with which the user can choose a password. */
   link: z.object({ hash: z.string(), expiresAtMs: z.number(), isReset: z.boolean() }).optional()
 })

@@ -40,6 +40,8 @@ export interface OwnProfile extends Profile {
   readonly namePrefix: string
   /** Whether the user may invite people with `Team`. */
   readonly mayInvite?: boolean
+  /** The user may invite and change guests, with built-in accounts or an identity provider. */
+  readonly mayManageGuests?: boolean
   /** `directory.teamName`, if it is set. */
   readonly teamName?: string
   /** The features that are on. Servers before 3.0.0 omit it, and later ones may add names. */

@@ -95,7 +95,18 @@ export const teamRecords = {
    */
   guest: collection({
     name: 'local-guest',
-    schema: z.looseObject({ sinceMs: z.number(), untilMs: z.number(), invitedBy: z.string() }),
+    schema: z.looseObject({
+      sinceMs: z.number(),
+      untilMs: z.number(),
+      invitedBy: z.string(),
+      /** Set while a demotion is in progress: the user leaves all groups except these. */
+      keeps: z.array(z.string()).optional(),
+      /**
+       * Set if the uid is an invited e-mail address. The user of the identity provider who first
+       * signs in with that address becomes a guest of these groups.
+       */
+      invitedTo: z.array(z.string()).optional()
+    }),
     access: { read: exporters },
     erasure: 'owner',
     export: {
@@ -104,7 +115,7 @@ export const teamRecords = {
         record ? { since: timeOf(record.value.sinceMs), until: timeOf(record.value.untilMs) } : null
     }
   }),
-  /** A task: the profile, the deactivation and `groupGuest` may not agree with `guest`. */
+  /** A task: profile, deactivation, memberships and `groupGuest` may not agree with `guest`. */
   guestChange: collection({
     name: 'guest-change',
     schema: z.object({}),

@@ -28,7 +28,9 @@ export const featureLevels = {
   /** Routers count the stored data of tenants, and apply `retention.quotas`. */
   tenantBytes: 8,
   /** Replicas compare their lineages, and a set can be resumed in place. */
-  lineage: 8
+  lineage: 8,
+  /** Members, imported users and the users of an identity provider can become guests. */
+  guestRole: 8
 } as const
 
 /** The highest feature level that this program knows. */

@@ -103,6 +103,10 @@ export interface InvitedAccount {
   /** The full name; may be empty. */
   readonly name: string
   readonly isReset: boolean
+  /** The name of the team, if it has one. */
+  readonly teamName?: string
+  /** The name of the person who has sent the invitation. Missing if a program has sent it. */
+  readonly inviter?: string
 }
 
 /** Options for `connect` or `createClient`. Later clients with the same store need only `user`. */

@@ -12,6 +12,7 @@ export interface TeamLink {
 /** The link is the address of the chat page, `/#invitation=` and `code`. */
 export interface PersonalLink {
   readonly uid: string
+  /** Empty with an identity provider: the guest just signs in with the invited address. */
   readonly code: string
   readonly expiresAtMs: number
   /** Missing if no mail was attempted. */
@@ -49,8 +50,8 @@ const groupPagesMax = 10
 
 /**
  * Open groups, invitations and guests: see docs/build/features.md. Calls reject as `request`. All
- * except `groups`, `otherGroups` and `groupsWithGuests` need `OwnProfile.mayInvite`, and otherwise
- * reject with FORBIDDEN.
+ * except `groups`, `otherGroups` and `groupsWithGuests` need `OwnProfile.mayInvite` or, for guests,
+ * `mayManageGuests`, and otherwise reject with FORBIDDEN.
  */
 export class Team {
   readonly #client: Pick<EntryClient, 'request'>
@@ -136,7 +137,16 @@ export class Team {
     return this.#client.request('POST', 'admin/guests/update', request)
   }
 
-  /** Makes a guest an ordinary user. It cannot be undone. Rejects with ACCOUNT_NOT_FOUND. */
+  /**
+   * Makes a member a guest of these groups. The user leaves all others, and permanently loses
+   * access to their past messages. Rejects with ACCOUNT_NOT_FOUND, NOT_MEMBER and NOT_ADMIN.
+   */
+  demoteMember(uid: string, access: GuestAccess): Promise<unknown> {
+    const request = { body: { uid, ...access }, idempotent: true, timeoutMs: inviteMs }
+    return this.#client.request('POST', 'admin/guests/demote', request)
+  }
+
+  /** Makes a guest an ordinary user. Rejects with ACCOUNT_NOT_FOUND. */
   promoteGuest(uid: string): Promise<unknown> {
     return this.#client.request('POST', 'admin/guests/promote', { body: { uid } })
   }

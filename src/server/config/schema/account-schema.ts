@@ -87,6 +87,11 @@ export const oidc = z.strictObject({
         about: 'A value that gives the role administrator.',
         tradeOff: 'A device keeps its role until its sign-in ends.'
       }),
+      guest: listOf(claimValue(), 256, {
+        about: 'A value that makes the user a guest.',
+        tradeOff:
+          'A member with it loses all groups and their history. Only an administrator ends the role.'
+      }),
       viewer: listOf(claimValue(), 256, {
         about: 'A value that gives the role viewer.',
         tradeOff: 'A device keeps its role until its sign-in ends.'

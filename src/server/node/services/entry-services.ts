@@ -10,6 +10,7 @@ import { personalService } from '#services/features/personal/personal.ts'
 import { scheduleService } from '#services/features/schedule/schedule-routes.ts'
 import { defaultGroups } from '#services/features/team/default-groups.ts'
 import type { ChangeSettings } from '#services/features/team/new-team.ts'
+import { applyGuestRole } from '#services/features/team/provider-guests.ts'
 import { teamService } from '#services/features/team/team.ts'
 import { accountService } from '#services/foundation/accounts/account-service.ts'
 import type { ServiceContext } from '#services/foundation/context/context.ts'
@@ -47,6 +48,8 @@ export function entryServices(
       settings: config.entry,
       table: context.table,
       cluster: config.cluster.name,
+      teamName: () => config.directory.teamName,
+      onConfirmed: user => applyGuestRole(context, user),
       clock,
       log,
       tokenKeys: parts.secrets.tokenKeys

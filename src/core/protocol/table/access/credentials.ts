@@ -110,6 +110,10 @@ export function refusalError(code: CredentialRefusal): RingsetError {
 /** Like `credentialRefusal`, but it throws the refusal. */
 export function requireCredential(...facts: Parameters<typeof credentialRefusal>): void {
   const code = credentialRefusal(...facts)
+  const [, , access] = facts
+  if (code === 'BANNED' && access?.guest === 'expired') {
+    throw new RingsetError(code, 'the guest access has expired')
+  }
   if (code !== undefined) throw refusalError(code)
 }
 

@@ -43,7 +43,7 @@ export function linkGuard(call: Call, uid: string): AccountGuard | undefined {
   return call.caller.hasScope(rolesScope) ? undefined : roleGuard(call, uid)
 }
 
-function hasRole({ config: { entry } }: Call, uid: string, role = 'none'): boolean {
+export function hasRole({ config: { entry } }: Call, uid: string, role = 'none'): boolean {
   return role !== 'none' || entry.administrators.includes(uid) || entry.viewers.includes(uid)
 }
 
@@ -68,6 +68,11 @@ export function lifetimeOf(
   return isReset ? config.entry.accounts.resetLinkMs : config.entry.accounts.linkMs
 }
 
+/** The display name of the administrator who makes a call. Undefined for a program. */
+export async function inviterOf({ caller: { uid }, directory }: Call): Promise<string | undefined> {
+  return uid && (await directory.fullProfile(uid).catch(() => undefined))?.name
+}
+
 /** Checks the address before the account changes. The result sends the link, and never rejects. */
 export function mailerOf(call: Call, email: string | undefined, isReset: boolean) {
   if (email !== undefined) {
@@ -76,7 +81,11 @@ export function mailerOf(call: Call, email: string | undefined, isReset: boolean
   }
   return async (link: Omit<MailedLink, 'isReset'>) => {
     if (email === undefined) return link
-    return await mailLink(call.config, email, { ...link, isReset }).then(
+    return await mailLink(call.config, email, {
+      ...link,
+      isReset,
+      inviter: await inviterOf(call)
+    }).then(
       () => ({ ...link, mailed: true }),
       error => ({ ...link, mailed: false, mailError: reasonOf(error).slice(0, 200) })
     )
@@ -123,7 +132,13 @@ export const accountMethods = {
       await checkRole(call, uid, role)
       const isOfNewUser = !(await hasConversations(call, uid))
       await endFormerUser(call, uid)
-      const invitation = { name, role, isOfNarrowKey: isNarrowKey(call), isOfNewUser }
+      const invitation = {
+        name,
+        role,
+        isOfNarrowKey: isNarrowKey(call),
+        isOfNewUser,
+        inviter: await inviterOf(call)
+      }
       const link = await call.accounts.invite(uid, invitation, lifetimeMs, guard)
       // With a profile, other users can find the person and add them to groups.
       await call.directory.ensure(

@@ -1,19 +1,27 @@
 import { ignoring, isFinalRefusal, RingsetError } from '@ringset/core/base'
 import { groupSession } from '@ringset/core/protocol'
+import { rolesScope } from '@ringset/core/protocol/table'
+import type { ApiRequest } from '@ringset/net/rpc'
 import { defaultGroups } from '../../features/team/default-groups.ts'
+import { invitedUid } from '../../features/team/provider-guests.ts'
+import { userOfAddress } from '../../foundation/accounts/verified-addresses.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
-import { endFormerUser, mayBeGone } from '../../foundation/users/known-users.ts'
-import { type Call, inRange, type Methods } from '../method.ts'
+import { endFormerUser, isTaken, mayBeGone } from '../../foundation/users/known-users.ts'
+import { keepAnAdministrator } from '../lock-out.ts'
+import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import {
+  hasRole,
+  inviterOf,
   isNarrowKey,
   lifetimeOf,
   linkGuard,
   mailerOf,
   mailText,
   nameLength,
-  resolve
+  resolve,
+  roleGuard
 } from './account-methods.ts'
 
 const expiryMaxMs = 10 * 365 * 86_400_000
@@ -72,6 +80,40 @@ async function checkGroup(call: Call, uid: string, name: string, by: string): Pr
   if (status === 'archived') throw new RingsetError('GROUP_ARCHIVED')
 }
 
+/** With an identity provider, an invitation has no secret: the provider verifies the address. */
+async function inviteAddress(call: Call, request: ApiRequest<'inviteGuest'>) {
+  const { uid, groups, untilMs = 0 } = request
+  requireIsolation(call)
+  const address = uid.slice(call.directory.prefixOf(uid).length)
+  if (invitedUid(call, address) !== uid) {
+    throw new RingsetError('BAD_REQUEST', 'with OpenID Connect, invite a guest by e-mail address')
+  }
+  const mail = mailerOf(call, request.email, false)
+  checkExpiry(call, untilMs)
+  await checkGroups(call, request)
+  const guests = new Guests(call)
+  const isInUse = !(await guests.invitationOf(uid)) && (await isTaken(call, uid))
+  if (isInUse || (await userOfAddress(call.records, address)))
+    throw new RingsetError('ACCOUNT_EXISTS')
+  await guests.inviteAddress(uid, { groups, untilMs, invitedBy: call.caller.name })
+  return await mail({ uid, code: '', expiresAtMs: untilMs })
+}
+
+/** A demotion ends memberships and roles, so the caller needs the permissions for both. */
+async function checkDemotion(call: Call, uid: string): Promise<void> {
+  const { accounts, caller } = call
+  if (!caller.hasScope('groups:write')) {
+    throw new RingsetError('SCOPE_MISSING', 'ending memberships needs the scope groups:write')
+  }
+  const account = await accounts.get(uid)
+  if (account === undefined) throw new RingsetError('ACCOUNT_NOT_FOUND')
+  if (caller.isOnChatPage && hasRole(call, uid, account.role)) {
+    throw new RingsetError('FORBIDDEN', 'use the console for a user with a role')
+  }
+  if (!caller.hasScope(rolesScope)) roleGuard(call, uid)(account.role)
+  await keepAnAdministrator(call, uid)
+}
+
 export const guestMethods = {
   inviteGuest: {
     audit: {
@@ -82,8 +124,9 @@ export const guestMethods = {
     resolve,
     names: withGroups,
     async run(request, call) {
+      if (call.config.entry.signIn === 'oidc') return await inviteAddress(call, request)
       const { uid, name = '', groups, untilMs = 0 } = request
-      const { accounts, caller, directory } = call
+      const { accounts, caller } = call
       const guard = linkGuard(call, uid)
       const mail = mailerOf(call, request.email, false)
       const lifetimeMs = lifetimeOf(call, request.ttlSeconds)
@@ -96,12 +139,14 @@ export const guestMethods = {
       await guests.create(uid, { untilMs, invitedBy: caller.name }, isReused)
       await endFormerUser(call, uid)
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
-      // Without the suffix, a number in the handle would show that another user has the same name.
-      const userName = `${uid.split('@')[0]!.slice(0, 19)}.guest`
-      await directory.ensure({ uid, name: name || uid.split('@')[0], userName }, true)
-      await directory.label(uid, 'isGuest', true)
+      await guests.ensureProfile(uid, name, uid.split('@')[0]!)
       await guests.addToGroups(uid, groups, by)
-      const invitation = { name, isOfNarrowKey: isNarrowKey(call), isOfNewUser: true }
+      const invitation = {
+        name,
+        isOfNarrowKey: isNarrowKey(call),
+        isOfNewUser: true,
+        inviter: await inviterOf(call)
+      }
       return await mail({ uid, ...(await accounts.invite(uid, invitation, lifetimeMs, guard)) })
     }
   },
@@ -151,20 +196,49 @@ export const guestMethods = {
       return {}
     }
   },
+  demoteMember: {
+    audit: {
+      of: 'all',
+      title: ({ uid, groups, untilMs = 0 }) =>
+        `Make ${uid} a guest of ${groups.join(', ') || 'no group'}, ${untilText(untilMs)}`
+    },
+    confirmation: {
+      effects: () => [
+        'The user leaves all other groups, and permanently loses access to their past messages.',
+        'Groups that the user owns get a new owner. Those without another active member end.'
+      ],
+      result: () => 'The user is a guest.'
+    },
+    locksOut: true,
+    resolve,
+    names: withGroups,
+    async run(request, call) {
+      const { uid, groups, untilMs = 0 } = request
+      checkExpiry(call, untilMs)
+      await checkDemotion(call, uid)
+      const by = await checkGroups(call, request)
+      const guests = new Guests(call)
+      await guests.demote(uid, { groups, untilMs, invitedBy: call.caller.name })
+      await guests.addToGroups(uid, groups, by)
+      return {}
+    }
+  },
   promoteGuest: {
     audit: { of: 'all', title: ({ uid }) => `Make the guest ${uid} a member` },
     confirmation: {
       effects: () => [
         'The user can see all people and open groups, and joins the default groups.',
-        'The access no longer expires. This cannot be undone.'
+        'The access no longer expires.'
       ],
       result: () => 'The user is a member.'
     },
     resolve,
     names: ({ uid }) => [uid],
     async run({ uid }, call) {
-      await new Guests(call).promote(uid)
-      await defaultGroups(call)(uid).catch(ignoring('SET_UNAVAILABLE'))
+      const guests = new Guests(call)
+      const isAddress = (await guests.invitationOf(uid)) !== undefined
+      await guests.promote(uid)
+      if (!isAddress) await defaultGroups(call)(uid).catch(ignoring('SET_UNAVAILABLE'))
       return {}
     }
   }

@@ -1,12 +1,14 @@
 import { RingsetError, withAsciiDomain } from '@ringset/core/base'
 import { botSuffix, isBotUid } from '@ringset/core/protocol'
 import { importRecords } from '@ringset/core/protocol/records'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import type { ApiRequest, ApiResponse } from '@ringset/net/rpc'
 import { accountUid } from '../../foundation/accounts/accounts.ts'
 import { userOfAddress } from '../../foundation/accounts/verified-addresses.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { nameFrom } from '../../foundation/directory/names.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
+import { Guests } from '../../foundation/users/guests.ts'
 import { isTaken } from '../../foundation/users/known-users.ts'
 import { ErasedUsers } from './erased-users.ts'
 import { type Origin, originKey, uniqueName } from './origin.ts'
@@ -39,7 +41,8 @@ export async function importUser(
   await (isComplete || dryRun ? erased.check() : erased.around(create))
   if (erased.has(uid)) return { uid, handle: '', state: 'erased', role: 'none' }
   const handle = (await context.directory.fullProfile(uid))?.handle ?? ''
-  const role = (await context.accounts.get(uid))?.role ?? 'none'
+  const isGuest = isComplete ? await new Guests(context).has(uid) : becomesGuest(context, person)
+  const role = isGuest ? 'guest' : ((await context.accounts.get(uid))?.role ?? 'none')
   return { uid, handle, role, state: !isComplete ? 'new' : known ? 'known' : 'matched' }
 }
 
@@ -65,6 +68,10 @@ async function chooseUser(context: ServiceContext, person: Person) {
   return { uid: isFree ? named : `${prefix}${uniqueName(person)}@${source}`, isComplete: false }
 }
 
+function becomesGuest({ table }: ServiceContext, { guest = false, bot }: Person): boolean {
+  return guest && !bot && hasLevel(table().table, featureLevels.guestRole)
+}
+
 async function createUser(context: ServiceContext, uid: string, person: Person): Promise<void> {
   const { accounts, config, directory } = context
   const hints = { uid, name: nameFrom(person.name), userName: person.handle }
@@ -72,10 +79,18 @@ async function createUser(context: ServiceContext, uid: string, person: Person):
     await directory.ensureBot(hints, false)
     return
   }
+  const guests = new Guests(context)
+  const isGuest = becomesGuest(context, person)
+  // Before the account, so that a crash cannot leave an ordinary member.
+  if (isGuest && !(await guests.has(uid))) {
+    await guests.create(uid, { untilMs: 0, invitedBy: person.source }, false)
+  }
   // The link is discarded: an administrator sends a new one.
   if (config.entry.signIn === 'accounts' && accountUid(uid) === uid && !(await accounts.get(uid))) {
     await accounts.invite(uid, { name: hints.name }, config.entry.accounts.linkMs)
   }
   await directory.ensure(hints, true)
-  if (person.deactivated) await new Deactivations(context).deactivate(uid)
+  if (isGuest) await directory.label(uid, 'isGuest', true)
+  if (person.deactivated || (person.guest && !isGuest))
+    await new Deactivations(context).deactivate(uid)
 }

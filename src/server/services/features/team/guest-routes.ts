@@ -6,6 +6,8 @@ import type { EntryContext } from '../../foundation/routes/service.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { apiOf, personalLink, type TeamOptions, uidInTenant } from './administrators.ts'
 
+const route = { method: 'POST', access: 'administrator' } as const
+const done = z.object({})
 const text = z.string().max(256)
 const group = text.refine(isUid, { error: 'is not the name of a group' })
 const addedGroups = z
@@ -48,9 +50,12 @@ export function addGuestMarks({ routes }: EntryContext, options: TeamOptions): v
 }
 
 /** The routes with which an administrator manages the guests of the own tenant. */
-export function addGuestAdministration({ routes }: EntryContext, options: TeamOptions): void {
-  const route = { method: 'POST', access: 'administrator' } as const
-  const done = z.object({})
+export function addGuestAdministration(context: EntryContext, options: TeamOptions): void {
+  addInvitationAndList(context, options)
+  addChanges(context, options)
+}
+
+function addInvitationAndList({ routes }: EntryContext, options: TeamOptions): void {
   routes.add(
     {
       ...route,
@@ -90,6 +95,23 @@ export function addGuestAdministration({ routes }: EntryContext, options: TeamOp
         .filter(({ uid }) => directory.prefixOf(uid) === prefix)
         .map(one => ({ ...one, groups: [...one.groups] }))
       return { guests, isPartial: page.isPartial, next: page.nextPageToken }
+    }
+  )
+}
+
+function addChanges({ routes }: EntryContext, options: TeamOptions): void {
+  routes.add(
+    {
+      ...route,
+      path: '/admin/guests/demote',
+      summary: 'Make a member a guest of these groups, which ends all other memberships',
+      body: z.strictObject({ uid: text, untilMs: untilMs.optional(), groups: addedGroups }),
+      answer: done
+    },
+    async ({ caller, body }) => {
+      const uid = uidInTenant(options, caller, body.uid)
+      await (await apiOf(options, caller)).demoteMember({ ...body, uid })
+      return {}
     }
   )
   routes.add(

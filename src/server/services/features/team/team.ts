@@ -42,7 +42,9 @@ export function teamService(options: TeamOptions): EntryService {
     new Guests(options).handleTasks()
     addGuestMarks(context, options)
     addGroupDirectory(context, options)
-    if (options.config.entry.signIn !== 'accounts') return
+    const { signIn } = options.config.entry
+    if (signIn === 'oidc') addGuestAdministration(context, options)
+    if (signIn !== 'accounts') return
     addJoining(context, options)
     addNaming(context, options)
     addInvitations(context, options)

@@ -21,6 +21,8 @@ export interface BuiltInOptions {
   readonly settings: ClusterConfig['entry']
   /** Name of the cluster, which authenticator apps show. */
   readonly cluster: string
+  /** The current name of the team, which invitations show. */
+  readonly teamName?: () => string | undefined
   readonly clock: Clock
   readonly log: Log
   table(): TableView
@@ -44,6 +46,8 @@ export interface Invitation {
   readonly isOfNarrowKey?: boolean | undefined
   /** See `Account.isOfNewUser`. It counts only for a new account. */
   readonly isOfNewUser?: boolean | undefined
+  /** See `Account.inviter`. */
+  readonly inviter?: string | undefined
   /** Replaces the random part of the link: see `linkCode`. */
   readonly secret?: Buffer
 }
@@ -109,7 +113,7 @@ export class Accounts {
   /** Creates an account, or replaces its unused link. Rejects with ACCOUNT_EXISTS. */
   async invite(
     uid: string,
-    { name, role, isOfNarrowKey, isOfNewUser, secret: given }: Invitation,
+    { name, role, isOfNarrowKey, isOfNewUser, inviter, secret: given }: Invitation,
     lifetimeMs: number,
     guard?: AccountGuard
   ): Promise<Link> {
@@ -130,7 +134,8 @@ export class Accounts {
         ...(name && { name }),
         ...(role && { role }),
         link: { ...link, isReset },
-        isOfNarrowKey
+        isOfNarrowKey,
+        inviter
       }
     })
     return secret
@@ -175,7 +180,7 @@ export class Accounts {
   /** Sets the password, and ends the link in the same write. Rejects with INVITATION_INVALID. */
   async accept(uid: string, code: string, passwordHash: string): Promise<Account> {
     return await this.#update(uid, before => {
-      const { link: _, ...rest } = this.#requireLink(before, code)
+      const { link: _, inviter: __, ...rest } = this.#requireLink(before, code)
       return withNewPassword(rest as Account, passwordHash)
     })
   }

@@ -125,12 +125,19 @@ function addInvitationRoutes(parts: Parts): void {
       summary:
         'The account of a link from `ringset user invite` or `reset`, without using the link',
       body: z.object({ code }),
-      answer: z.object({ uid: z.string(), name: z.string(), isReset: z.boolean() })
+      answer: z.object({
+        uid: z.string(),
+        name: z.string(),
+        isReset: z.boolean(),
+        teamName: z.string().optional(),
+        inviter: z.string().optional()
+      })
     },
     async ({ body }) => {
       const { uid, account } = await accounts.open(body.code)
       await callers.requireUnbanned(uid)
-      return { uid, name: account.name, isReset: account.link!.isReset }
+      const { name, inviter, link } = account
+      return { uid, name, inviter, isReset: link!.isReset, teamName: parts.teamName?.() }
     }
   )
   routes.add(

@@ -11,9 +11,11 @@ const isAddress = (text: string): boolean => addressPattern.test(withAsciiDomain
 
 export interface MailedLink {
   readonly uid: string
+  /** Empty if the user signs in with the identity provider. */
   readonly code: string
   readonly expiresAtMs: number
   readonly isReset: boolean
+  readonly inviter?: string | undefined
 }
 
 /** Throws BAD_REQUEST unless the cluster can send mail to this address. */
@@ -30,21 +32,24 @@ export function mailAddressOf(
   return mail.from !== undefined && isAddress(userName) ? userName : undefined
 }
 
-/** Resolves when the server has accepted the mail. Callers can put no free text into it. */
+/** Resolves when the server has accepted the mail. Only administrators choose text in it. */
 export async function mailLink(
-  { mail, entry }: Pick<ClusterConfig, 'mail' | 'entry'>,
+  { mail, entry, directory }: Pick<ClusterConfig, 'mail' | 'entry' | 'directory'>,
   to: string,
-  { uid, code, expiresAtMs, isReset }: MailedLink
+  { uid, code, expiresAtMs, isReset, inviter }: MailedLink
 ): Promise<void> {
   const page = entry.publicUrl!.replace(/\/+$/, '')
   const site = new URL(page).host
   const until = new Date(expiresAtMs).toISOString().slice(0, 16).replace('T', ' ')
-  const subject = isReset ? `Your password at ${site} was reset` : `You are invited to ${site}`
-  const text = [
+  const team = directory.teamName ? `${directory.teamName} (${site})` : site
+  const invitation = inviter ? `${inviter} invited you to ${team}` : `You are invited to ${team}`
+  const subject = isReset ? `Your password at ${site} was reset` : invitation
+  const withPassword = [
     `${subject}. Your user name is ${uid}.`,
     `Choose your password here:\n${page}/#invitation=${code}`,
-    `The link works once, until ${until} UTC. Do not pass it on.\n`
+    `The link works once, until ${until} UTC. Do not share it.\n`
   ].join('\n\n')
+  const text = code ? withPassword : `${subject}.\n\nSign in as ${to} here:\n${page}/\n`
   const { protocol, hostname, port, username, password } = new URL(addressOf(mail))
   const host = hostname.replace(/^\[|\]$/g, '')
   const isPlain = mail.allowPlaintext || isLoopback(host)

@@ -30,6 +30,10 @@ export const consoleState = 'console.'
 export interface ProviderUser extends VerifiedUser {
   /** The e-mail address, if the provider has verified it. */
   readonly address?: string | undefined
+  /** The e-mail address, verified or not. */
+  readonly statedAddress?: string | undefined
+  /** A claim makes the user a guest. */
+  readonly isGuest?: boolean
   readonly role: UserRole
   readonly provider: { readonly issuer: string; readonly subject: string }
   readonly refreshToken?: string | undefined
@@ -124,7 +128,7 @@ export class OidcProvider {
   }
 
   /** Undefined if the user is no longer admitted. Rejects if the provider does not decide. */
-  async refresh(given: string): Promise<{ refreshToken: string; role?: UserRole } | undefined> {
+  async refresh(given: string): Promise<{ refreshToken: string; user?: ProviderUser } | undefined> {
     const client = await this.client()
     const grant = () => oidc.refreshTokenGrant(client, given)
     const tokens = await this.#authenticated(client, grant).catch(error => {
@@ -137,7 +141,7 @@ export class OidcProvider {
     try {
       const { claim, values } = this.#settings.admission
       const claims = await claimsOf(client, tokens, values.length > 0 ? claim : 'sub')
-      return { refreshToken, role: providerUser(this.#settings, claims).role }
+      return { refreshToken, user: providerUser(this.#settings, claims) }
     } catch (error) {
       return (error as RingsetError).code === 'NOT_ADMITTED' ? undefined : { refreshToken }
     }
@@ -278,7 +282,9 @@ export function providerUser(settings: Settings, claims: Claims): ProviderUser {
     claims: userClaims({ ...claims, preferred_username: userName }),
     role,
     provider,
-    address: valuesOf(claims, 'email')[0]
+    address: valuesOf(claims, 'email')[0],
+    statedAddress: typeof claims.email === 'string' ? claims.email : undefined,
+    ...(has(roles.claim, roles.guest) && { isGuest: true })
   }
 }
 

@@ -6,13 +6,14 @@ import type { EntryContext } from '../routes/service.ts'
 import type { Accounts } from './accounts.ts'
 import { begunSignIn } from './built-in.ts'
 import { callbackPath, consoleState, OidcProvider } from './oidc-provider.ts'
-import { OidcSessions } from './oidc-sessions.ts'
+import { OidcSessions, type OnConfirmed } from './oidc-sessions.ts'
 import { noteAddress } from './verified-addresses.ts'
 
 export interface OidcOptions {
   readonly settings: ClusterConfig['entry']
   readonly tokenKeys: Current<readonly Buffer[]>
   readonly log: Log
+  readonly onConfirmed?: OnConfirmed
 }
 
 const secret = z
@@ -29,11 +30,11 @@ export function redirectUriOf({ publicUrl }: ClusterConfig['entry']): string {
 export function addOidcRoutes(
   context: EntryContext,
   accounts: Accounts,
-  { settings, tokenKeys, log }: OidcOptions
+  { settings, tokenKeys, log, onConfirmed = async () => {} }: OidcOptions
 ): void {
   const { routes, devices, verifier } = context
   const provider = new OidcProvider(settings.oidc)
-  const sessions = new OidcSessions(context, provider, tokenKeys, log)
+  const sessions = new OidcSessions(context, provider, tokenKeys, log, onConfirmed)
   routes.add(
     {
       method: 'POST',

@@ -14,11 +14,15 @@ const refreshTokenBytes = 2_600
 /** The clock of the provider may be behind by this time. */
 const clockLagMs = 5_000
 
+/** Called whenever the provider has confirmed a user. A rejection refuses the sign-in. */
+export type OnConfirmed = (user: ProviderUser) => Promise<void>
+
 /** Ends sign-ins when the identity provider reports a logout, or no longer confirms their user. */
 export class OidcSessions {
   readonly #context: EntryContext
   readonly #provider: OidcProvider
   readonly #keys: Current<readonly Buffer[]>
+  readonly #onConfirmed: OnConfirmed
   readonly #failures: FailureLog
   /** The uid by the session, for logout tokens without a subject. */
   readonly #users: SharedIndex<string>
@@ -27,8 +31,10 @@ export class OidcSessions {
     context: EntryContext,
     provider: OidcProvider,
     keys: Current<readonly Buffer[]>,
-    log: Log
+    log: Log,
+    onConfirmed: OnConfirmed
   ) {
+    this.#onConfirmed = onConfirmed
     this.#context = context
     this.#provider = provider
     this.#keys = keys
@@ -46,6 +52,7 @@ export class OidcSessions {
   /** Rejects as `Devices.signIn`. */
   async signIn(user: ProviderUser, request: DeviceRequest): Promise<SignInClaim> {
     const { uid, session, refreshToken } = user
+    await this.#onConfirmed(user)
     const proof = await this.#encrypt(uid, refreshToken)
     const claim = await this.#context.devices.signIn({ ...user, proof }, request)
     if (session)
@@ -65,8 +72,13 @@ export class OidcSessions {
     const opened = await Promise.any(attempts).catch(() => undefined)
     const answer = opened && (await this.#provider.refresh(`${Buffer.from(opened.plaintext)}`))
     if (answer === undefined) return undefined
-    const { refreshToken, ...changed } = answer
-    return { ...changed, proof: await this.#encrypt(uid, refreshToken) }
+    const { refreshToken, user } = answer
+    // The new refresh token must be stored also after a failure. The next recheck tries again.
+    if (user)
+      await this.#onConfirmed(user).catch(error =>
+        this.#failures.warn('', { reason: reasonOf(error) })
+      )
+    return { ...(user && { role: user.role }), proof: await this.#encrypt(uid, refreshToken) }
   }
 
   async #encrypt(uid: string, token: string | undefined): Promise<string | undefined> {

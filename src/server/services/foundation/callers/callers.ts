@@ -88,7 +88,10 @@ export class Callers {
     try {
       const claim = this.#tokens.claimOf(bearerOf(request))
       const origin = settings.signIn === 'none' ? operatorOrigin : settings.signIn
-      const isSignedIn = (claim.origin === guestOrigin ? 'accounts' : claim.origin) === origin
+      const isSignedIn =
+        claim.origin === guestOrigin
+          ? ['accounts', 'oidc'].includes(origin)
+          : claim.origin === origin
       caller = { uid: claim.uid, signInId: claim.issuedAtMs, isSignedIn }
       await this.#tokens.check(claim)
     } catch (error) {

@@ -58,6 +58,7 @@ const ownProfile = profile.extend({
   isListed,
   canSearch: z.boolean(),
   mayInvite: z.boolean().optional(),
+  mayManageGuests: z.boolean().optional(),
   teamName: text('Missing unless an administrator has set it.').optional(),
   features: z.array(z.string()).meta({ description: 'The features that are on.' }).optional(),
   refusesUnknownUsers: z.boolean(),
@@ -89,13 +90,16 @@ function addOwnProfile({ routes, callers }: EntryContext, options: DirectoryServ
     callers.budgets.env,
     () => serviceLimits.changesPerMinute
   )
-  const mayInvite = async (caller: Caller): Promise<boolean> =>
-    config.entry.signIn === 'accounts' &&
+  const managesAccounts = async (caller: Caller): Promise<boolean> =>
+    ['accounts', 'oidc'].includes(config.entry.signIn) &&
     config.console.enabled &&
     (await callers.roleOf(caller)) === 'administrator'
   const own = async (caller: Caller, full: FullProfile): Promise<OwnProfile> => ({
     ...full,
-    ...((await mayInvite(caller)) && { mayInvite: true }),
+    ...((await managesAccounts(caller)) && {
+      mayManageGuests: true,
+      ...(config.entry.signIn === 'accounts' && { mayInvite: true })
+    }),
     ...(config.directory.teamName && { teamName: config.directory.teamName }),
     features: options.features(),
     canSearch: config.directory.search && !(await callers.isGuest(caller)),

@@ -132,7 +132,7 @@ export class Deactivations {
       // After a slot move, a notice may have reached another set.
       const isInformed = !hasGaps && sets.layout === records.sets?.layout
       const outcome = isDeactivated
-        ? await this.#passGroupsOn(uid)
+        ? await this.passGroupsOn(uid)
         : { groups: [], isComplete: true }
       // These writes may have undone those of a later change.
       if (isDeactivated !== (await this.has(uid))) return conflict
@@ -140,7 +140,8 @@ export class Deactivations {
     })
   }
 
-  async #passGroupsOn(uid: string): Promise<Outcome> {
+  /** Gives each group that the user owns to an active member, if it has one. */
+  async passGroupsOn(uid: string): Promise<Outcome> {
     const groups: Outcome['groups'] = []
     let isComplete = true
     for await (const { session, role } of conversationsOf(this.#context, uid, true)) {

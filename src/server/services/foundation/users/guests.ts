@@ -1,12 +1,14 @@
 import { randomInt } from 'node:crypto'
 import { ignoring, RingsetError } from '@ringset/core/base'
-import { groupLimits, parseSession, type RecordChange } from '@ringset/core/protocol'
+import { groupLimits, guestLimits, parseSession, type RecordChange } from '@ringset/core/protocol'
 import { accountRecords, teamRecords } from '@ringset/core/protocol/records'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { taskRetryMs } from '../records/records.ts'
 import { readAvailable } from '../records/sets.ts'
 import { Deactivations } from './deactivations.ts'
+import { confineToGroups } from './demotion.ts'
 import { conversationsOf, isTaken } from './known-users.ts'
 
 /** The number of guests in one page of `list`. */
@@ -22,6 +24,11 @@ export interface GuestView {
   readonly untilMs: number
   readonly invitedBy: string
   readonly groups: string[]
+}
+
+/** What a guest may use, and who has decided that. */
+export interface GuestAccess extends Pick<GuestView, 'untilMs' | 'invitedBy'> {
+  readonly groups: readonly string[]
 }
 
 /**
@@ -87,6 +94,50 @@ export class Guests {
   }
 
   /**
+   * Makes any user a guest who keeps only the memberships in `groups`, and no role. It adds the
+   * user to no group, and is idempotent. While the set of a group is down, a task does the rest.
+   * Rejects with FEATURE_DISABLED.
+   */
+  async demote(uid: string, { groups, ...access }: GuestAccess): Promise<void> {
+    const { accounts, records } = this.#context
+    this.#requireLevel()
+    // The record ends the user's connections. Before that, devices still learn what to delete.
+    await confineToGroups(this.#context, uid, groups).catch(ignoring('SET_UNAVAILABLE'))
+    await accounts.setRole(uid, 'none').catch(ignoring('ACCOUNT_NOT_FOUND'))
+    const sinceMs =
+      (await this.#guests.get(uid, uid))?.value.sinceMs ?? Math.floor(records.wallMs())
+    await this.#change(uid, [this.#guests.putting(uid, { ...access, sinceMs, keeps: [...groups] })])
+  }
+
+  /**
+   * Invites a user of the identity provider, whose uid is unknown until the first sign-in. Until
+   * then the invitation is listed and changed like a guest. Rejects with FEATURE_DISABLED.
+   * @param address the e-mail address in the form of a uid.
+   */
+  async inviteAddress(address: string, { groups, ...access }: GuestAccess): Promise<void> {
+    this.#requireLevel()
+    const sinceMs = Math.floor(this.#context.records.wallMs())
+    const invitation = { ...access, sinceMs, invitedTo: [...new Set(groups)] }
+    await this.#change(address, [this.#guests.putting(address, invitation)])
+  }
+
+  /** Gives a guest a profile with the guest label, unless there is one. */
+  async ensureProfile(uid: string, name: string | undefined, userName: string): Promise<void> {
+    const { directory } = this.#context
+    // Without the suffix, a number in the handle would show that another user has the same name.
+    const handle = `${(userName || uid).slice(0, 19)}.guest`
+    await directory.ensure({ uid, name: name || userName || undefined, userName: handle }, true)
+    await directory.label(uid, 'isGuest', true)
+  }
+
+  /** The pending invitation of an address, if it has one. */
+  async invitationOf(address: string): Promise<GuestAccess | undefined> {
+    const { value } = (await this.#guests.get(address, address)) ?? {}
+    if (value?.invitedTo === undefined) return undefined
+    return { groups: value.invitedTo, untilMs: value.untilMs, invitedBy: value.invitedBy }
+  }
+
+  /**
    * Sets the expiry of a guest. A later time also ends the deactivation by an expiry. Rejects with
    * ACCOUNT_NOT_FOUND.
    */
@@ -112,6 +163,19 @@ export class Guests {
    */
   async addToGroups(uid: string, groups: readonly string[], by: string): Promise<void> {
     const { value } = await this.#require(uid)
+    if (value.invitedTo ?? value.keeps) {
+      await this.#guests.update(
+        uid,
+        uid,
+        now =>
+          now && {
+            ...now,
+            invitedTo: withGroups(now.invitedTo, groups),
+            keeps: withGroups(now.keeps, groups)
+          }
+      )
+    }
+    if (value.invitedTo) return
     for (const name of new Set(groups)) {
       // The mark comes first, so that it is there when the members get the event.
       if (!this.#isPast(value.untilMs)) await this.#marks.put(name, uid, 0)
@@ -130,7 +194,9 @@ export class Guests {
       const profile = await this.#context.directory.fullProfile(uid)
       const { sinceMs, untilMs, invitedBy } = value
       const state = this.#isPast(untilMs) ? 'expired' : profile ? profile.state : 'invited'
-      const groups = (await this.#groupsOf(uid)).flatMap(one => (one.isMember ? one.name : []))
+      const groups =
+        value.invitedTo ??
+        (await this.#groupsOf(uid)).flatMap(one => (one.isMember ? one.name : []))
       const name = profile?.name ?? ''
       const view = { uid, name, sinceMs, untilMs, invitedBy, groups }
       return { ...view, state: state ?? 'active' } satisfies GuestView
@@ -159,6 +225,11 @@ export class Guests {
     const stored = await this.#guests.get(uid, uid)
     if (stored === undefined) throw new RingsetError('ACCOUNT_NOT_FOUND', `${uid} is no guest`)
     return stored
+  }
+
+  #requireLevel(): void {
+    if (hasLevel(this.#context.table().table, featureLevels.guestRole)) return
+    throw new RingsetError('FEATURE_DISABLED')
   }
 
   #isPast(untilMs: number): boolean {
@@ -190,6 +261,12 @@ export class Guests {
       const deactivations = new Deactivations(this.#context)
       await (hasExpired ? deactivations.deactivate(uid, true) : deactivations.reactivate(uid, true))
       await this.#context.directory.label(uid, 'isGuest', stored !== undefined)
+      if (stored?.value.keeps) {
+        const { keeps, ...settled } = stored.value
+        await confineToGroups(this.#context, uid, keeps)
+        await this.#guests.put(uid, uid, settled, { version: stored.version })
+        return conflict
+      }
       await this.#markGroups(uid, stored !== undefined && !hasExpired)
       // These writes may have undone those of a later change.
       if ((await this.#guests.get(uid, uid))?.version !== stored?.version) return conflict
@@ -214,4 +291,11 @@ export class Guests {
     }
     return groups
   }
+}
+
+/** Extends a list of the guest record, if the record has that list. Throws BAD_REQUEST. */
+function withGroups(listed: string[] | undefined, added: readonly string[]): string[] | undefined {
+  const all = listed && [...new Set([...listed, ...added])]
+  if (all === undefined || all.length <= guestLimits.addedGroups) return all
+  throw new RingsetError('BAD_REQUEST', `a new guest has at most ${guestLimits.addedGroups} groups`)
 }

@@ -315,6 +315,9 @@ extension type const ErrorCode(String name) {
   /// cancelled since.
   static const scheduleRestored = ErrorCode('SCHEDULE_RESTORED');
 
+  /// The message was scheduled on a device that has been signed out since.
+  static const scheduleSignedOut = ErrorCode('SCHEDULE_SIGNED_OUT');
+
   /// The link was already used, has expired, or was replaced by a newer one.
   static const invitationInvalid = ErrorCode('INVITATION_INVALID');
 

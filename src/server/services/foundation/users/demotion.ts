@@ -1,0 +1,66 @@
+/*
+ * The changes to groups when a member becomes a guest. A former member can normally still read a
+ * group up to the day of leaving. A demoted one must not, so the history is also cleared for that
+ * user, which every read honours and which makes devices delete their copies.
+ */
+
+import { ignoring, RingsetError } from '@ringset/core/base'
+import { parseSession, type ReadState } from '@ringset/core/protocol'
+import pRetry from 'p-retry'
+import type { ServiceContext } from '../context/context.ts'
+import { ignoreUnavailable } from '../records/sets.ts'
+import { Deactivations } from './deactivations.ts'
+import { conversationsOf } from './known-users.ts'
+
+/**
+ * Makes a user an ordinary member of the groups in `keeps`, and ends the access to all others. It
+ * is idempotent. While a set is down it does what it can, and rejects with SET_UNAVAILABLE.
+ */
+export async function confineToGroups(
+  context: ServiceContext,
+  uid: string,
+  keeps: readonly string[]
+): Promise<void> {
+  let { isComplete } = await new Deactivations(context).passGroupsOn(uid)
+  const postpone = (error: unknown): void => {
+    ignoreUnavailable(error)
+    isComplete = false
+  }
+  for await (const { session, role, state } of conversationsOf(context, uid, true)) {
+    const name = parseSession(session).routingKey
+    if (!keeps.includes(name)) await leaveAndClear(context, uid, session, state).catch(postpone)
+    else if (role === 'admin' || role === 'owner') {
+      await context
+        .asBackend()
+        .group(name)
+        .setRole([uid], 'member')
+        .catch(ignoring('TARGET_IS_OWNER', 'TARGET_NOT_MEMBER', 'GROUP_DISSOLVED'))
+        .catch(postpone)
+    }
+  }
+  if (!isComplete) throw new RingsetError('SET_UNAVAILABLE')
+}
+
+async function leaveAndClear(
+  { asBackend }: ServiceContext,
+  uid: string,
+  session: string,
+  state: ReadState | undefined
+): Promise<void> {
+  const name = parseSession(session).routingKey
+  const group = asBackend().group(name, { uid })
+  const left = await group.leave().catch(ignoring('GROUP_NOT_FOUND'))
+  // The last message is the event that tells devices about the end of the membership.
+  const clearedTo = (left?.changed ? left.msgid : (state?.latest ?? 0)) - 1
+  if (clearedTo <= (state?.settings?.clearedTo ?? 0)) return
+  let version = state?.settings?.version ?? 0
+  const clear = async (): Promise<void> => {
+    const request = { uid, session, version, patch: { clearedTo, archived: true, pinned: false } }
+    const { settings } = await asBackend().request(uid, 'SETTINGS', request)
+    version = settings?.version ?? 0
+    // The user's set clears only the messages that its copy already has.
+    if ((settings?.clearedTo ?? 0) < clearedTo) throw new RingsetError('SET_UNAVAILABLE')
+  }
+  await pRetry(clear, { retries: 5, minTimeout: 50 })
+  await asBackend().request(name, 'RESTRICT', { uid, session, version, blocked: false, clearedTo })
+}
