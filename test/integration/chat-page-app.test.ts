@@ -144,8 +144,8 @@ describe('the chat page as an app', () => {
 
   it('finds an emoji by its name, and reacts with the same one as the menu', async () => {
     await ann.field.clear()
-    await ann.choose('Insert an emoji')
-    await ann.page.getByLabel('Find an emoji').fill('otter')
+    await ann.choose('Insert emoji')
+    await ann.page.getByLabel('Search emoji').fill('otter')
     await ann.page.getByRole('button', { name: '🦦' }).waitFor()
     await inspect(ann, 'emoji')
     await ann.page.keyboard.press('Enter')
@@ -204,7 +204,7 @@ describe('the chat page as an app', () => {
     await inspect(ann, 'upload')
     await expect.poll(() => puts.length).toBe(2)
     await puts[1]!.fulfill({ status: 507, json: { code: 'FILE_STORE_FAILED', message: '' } })
-    await ann.sees('cannot reach its files')
+    await ann.sees('storage is temporarily unavailable')
     await ann.picture('upload-failed')
     await ann.page.unrouteAll({ behavior: 'ignoreErrors' })
     await ann.choose('Try again')
@@ -274,7 +274,7 @@ describe('the chat page as an app', () => {
     expect(stored().some(bytes => bytes.includes(shot.subarray(-100)))).toBe(true)
 
     await attach('home.heic', Buffer.from('GPS 52N'), 'image/heic')
-    await ann.page.getByText('Its location cannot be removed.').waitFor()
+    await ann.page.getByText('Location data cannot be removed.').waitFor()
     await inspect(ann, 'photo')
     expect(stored().some(bytes => bytes.includes('GPS 52N'))).toBe(false)
     await attach('home.jpg', photo, 'image/jpeg')

@@ -92,6 +92,22 @@ it.for([
   await page.close()
 })
 
+it('a stop for a mention says so, and leads to it among many unread messages', async () => {
+  const group = 'deep'
+  await makeGroup(group, 'gail', 100)
+  await backend.append({ uid: 'bob', group, body: { text: '@gail decide', mentions: ['gail'] } })
+  await Promise.all(
+    Array.from({ length: 29 }, () => backend.append({ uid: 'bob', group, body: 'more' }))
+  )
+  const gail = await signIn('gail')
+  await gail.choose('Catch up')
+  await gail.sees('You were mentioned')
+  await gail.choose('Jump to mention')
+  await gail.message('decide').locator(':focus').waitFor()
+  await gail.picture('mention')
+  await gail.page.close()
+})
+
 it('only messages that were on the screen become read', async () => {
   await makeGroup('busy', 'dora', 106)
   const dora = await signIn('dora')

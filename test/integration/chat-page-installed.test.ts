@@ -218,7 +218,7 @@ describe('the installed chat page', () => {
 
   it('omits the text on request', async () => {
     await openSettings(page, 'Notifications')
-    await page.getByRole('switch', { name: 'Show the text of messages' }).click()
+    await page.getByRole('switch', { name: 'Show message previews' }).click()
     const devices = () => new Push(cluster.client('bob', { entry })).devices()
     await expect.poll(devices).toMatchObject([{ showsText: false }])
     await close()

@@ -52,7 +52,10 @@ afterEach(() => expect(problems.splice(0)).toEqual([]))
 
 it('/remind sets a reminder, and an unknown command is held back', async () => {
   await desk.write('/remind me tomorrow at 9 to ask for a raise')
-  await desk.page.getByText('You will be reminded').waitFor()
+  await desk.dialog.getByText(/9:00/).waitFor()
+  expect(await schedule.list()).toEqual([])
+  await desk.page.keyboard.press('Enter')
+  await poll(() => schedule.list()).toHaveLength(1)
   const [reminder] = await schedule.list()
   expect([reminder!.content.text, hourOf(reminder!.atMs)]).toEqual(['ask for a raise', '09:00:00'])
   for (const person of [desk, phone]) {
@@ -97,6 +100,31 @@ it('a message is scheduled, changed and cancelled', async () => {
   ])
 })
 
+it('a lost answer schedules one message, which its conversation shows and can send now', async () => {
+  const path = '**/v1/scheduled/messages'
+  const context = phone.page.context()
+  await context.route(path, route =>
+    route
+      .fetch()
+      .then(() => route.abort())
+      .catch(() => {})
+  )
+  await phone.field.fill('Only once')
+  await phone.choose('Send later', 'Schedule')
+  const scheduled = async () =>
+    (await schedule.list()).filter(one => one.content.text === 'Only once')
+  await poll(scheduled).toHaveLength(1)
+  await phone.page.reload()
+  const row = phone.page.locator('.scheduled-here > li', { hasText: 'Only once' })
+  await row.getByText('Not scheduled yet').waitFor()
+  await context.unroute(path)
+  await row.getByText('Not scheduled yet').waitFor({ state: 'detached' })
+  expect(await scheduled()).toHaveLength(1)
+  await check('scheduled', [phone])
+  await row.getByRole('button', { name: 'Send now' }).click()
+  await phone.message('Only once').waitFor()
+})
+
 it('the notes show a reminder without recalled text, and why a message was not sent', async () => {
   await desk.act('Who books', 'Remind me')
   await phone.message('Who books').locator('.bubble').click()
@@ -118,10 +146,13 @@ it('the notes show a reminder without recalled text, and why a message was not s
   for (const person of [desk, phone])
     await Promise.all([person.sees('Who books'), person.sees('was not sent')])
   await check('notes')
+  await phone.choose('Snooze', 'In 1 hour', 'Set reminder')
+  await desk.sees(/^Done$/)
+  await poll(async () => (await schedule.list()).filter(({ about }) => about)).toHaveLength(1)
   await bob.recall({ group: 'lake' }, 2)
   await desk.page.locator('main').getByText('Who books').waitFor({ state: 'detached' })
   for (const person of [desk, phone]) {
-    await person.choose('Show it')
+    await person.choose('View message')
     await person.view.getByText('ferry').waitFor()
   }
   await check('list')

@@ -57,7 +57,7 @@ async function submit(page: Page, button: string, fields: Record<string, string>
   await page.getByRole('button', { name: button, exact: true }).click()
 }
 
-const twice = (text: string) => ({ 'New password': text, 'Repeat the password': text })
+const twice = (text: string) => ({ 'New password': text, 'Confirm password': text })
 const shows = (page: Page, text: string | RegExp) => page.getByText(text).first().waitFor()
 const isSignedIn = (page: Page) => page.locator('.messenger').waitFor()
 const isSignedOut = (page: Page) =>
@@ -90,7 +90,7 @@ async function useSecondFactors(cli: CommandLine): Promise<void> {
   await isSignedIn(page)
 
   await openSettings(page, 'Security')
-  await submit(page, 'Manage second factors', { 'Confirm your password': password })
+  await submit(page, 'Manage two-factor authentication', { 'Confirm your password': password })
   await submit(page, 'Confirm', { 'Recovery code': recoveryCode! })
   await submit(page, 'Add an authenticator app', {})
   const secret = (await page.locator('.factors pre').textContent())!.replace(/\s/g, '')
@@ -98,7 +98,7 @@ async function useSecondFactors(cli: CommandLine): Promise<void> {
   await shows(page, 'New recovery codes (9 left)')
   await submit(page, 'Done', {})
   await page.getByRole('button', { name: 'Sign out', exact: true }).click()
-  const proof = { 'User name': 'root', Password: password }
+  const proof = { Username: 'root', Password: password }
   await submit(page, 'Sign in', proof)
   const sent = page.waitForRequest('**/second-factor/prove')
   await submit(page, 'Use a passkey', {})
@@ -113,7 +113,7 @@ async function useSecondFactors(cli: CommandLine): Promise<void> {
   await shows(page, `Your passkey was added at ${url}`)
   const early = new TOTP({ secret }).generate({ timestamp: Date.now() + 1_800_000 })
   await submit(page, 'Confirm', { 'Code from your app, or recovery code': early })
-  await shows(page, 'This code belongs to another time')
+  await shows(page, 'clock seems to be wrong')
 
   await page.goto(`${url}/console/`)
   await submit(page, 'Sign in', proof)
@@ -128,7 +128,7 @@ async function useSecondFactors(cli: CommandLine): Promise<void> {
 
   await page.goto(await linkOf('reset', 'root', '--second-factor'))
   await submit(page, 'Save and sign in', twice(password))
-  await shows(page, 'Your account needs a second factor.')
+  await shows(page, 'Your account requires two-factor authentication.')
 }
 
 it('built-in accounts: invitation, devices, new password, reset, second factors', async () => {
@@ -149,8 +149,8 @@ it('built-in accounts: invitation, devices, new password, reset, second factors'
   const { page: laptop } = await newDevice()
   await laptop.goto(link)
   await shows(laptop, /Welcome, .?Ann Lee/)
-  await submit(laptop, 'Save and sign in', { ...twice(first), 'Repeat the password': second })
-  await shows(laptop, 'The two passwords differ.')
+  await submit(laptop, 'Save and sign in', { ...twice(first), 'Confirm password': second })
+  await shows(laptop, 'The passwords do not match.')
   await submit(laptop, 'Save and sign in', twice(first))
   await isSignedIn(laptop)
   expect(laptop.url()).not.toContain('invitation')
@@ -160,7 +160,7 @@ it('built-in accounts: invitation, devices, new password, reset, second factors'
   const { page: phone, tokens } = await newDevice('Firefox/140 Android')
   await phone.goto(link)
   await shows(phone, 'This link was already used')
-  await submit(phone, 'Sign in', { 'User name': 'ANN@example.org', Password: first })
+  await submit(phone, 'Sign in', { Username: 'ANN@example.org', Password: first })
   await isSignedIn(phone)
 
   for (const words of [
@@ -187,14 +187,14 @@ it('built-in accounts: invitation, devices, new password, reset, second factors'
   const thief = test.client('ann@example.org', { token: tokens.token })
   await expect(thief.connect()).rejects.toMatchObject({ code: 'TOKEN_REVOKED' })
 
-  await submit(phone, 'Sign in', { 'User name': 'ann@example.org', Password: first })
+  await submit(phone, 'Sign in', { Username: 'ann@example.org', Password: first })
   await isSignedIn(phone)
   await submit(laptop, 'Change password', { 'Current password': third, ...twice(second) })
-  await shows(laptop, 'The current password is wrong.')
+  await shows(laptop, 'The current password is incorrect.')
   await submit(laptop, 'Change password', { 'Current password': first })
-  await shows(laptop, 'The password is changed.')
+  await shows(laptop, 'Password changed.')
   await isSignedOut(phone)
-  await submit(phone, 'Sign in', { 'User name': 'ann@example.org', Password: second })
+  await submit(phone, 'Sign in', { Username: 'ann@example.org', Password: second })
   await isSignedIn(phone)
 
   const reset = await linkOf('reset', 'ann@example.org')

@@ -16,10 +16,10 @@ it('the console creates, changes and removes a webhook, but none with a private 
   await admin.choose('New webhook')
   await submit(admin, 'Save', { Name: 'crm', Address: 'https://169.254.169.254/' })
   await admin.page.getByRole('alert').waitFor()
-  await submit(admin, 'Save', { Address: `${receiver.url}?hidden`, 'Types of events': 'group.*' })
+  await submit(admin, 'Save', { Address: `${receiver.url}?hidden`, 'Event types': 'group.*' })
   receiver.secret = await shownValue(admin, 'Secret')
   await admin.choose('Close', 'Change crm')
-  await submit(admin, 'Save', { 'Types of events': 'message.*' })
+  await submit(admin, 'Save', { 'Event types': 'message.*' })
   await admin.choose('Close')
   await ann.write('to the sink')
   await expect
@@ -28,7 +28,7 @@ it('the console creates, changes and removes a webhook, but none with a private 
   expect(JSON.stringify(await story.test.newestTable())).not.toMatch(/hidden|whsec/)
   await inspect(admin, 'sinks')
   await admin.choose('Remove crm', 'Confirm')
-  await shows(admin, 'There is no sink.')
+  await shows(admin, 'No sinks.')
 })
 
 it('the console changes keys, settings, roles and groups, and records no secret', {
@@ -52,7 +52,7 @@ it('the console changes keys, settings, roles and groups, and records no secret'
   await shows(admin, /Warning: this deletes .* after a grace period/)
   await admin.choose('Confirm')
   await row(/Messages kept per conversation retention.maxCount 1 changed/).waitFor()
-  await row(/Largest file files.maxBytes 256 MiB/).waitFor()
+  await row(/Maximum file size files.maxBytes 256 MiB/).waitFor()
   await inspect(admin, 'settings')
 
   await follow(admin, 'People')

@@ -122,11 +122,11 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     const members = Array.from({ length: 150 }, (_, i) => `member-${i}`)
     await test.logicClient().group('crowd').create({ members })
     await open('Groups')
-    await page.getByLabel('Name of a group').fill('crowd')
+    await page.getByLabel('Group name').fill('crowd')
     await press(page, 'Show group')
     await press(page, 'Next')
     await page.getByRole('button', { name: 'Previous' }).waitFor()
-    await page.getByLabel('Uid, @handle or name').fill('member-14')
+    await page.getByLabel('Name, @handle or user ID').fill('member-14')
     await press(page, 'Find member')
     const shown = () => page.getByRole('link', { name: /^member-/ }).allTextContents()
     const found = members.filter(uid => uid.startsWith('member-14')).sort()
@@ -138,7 +138,7 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     mkdirSync(folder, { recursive: true })
     writeFileSync(join(folder, 'report.html'), '<title>leader-kill: pass</title><h1>A report</h1>')
     await open('People')
-    await page.getByLabel('Uid, @handle or name').fill('ann')
+    await page.getByLabel('Name, @handle or user ID').fill('ann')
     await press(page, 'Find user')
     await press(page, 'Trace for 5 minutes')
     await see('recording until')
@@ -151,7 +151,7 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
       ['Metrics', page.getByRole('img', { name: /Throughput: messages per second.* s1: / })],
       ['Statistics', page.getByRole('row', { name: /not measured for six days/ })],
       ['Alerts', page.getByRole('row', { name: /fail nodes node a1/ })],
-      ['Integrations', page.getByText('There is no key')],
+      ['Integrations', page.getByText('No API keys')],
       ['Settings', page.getByText('limits.bodyBytes')],
       ['Audit log', page.getByRole('row', { name: /Add set s3.*done.*demo/ })],
       ['Drills', page.getByRole('link', { name: 'leader-kill' })]

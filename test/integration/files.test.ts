@@ -112,10 +112,10 @@ it('two people sign in, find each other, exchange files while a gateway dies, an
   await signInWithProvider(bob.page, url, 'bob')
   await push.subscribe(bob.page)
 
-  await ann.page.getByLabel('Find or start a conversation').fill('bob m')
+  await ann.page.getByLabel('Search people and groups').fill('bob m')
   await ann.page.getByTitle(/Write to Bob Müller/).click()
   await ann.write('Do you have the new layout?')
-  await bob.page.getByLabel('Find or start a conversation').fill('lee')
+  await bob.page.getByLabel('Search people and groups').fill('lee')
   await bob.listed(/Ann Lee/).click()
   const picture = { name: 'layout.png', mimeType: 'image/png', buffer: await ann.page.screenshot() }
   await bob.page.locator('[type=file]').setInputFiles(picture)

@@ -140,7 +140,7 @@ it('an allowed user calls an allowed telephone, and hears its echo', async () =>
   words.push('-sf', fileURLToPath(new URL('../support/calls/trunk.xml', import.meta.url)))
   const trunk = once(spawn(programPath('sipp'), words, { stdio: 'ignore', cwd: folder }), 'exit')
   const dial = async (number: string) => {
-    await ann.choose('Call a telephone')
+    await ann.choose('Call a phone number')
     await ann.page.getByLabel(/^Phone number/).fill(number)
     await ann.choose('Call')
   }

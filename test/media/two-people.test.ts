@@ -90,7 +90,7 @@ it('they talk through TURN while leaders are killed and a network changes', asyn
   )
   await operator.goto(links[0]!)
   await operator.getByRole('link', { name: 'Calls' }).click()
-  await operator.getByRole('row', { name: /Call of two.*ann.*bob/ }).waitFor()
+  await operator.getByRole('row', { name: /Direct call.*ann.*bob/ }).waitFor()
   await operator.close()
   await bob.choose('Hang up')
   await ann.sees(/Call ended · \d:\d\d/)

@@ -133,7 +133,7 @@ const guides: Record<string, (person: Person) => Promise<void>> = {
   },
   async search(person) {
     await person.choose('Search messages')
-    await person.page.getByLabel('Words to find').fill('boat')
+    await person.page.getByLabel('Search terms').fill('boat')
     await person.page.keyboard.press('Enter')
     await person.view.getByRole('listitem').last().click()
   },

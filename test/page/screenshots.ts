@@ -137,7 +137,7 @@ const states: Record<string, Script> = {
   'first-message': page => open(page, 'zoë'),
   emoji: async page => {
     await open(page)
-    await page.getByRole('button', { name: 'Insert an emoji' }).click()
+    await page.getByRole('button', { name: 'Insert emoji' }).click()
   },
   react: page => inGroup(page, /^Actions.*both/, 'More reactions', 'Food and drink'),
   shortcuts: page => signIn(page).then(() => page.keyboard.press('Control+/')),

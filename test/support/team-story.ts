@@ -23,7 +23,7 @@ class TeamStory {
   async choosePassword(person: Person): Promise<Person> {
     await submit(person, 'Save and sign in', {
       'New password': teamPassword,
-      'Repeat the password': teamPassword
+      'Confirm password': teamPassword
     })
     await person.page.locator('.messenger').waitFor()
     return person
@@ -57,9 +57,9 @@ async function loseAnswer(person: Person, path: string): Promise<void> {
   })
   await submit(person, 'Save and sign in', {
     'New password': teamPassword,
-    'Repeat the password': teamPassword
+    'Confirm password': teamPassword
   })
-  await shows(person, 'There was no answer in time.')
+  await shows(person, 'The request timed out.')
 }
 
 /** With RINGSET_PICTURES: saves both widths and themes, and checks the accessibility. */
@@ -149,7 +149,7 @@ async function setUp(story: TeamStory): Promise<void> {
 async function createGroup(person: Person, name: string, joining: string): Promise<void> {
   await person.page.locator('.finder button').click()
   await person.choose('New group')
-  await person.page.getByLabel('Who may join').selectOption(joining)
+  await person.page.getByLabel('Who can join').selectOption(joining)
   await person.dialog.getByLabel('Name', { exact: true }).fill(name)
   await person.dialog.locator('[type=submit]').click()
   await person.page.getByRole('main', { name }).waitFor()
@@ -157,13 +157,13 @@ async function createGroup(person: Person, name: string, joining: string): Promi
 
 async function invite(story: TeamStory): Promise<void> {
   const { ann, admin, people } = story
-  const field = 'E-mail addresses or user names'
+  const field = 'Email addresses or usernames'
   await ann.choose('Invite people')
   await submit(ann, 'Invite', {
     [field]: 'Bob Berg <bob@example.com>, cid@example.com\nDora Dahl <dora>; ann'
   })
   await shows(ann, 'This name already has an account')
-  await submit(ann, 'Create a team link', { 'Number of people': '1' })
+  await submit(ann, 'Create team link', { 'Maximum uses': '1' })
   const teamLink = await shownValue(ann, 'Team link')
   const links = await Promise.all(
     ['bob@example.com', 'cid@example.com', 'dora'].map(user => shownValue(ann, user))
@@ -188,7 +188,7 @@ async function invite(story: TeamStory): Promise<void> {
   await shows(people[1]!, 'Cid Cruz')
   const mei = await story.open(teamLink)
   await mei.page.getByLabel('Full name').fill('陈美玲')
-  await mei.page.getByLabel('User name').fill('mei')
+  await mei.page.getByLabel('Username').fill('mei')
   await inspect(mei, 'join')
   await loseAnswer(mei, 'team-link/join')
   people.push(await story.choosePassword(mei))
@@ -205,7 +205,7 @@ async function findGroup({ people: [bob, ...others] }: TeamStory): Promise<void>
   await createGroup(bob!, 'Design', 'open')
   for (const person of others) {
     await person.choose('Browse groups')
-    await person.page.getByLabel('Search the open groups').fill('des')
+    await person.page.getByLabel('Search public groups').fill('des')
     if (person === others[0]) await inspect(person, 'groups')
     await person.choose('Join Design')
     await person.field.waitFor()
@@ -217,7 +217,7 @@ async function discuss({ test, people }: TeamStory): Promise<void> {
   const writers = people.slice(0, 3)
   for (const person of writers) {
     await person.act('Which colour?', 'Reply in thread')
-    await person.sees('Also send to the group')
+    await person.sees('Also send to group')
   }
   const [bob, cid, dora, eve] = people
   await cid!.write('Green')
@@ -252,7 +252,7 @@ async function findFile({ people }: TeamStory): Promise<void> {
 async function deactivate({ admin, people: [bob, cid] }: TeamStory): Promise<void> {
   await admin.choose('Deactivate Bob Berg', 'Confirm')
   await shows(admin, 'cid@example.com now owns Design')
-  await shows(bob!, 'deactivated or banned')
+  await shows(bob!, 'has been deactivated')
   await shows(admin, /^Reactivate$/)
   await inspect(admin, 'people')
   await cid!.page.reload()

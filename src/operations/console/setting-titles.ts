@@ -2,7 +2,7 @@
 const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   cluster: {
     isolateTenants: 'Isolate tenants',
-    origins: 'Your own web pages',
+    origins: 'Allowed origins',
     proxyProtocolFrom: 'Load balancers with the PROXY protocol',
     relays: 'Relays'
   },
@@ -10,22 +10,22 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     publicUrl: 'Public address',
     administrators: 'Administrators',
     viewers: 'Read-only administrators',
-    tokenMs: 'Lifetime of connect tokens',
-    renewalMs: 'Lifetime of a sign-in',
+    tokenMs: 'Connect token lifetime',
+    renewalMs: 'Session length',
     requestsPerMinutePerAddress: 'Anonymous requests per minute and address',
     requestsPerMinutePerUser: 'Requests per minute and user',
     failuresPerMinutePerAddress: 'Failed sign-ins per minute and address',
     failuresPerMinutePerUser: 'Failed sign-ins per minute and user',
     networks: 'Client networks',
     countries: 'Client countries',
-    rules: 'Rules for the choice of gateways'
+    rules: 'Gateway selection rules'
   },
   console: { enabled: 'Web console' },
-  api: { callsPerSecond: 'Rate limit of an API key, per second' },
+  api: { callsPerSecond: 'API key rate limit, per second' },
   directory: {
     teamName: 'Team name',
     search: 'Search for people and open groups',
-    presence: 'Who sees who is online',
+    presence: 'Online status visibility',
     defaultGroups: 'Default groups',
     unknownUsers: 'Messages to unknown users'
   },
@@ -33,9 +33,9 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     rooms: 'Hook for rooms',
     fields: 'Hook for titles and profiles',
     exemptBots: 'Bots that bypass the hook',
-    timeoutMs: 'Timeout of the hook',
+    timeoutMs: 'Hook timeout',
     onFailure: 'When the hook fails',
-    concurrency: 'Concurrent calls of the hook'
+    concurrency: 'Concurrent hook calls'
   },
   handlers: {
     silenceMs: 'Timeout of a silent instance',
@@ -43,8 +43,8 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     endpoints: 'HTTP endpoints'
   },
   events: {
-    keepMs: 'Lifetime of events',
-    backlogMs: 'Lifetime of undelivered events',
+    keepMs: 'Event retention',
+    backlogMs: 'Undelivered event retention',
     lagWarningMs: 'Warning for late events',
     paused: 'Paused sinks',
     webhooks: 'Webhooks for events'
@@ -52,10 +52,10 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   push: {
     enabled: 'Push notifications',
     showsText: 'Text in notifications',
-    delayMs: 'Delay of a notification',
+    delayMs: 'Notification delay',
     pauseMs: 'Pause between notifications',
-    ttlMs: 'Lifetime of a notification',
-    subscriptionMs: 'Lifetime of a push subscription'
+    ttlMs: 'Notification lifetime',
+    subscriptionMs: 'Push subscription lifetime'
   },
   calls: {
     enabled: 'Calls',
@@ -65,20 +65,20 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   linkPreviews: { enabled: 'Link previews' },
   files: {
     enabled: 'Uploads',
-    maxBytes: 'Largest file',
+    maxBytes: 'Maximum file size',
     bytesPerUser: 'Storage for files per user',
     downloadsPerMinute: 'Downloads per minute and user',
     downloadBytesPerMinute: 'Download volume per minute and user',
     types: 'Allowed file types',
     reserveBytes: 'Disk reserve for uploads',
     minBytesPerSecond: 'Slowest transfer, per second',
-    uploadMs: 'Timeout of an upload',
+    uploadMs: 'Upload timeout',
     unsentMs: 'Lifetime of unsent uploads',
-    addressMs: 'Lifetime of a download link'
+    addressMs: 'Download link lifetime'
   },
   sms: { partsPerDay: 'SMS per day' },
   limits: {
-    bodyBytes: 'Largest message',
+    bodyBytes: 'Maximum message size',
     sendBytesPerSecondPerUser: 'Sent volume per second and user',
     readBytesPerSecondPerUser: 'Read volume per second and user',
     workBytesPerSecondPerTenant: 'Guaranteed work per tenant',
@@ -90,7 +90,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     connectionsPerTransfer: 'Connections per gateway',
     connectionsPerAddress: 'Connections per address',
     connectionsPerSecondPerAddress: 'New connections per second and address',
-    handshakeMs: 'Timeout of a handshake',
+    handshakeMs: 'Handshake timeout',
     pushBacklogSoftBytes: 'Backlog that pauses a client',
     pushBacklogHardBytes: 'Backlog that disconnects a client'
   },
@@ -106,7 +106,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   storage: { reserveBytes: 'Disk reserve for messages' },
   retention: {
-    maxAgeMs: 'Lifetime of messages',
+    maxAgeMs: 'Message retention',
     maxCount: 'Messages kept per conversation',
     tenants: 'Retention for tenants',
     quotas: 'Storage quotas of tenants',
@@ -123,16 +123,16 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     connections: 'Busy gateway: connections'
   },
   autoscale: {
-    minSets: 'Fewest sets',
-    maxSets: 'Most sets',
-    minGateways: 'Fewest gateways per set',
-    maxGateways: 'Most gateways per set',
-    maxMachines: 'Most machines',
+    minSets: 'Minimum sets',
+    maxSets: 'Maximum sets',
+    minGateways: 'Minimum gateways per set',
+    maxGateways: 'Maximum gateways per set',
+    maxMachines: 'Maximum machines',
     growAfterMs: 'Delay before growing',
     shrinkAfterMs: 'Delay before shrinking',
     coolDownMs: 'Pause between scaling steps'
   },
-  log: { level: 'Log level', fileBytes: 'Size of a log file', files: 'Log files kept' }
+  log: { level: 'Log level', fileBytes: 'Log file size', files: 'Log files kept' }
 }
 
 /** Undefined for a name that is not a setting. */

@@ -408,7 +408,7 @@ describe.each(outages)('while %s is down, users of %s', (down, up) => {
     await person.go(`group/${group}`)
     await person.message('before').waitFor()
     await person.write('during')
-    const reason = person.page.getByText('The servers of this conversation are down')
+    const reason = person.page.getByText('This conversation is temporarily unavailable')
     await reason.waitFor()
     await person.picture('set-down')
     await test.startAll()

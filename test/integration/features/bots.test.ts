@@ -456,10 +456,10 @@ it('the page creates a webhook for Alertmanager, and shows the stream of the exa
   }
   const [ann] = await Promise.all([open('ann', false), once(bot.stdout, 'data')])
   await ann.choose('Members and settings', 'Incoming webhooks')
-  await ann.page.getByLabel('Name of the sender').fill('Alerts')
+  await ann.page.getByLabel('Sender name').fill('Alerts')
   await ann.picture('webhook-form')
   await ann.choose('Create webhook')
-  await fireAlert(await ann.page.getByLabel('Address of the webhook').inputValue())
+  await fireAlert(await ann.page.getByLabel('Webhook URL').inputValue())
   await ann.picture('webhook')
   expect(await ann.violations()).toEqual([])
   while ((await ann.dialog.count()) > 0) await ann.page.keyboard.press('Escape')

@@ -60,8 +60,11 @@ const pollMinMs = 2_000
 const pollMaxMs = 60_000
 /** A visitor gets new messages only by polls. */
 const visitorPollMaxMs = 8_000
-/** The stored copy is shown after this time without an answer, or when a connection fails. */
-const copyAfterMs = 2_000
+/**
+ * The stored copy is shown after this time without an answer, or when a connection fails. People
+ * do not notice the delay, and on a good link it saves drawing the conversation twice.
+ */
+const copyAfterMs = 100
 
 /** What a `LiveConversation` reads and follows between `open` and `close`. */
 export class OpenConversation {

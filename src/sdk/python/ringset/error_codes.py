@@ -101,6 +101,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "ALREADY_SENT": (962, False, False, "The reminder or scheduled message has already been sent.", "Edit or recall the message instead."),
     "SCHEDULE_MISSED": (963, False, False, "The scheduled message could not be sent within a day after its time.", "Give it a new time, or cancel it."),
     "SCHEDULE_RESTORED": (964, False, False, "The scheduled message is from a backup or a recovered set, and may have been sent, changed or cancelled since.", "Change it to confirm it, or cancel it."),
+    "SCHEDULE_SIGNED_OUT": (1012, False, False, "The message was scheduled on a device that has been signed out since.", "Change it to confirm it, or cancel it."),
     "INVITATION_INVALID": (510, False, False, "The link was already used, has expired, or was replaced by a newer one.", "Sign in with your password, or ask an administrator for a new link."),
     "ACCOUNT_EXISTS": (515, False, False, "An account with this name exists.", "Choose another name, or reset its password."),
     "PASSWORD_WEAK": (511, False, False, "The password is too short or too easy to guess.", "Choose a longer one, such as several words."),

@@ -4,12 +4,12 @@ import { language } from './language.ts'
 const english = {
   writing: 'writing…',
   webhooks: 'Incoming webhooks',
-  hint: 'A program can post to this group through a secret address, in the format of Slack.',
-  name: 'Name of the sender',
+  hint: 'Apps can post to this group through a secret, Slack-compatible URL.',
+  name: 'Sender name',
   create: 'Create webhook',
-  address: 'Address of the webhook',
-  shownOnce: 'Copy the address now: it is not shown again. Anyone who has it can post here.',
-  copy: 'Copy address',
+  address: 'Webhook URL',
+  shownOnce: 'Copy the URL now. It will not be shown again. Anyone who has it can post here.',
+  copy: 'Copy URL',
   createdBy: (name: string) => `created by ${name}`,
   takenOver: (admin: string, creator: string) =>
     `taken over by ${admin}; ${creator} may still know the address`,
@@ -17,7 +17,7 @@ const english = {
   remove: (name: string) => `Remove the webhook ${name}`,
   removeQuestion: (name: string) => ({
     title: `Remove ${name}?`,
-    text: 'Its address stops working. Its messages stay.',
+    text: 'Its URL will stop working. Its messages will be kept.',
     action: 'Remove'
   })
 }

@@ -24,7 +24,7 @@ const english = {
   goLive: 'Everyone in this room will be able to see and hear you.',
   start: 'Start',
   noAnswer: 'No answer',
-  noDevice: 'The browser has not allowed this device, or another program uses it.',
+  noDevice: 'This device is blocked by your browser or in use by another app.',
   states: { starting: 'Starting…', ringing: 'Ringing…', connecting: 'Connecting…' },
   reasons: {
     busy: 'The line is busy.',
@@ -45,7 +45,7 @@ const english = {
   },
   errors: {
     CALL_NOT_ALLOWED: 'You are not allowed to make this call.',
-    CALL_FULL: 'This call has no free place.',
+    CALL_FULL: 'This call is full.',
     MEDIA_FAILED: 'No media server is available.'
   }
 }

@@ -119,6 +119,8 @@ export const chinese: Texts = {
 
   catchUp: {
     start: '查看未读',
+    reasons: { direct: '私信', mention: '有人提及你', thread: '新回复', rest: '未读消息' },
+    toMention: '跳转到提及',
     next: '下一个：',
     left: n => `还有 ${number(n)} 个`,
     last: '没有其他未读消息。',
@@ -171,6 +173,7 @@ export const chinese: Texts = {
   },
 
   team: {
+    menu: '团队菜单',
     groups: '浏览群组',
     invite: '邀请成员',
     rename: '为团队命名',
@@ -515,6 +518,7 @@ export const chinese: Texts = {
   },
 
   groupEvents: {
+    ready: '此群组现在可以发送新消息',
     sentence: (who, what) => `${who} ${what}`,
     you: '你',
     created: users => (users ? `创建了群组，并邀请了 ${users}` : '创建了群组'),
@@ -637,6 +641,7 @@ export const chinese: Texts = {
   otherError: text => `操作失败：${text}`,
 
   causes: {
+    guestExpired: '你的访客权限已结束。请联系邀请人延长。',
     offline: '此设备处于离线状态。',
     provider: '身份验证服务出现故障。请联系管理员。',
     proxy: status => `代理代替服务器作出了响应（状态 ${status}）。`

@@ -3,7 +3,7 @@ import { language } from './language.ts'
 const english = {
   emoji: {
     title: 'Emoji',
-    find: 'Find an emoji',
+    find: 'Search emoji',
     none: 'No emoji found.',
     tone: 'Skin tone',
     groups: {
@@ -21,30 +21,30 @@ const english = {
   },
   appearance: {
     theme: 'Theme',
-    themes: { system: 'As the system', light: 'Light', dark: 'Dark' },
+    themes: { system: 'System default', light: 'Light', dark: 'Dark' },
     layout: 'Layout',
-    layouts: { bubbles: 'Bubbles', compact: 'Compact' },
+    layouts: { standard: 'Standard', bubbles: 'Bubbles', compact: 'Compact' },
     list: 'Conversations',
     lists: { auto: 'Automatic', sections: 'In sections', recent: 'Newest first' },
     language: 'Language',
-    browserLanguage: 'As the browser'
+    browserLanguage: 'Browser default'
   },
   privacy: {
     visible: 'Show when I am online',
-    firstMessage: 'A first message',
-    firstMessageChoices: { allow: 'Starts a conversation', request: 'Is a request' },
-    groupAdds: 'Who may add me to groups',
-    groupAddsChoices: { everyone: 'Anyone', contacts: 'People I wrote to', none: 'No one' },
+    firstMessage: 'Messages from new people',
+    firstMessageChoices: { allow: 'Allow', request: 'Ask me first' },
+    groupAdds: 'Who can add me to groups',
+    groupAddsChoices: { everyone: 'Anyone', contacts: 'People I have messaged', none: 'No one' },
     blocked: 'Blocked',
-    noneBlocked: 'You have blocked no one.',
+    noneBlocked: 'You have not blocked anyone.',
     unblock: (name: string) => `Unblock ${name}`
   },
   shortcuts: {
     actions: {
       find: 'Switch to a conversation',
       neighbour: 'Previous or next conversation',
-      unread: 'Catch up: back, or to the next unread place',
-      page: 'Scroll the messages',
+      unread: 'Previous or next unread conversation',
+      page: 'Scroll messages',
       search: 'Search messages',
       edit: 'Edit your last message',
       newLine: 'New line',
@@ -52,16 +52,16 @@ const english = {
       cancel: 'Cancel a reply or an edit',
       readAll: 'Mark all as read',
       settings: 'Settings',
-      list: 'This list'
+      list: 'Keyboard shortcuts'
     }
   },
   notifications: {
     enable: 'Show notifications',
-    showsText: 'Show the text of messages',
-    off: 'This device can show new messages, also while the page is closed.',
+    showsText: 'Show message previews',
+    off: 'This device can show new messages, even when the page is closed.',
     push: {
       pending: 'New messages are shown while this page is open.',
-      subscribed: 'New messages are shown on this device, also while the page is closed.',
+      subscribed: 'New messages are shown on this device, even when the page is closed.',
       taken: 'Only while this page is open: another user of this browser gets them otherwise.',
       disabled: 'Only while this page is open: the server sends no push notifications.',
       unsupported: 'Only while this page is open: this browser has no push notifications.',
@@ -69,12 +69,12 @@ const english = {
     },
     takeOver: 'Notify me instead',
     sendTest: 'Send a test',
-    testSent: 'The test is sent.',
+    testSent: 'Test notification sent.',
     testFailed: 'The server could not reach the push service of this browser.',
-    denied: 'Notifications of this page are blocked. Allow them in the settings of the browser.',
-    needsHttps: 'Notifications need an address that begins with https.',
+    denied: 'Notifications are blocked. Allow them in your browser settings.',
+    needsHttps: 'Notifications require HTTPS.',
     unavailable:
-      'This browser shows no notifications of this page. On an iPhone or iPad, add the page to the Home Screen first.'
+      'This browser does not support notifications. On an iPhone or iPad, add the page to the Home Screen first.'
   }
 }
 
@@ -101,7 +101,7 @@ const chinese: typeof english = {
     theme: '主题',
     themes: { system: '跟随系统', light: '浅色', dark: '深色' },
     layout: '布局',
-    layouts: { bubbles: '气泡', compact: '紧凑' },
+    layouts: { standard: '标准', bubbles: '气泡', compact: '紧凑' },
     list: '会话列表',
     lists: { auto: '自动', sections: '分组显示', recent: '最新在前' },
     language: '语言',

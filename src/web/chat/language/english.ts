@@ -16,7 +16,7 @@ export type Texts = typeof english
 
 export const english = {
   calls: {
-    phone: 'Call a telephone',
+    phone: 'Call a phone number',
     voice: 'Voice call',
     video: 'Video call',
     join: 'Join',
@@ -48,7 +48,7 @@ export const english = {
     reload: 'Reload the page',
     notLoaded: 'This part of the page could not be loaded.',
     copied: 'Copied',
-    copyRefused: 'The browser does not allow copying.',
+    copyRefused: 'Your browser blocked copying.',
     today: 'Today',
     yesterday: 'Yesterday',
     writeTo: (name: string) => `Write to ${name}`,
@@ -67,7 +67,7 @@ export const english = {
     tokenRefused: 'This token is not valid, or it has expired.',
     signedOut: 'You have been signed out. Please sign in again.',
     elsewhere: 'People sign in to this server with another application.',
-    unreachable: 'The server does not respond. Trying again…',
+    unreachable: 'Cannot reach the server. Trying again…',
     demo: 'This is a demo: any name works. To chat with yourself, sign in and choose “Switch user”.',
     stay: 'Stay signed in',
     stayHint: 'Turn this off on a shared computer.',
@@ -86,14 +86,14 @@ export const english = {
     welcome: (name: string) => `Welcome, ${name}. Choose a password for your account.`,
     reset: 'Choose a new password for your account.',
     fullName: 'Full name',
-    userName: 'User name',
+    userName: 'Username',
     signsInAs: (name: string) => `You sign in as ${name}.`,
     newPassword: 'New password',
-    repeatPassword: 'Repeat the password',
+    repeatPassword: 'Confirm password',
     passwordHint: (length: number) => `At least ${length} characters. Several words work well.`,
-    different: 'The two passwords differ.',
+    different: 'The passwords do not match.',
     setPassword: 'Save and sign in',
-    forgotten: 'No account, or no password? An administrator can send you a link.',
+    forgotten: 'Forgot your password or need an account? Ask an administrator.',
     signInWith: (provider: string) => `Sign in with ${provider}`,
     providerRefused: 'The sign-in was cancelled or has expired. Please try again.',
     providerHint: 'When you leave, also sign out of the account that you use here.',
@@ -107,21 +107,21 @@ export const english = {
     signOutOthers: 'Sign out all other devices',
     signedOut: 'Signed out.',
     currentPassword: 'Current password',
-    wrongPassword: 'The current password is wrong.',
+    wrongPassword: 'The current password is incorrect.',
     changePassword: 'Change password',
-    changed: 'The password is changed. Your other devices are signed out.'
+    changed: 'Password changed. Your other devices were signed out.'
   },
 
   connection: {
-    lost: 'No connection. Messages are sent later.',
+    lost: 'No connection. Messages will be sent when you reconnect.',
     lostKeepOpen: 'No connection. Keep this page open until your messages are sent.',
     sending: (n: number) =>
-      `Connected again. Sending ${n === 1 ? 'one message' : count(n, 'message')}…`,
+      `Reconnected. Sending ${n === 1 ? 'one message' : count(n, 'message')}…`,
     tryNow: 'Try now',
     notSent: (n: number) =>
       n === 1 ? 'A message was not sent.' : `${number(n)} messages were not sent.`,
     showNotSent: 'Show',
-    changeWaits: 'This change is sent later. Keep the page open.',
+    changeWaits: 'This change will be sent when you reconnect. Keep the page open.',
     ended: (name: string) => `${name} is disconnected`,
     useHere: 'Use here',
     replacedBy: {
@@ -134,10 +134,17 @@ export const english = {
 
   catchUp: {
     start: 'Catch up',
+    reasons: {
+      direct: 'Direct message',
+      mention: 'You were mentioned',
+      thread: 'New replies',
+      rest: 'Unread messages'
+    },
+    toMention: 'Jump to mention',
     next: 'Next:',
     left: (n: number) => `${number(n)} more`,
-    last: 'Nothing else is unread.',
-    done: 'You have read everything.',
+    last: 'No other unread messages.',
+    done: 'You’re all caught up.',
     end: 'Stop catching up',
     offScreen: 'Unread:',
     firstUnread: (n: number) => `First of ${number(n)} unread`,
@@ -148,9 +155,9 @@ export const english = {
     title: 'Conversations',
     addUser: 'Switch user',
     addUserHint: 'Sign in as another user in a new tab',
-    find: 'Find or start a conversation',
-    findPlaceholder: 'Find or write to a name',
-    findInMessages: 'Find it in messages',
+    find: 'Search people and groups',
+    findPlaceholder: 'Search people and groups',
+    findInMessages: 'Search in messages',
     showOlder: (unread: number) =>
       `Show older conversations${unread > 0 ? ` (${number(unread)} unread)` : ''}`,
     folders: { requests: 'Message requests', archived: 'Archived' },
@@ -180,31 +187,32 @@ export const english = {
     },
     notLoaded: 'The conversations could not be loaded.',
     notConnected: 'Your conversations are shown once you are connected.',
-    searchWaits: 'Older ones are searched once you are connected.',
-    empty: 'No conversations yet. Enter a name above to write to someone.',
+    searchWaits: 'Reconnect to search older conversations.',
+    empty: 'No conversations yet. Search for someone to start one.',
     notes: 'Notes to yourself',
     sections: {
       starred: 'Starred',
       groups: 'Groups',
-      people: 'People',
+      people: 'Direct messages',
       others: 'Rooms and drafts'
     },
-    invalidName: 'You cannot write to this name.',
-    nothingOpen: 'Select a conversation, or enter a name to start one.'
+    invalidName: 'No results.',
+    nothingOpen: 'Select a conversation, or search for someone to message.'
   },
 
   team: {
+    menu: 'Team menu',
     groups: 'Browse groups',
     invite: 'Invite people',
     rename: 'Name your team',
-    firstSteps: 'First steps',
+    firstSteps: 'Get started',
     invited: '(invited)',
     deactivated: '(deactivated)',
-    closed: 'Closed group',
+    closed: 'Private group',
     guest: 'Guest',
     guests: 'Guests',
     hasGuests: 'Has guests',
-    guestHandle: 'A guest cannot change it.',
+    guestHandle: 'Guests cannot change their handle.',
     question: 'Do you want to be notified of new messages?',
     yes: 'Notify me',
     no: 'No, thanks'
@@ -213,20 +221,20 @@ export const english = {
   directory: {
     profile: 'Profile',
     handle: 'Handle',
-    handleHint: 'Only you have it. Others see it beside your name, and mention you with it.',
+    handleHint: 'Your unique name. People use it to @mention you.',
     status: 'Status',
-    choosePicture: 'Choose a picture',
+    choosePicture: 'Upload photo',
     removePicture: 'Remove',
     badPicture: 'This picture cannot be used.',
-    listed: 'Let others find me by my name',
+    listed: 'Show me in search results',
     people: 'People',
     partial: 'Some servers are down, so people may be missing.',
     notLookedUp: (handle: string) =>
       `@${handle} cannot be looked up now. Send again to send it as plain text.`,
-    moreMatch: 'More people match. Type more of the name.',
+    moreMatch: 'Keep typing to see more people.',
     noPeople: 'Other people appear here after their first sign-in.',
     morePeople: 'Show more',
-    noMatch: 'No conversation, open group or person has this name.',
+    noMatch: 'No people or groups found.',
     unknown: (name: string) => `“${name}” is not a handle. Choose a person from the suggestions.`
   },
 
@@ -239,10 +247,10 @@ export const english = {
     typing: 'typing…',
     typists: (names: string, n: number) => `${names} ${n === 1 ? 'is' : 'are'} typing`,
     beginning: (name: string) => `This is the beginning of your conversation with ${name}.`,
-    notes: 'This is your own space, for notes, links and files. Others do not see it.',
+    notes: 'This is your own space, for notes, links and files. Only you can see it.',
     newMessages: 'New messages',
     newCount: (n: number) => `${number(n)} new`,
-    newest: 'Newest messages',
+    newest: 'Jump to latest',
     gap: 'Messages may be missing here',
     notOnDevice: {
       all: 'These messages are not on this device. They are shown once you are connected.',
@@ -256,7 +264,7 @@ export const english = {
     pinned: 'Pinned messages',
     allPinned: (n: number) => `All ${n}`,
     blocked: (name: string) => `You have blocked ${name}.`,
-    request: (name: string) => `${name} would like to write to you.`,
+    request: (name: string) => `${name} wants to message you.`,
     accept: 'Accept'
   },
 
@@ -265,10 +273,10 @@ export const english = {
     open: 'Conversation menu',
     mute: 'Mute',
     unmute: 'Unmute',
-    pin: 'Pin to the top',
-    unpin: 'Unpin from the top',
+    pin: 'Pin to top',
+    unpin: 'Unpin from top',
     star: 'Star',
-    unstar: 'Remove the star',
+    unstar: 'Unstar',
     notifications: 'Notifications',
     markRead: 'Mark as read',
     markUnread: 'Mark as unread',
@@ -277,14 +285,14 @@ export const english = {
     clear: 'Clear messages',
     clearQuestion: {
       title: 'Clear all messages?',
-      text: 'They disappear on all your devices. The others keep them.',
+      text: 'This clears them on all your devices. Other people can still see them.',
       action: 'Clear'
     },
     block: 'Block',
     unblock: 'Unblock',
     blockQuestion: (name: string) => ({
       title: `Block ${name}?`,
-      text: 'You get no more messages from this user, who does not learn of it.',
+      text: 'You will no longer get their messages. They will not be notified.',
       action: 'Block'
     })
   },
@@ -301,28 +309,28 @@ export const english = {
     send: 'Send',
     tooLong: 'This message is too long.',
     size: (bytes: number, limitBytes: number) => `${number(bytes)} of ${number(limitBytes)} bytes`,
-    editing: 'Edit your message',
+    editing: 'Editing message',
     discardQuestion: {
       title: 'Discard your changes?',
-      text: 'The message stays as it was.',
+      text: 'Your edits will not be saved.',
       action: 'Discard'
     },
     waitsForSet:
-      'The servers of this conversation are down. Your messages will be sent when they are back.',
+      'This conversation is temporarily unavailable. Your messages will be sent when it is back.',
     replying: (name: string) => `Reply to ${name}`,
-    insertEmoji: 'Insert an emoji',
+    insertEmoji: 'Insert emoji',
     formats: {
       bold: 'Bold',
       italic: 'Italic',
       strike: 'Strikethrough',
       code: 'Code',
-      quote: 'Quotation',
+      quote: 'Quote',
       list: 'Bulleted list'
     }
   },
 
   message: {
-    copyCode: 'Copy the code',
+    copyCode: 'Copy code',
     interrupted: 'The bot did not finish this message.',
     states: {
       waiting: 'Not sent yet',
@@ -372,7 +380,7 @@ export const english = {
     unpin: 'Unpin',
     forward: 'Forward',
     forwardTo: 'Forward to',
-    findRecipient: 'Find a conversation or a name',
+    findRecipient: 'Search for a recipient',
     forwarded: (name: string) => `Forwarded to ${name}`,
     readBy: 'Read by',
     read: 'Read',
@@ -380,7 +388,7 @@ export const english = {
     recall: 'Delete',
     recallQuestion: {
       title: 'Delete this message?',
-      text: 'It is erased for everyone in this conversation.',
+      text: 'It will be deleted for everyone. This cannot be undone.',
       action: 'Delete'
     }
   },
@@ -395,8 +403,8 @@ export const english = {
     uploads: 'Uploads',
     notKept: 'The upload was interrupted. Remove this file, and attach it again.',
     asFile: 'Use original file',
-    original: 'May contain its location',
-    keepsLocation: 'Its location cannot be removed.',
+    original: 'May contain location data',
+    keepsLocation: 'Location data cannot be removed.',
     waiting: 'Will be sent after the upload',
     remove: (name: string) => `Remove ${name}`,
     tooMany: (n: number) => `A message can have at most ${n} files.`,
@@ -412,15 +420,15 @@ export const english = {
     notShown: 'The browser cannot open this file. Try to download it.',
     record: 'Record a voice message',
     recording: 'Recording',
-    deleteRecording: 'Delete the recording',
+    deleteRecording: 'Delete recording',
     askingMicrophone: 'Waiting for the microphone…',
-    noMicrophone: 'There is no microphone, or the browser does not allow its use.'
+    noMicrophone: 'No microphone found. Check your browser’s permissions.'
   },
 
   search: {
     title: 'Search messages',
-    label: 'Words to find',
-    placeholder: 'Words or file names',
+    label: 'Search terms',
+    placeholder: 'Search messages and files',
     sender: 'From',
     anyone: 'Anyone',
     chooseSender: 'Choose a suggested sender, or clear the name.',
@@ -428,14 +436,14 @@ export const english = {
     everywhere: 'All conversations',
     since: 'First day',
     until: 'Last day',
-    onlyFiles: 'Only files',
+    onlyFiles: 'Files only',
     files: 'Files',
     found: (n: number, hasMore: boolean) =>
       n === 0 ? 'No messages found.' : `${count(n, 'message')}${hasMore ? ' so far' : ''}`,
     partial: 'Some messages cannot be searched at the moment.',
     older: 'Search older messages',
-    date: 'Jump to a date',
-    openGroup: 'Open group, not joined'
+    date: 'Jump to date',
+    openGroup: 'Public group, not joined'
   },
 
   retention: {
@@ -458,29 +466,29 @@ export const english = {
     detailsWithRequests: (n: number) => `Members and settings, ${count(n, 'request')}`,
     members: 'Members',
     memberCount: (n: number) => count(n, 'member'),
-    findMember: 'Find a member',
+    findMember: 'Search members',
     showMore: 'Show more',
     notes: { own: 'you', owner: 'owner', admin: 'admin' },
     /** @param until a time or a date; undefined for a mute without an end */
     muted: (until: string | undefined) => (until ? `muted until ${until}` : 'muted'),
     settings: 'Settings',
-    requests: 'Requests to join',
+    requests: 'Join requests',
     requestCount: (n: number) => `${count(n, 'request')} to join`,
     approve: (name: string) => `Approve ${name}`,
     decline: (name: string) => `Decline ${name}`,
     actionsFor: (name: string) => `Actions for ${name}`,
-    unmute: 'Let write again',
-    muteHour: 'Mute for an hour',
-    mute: 'Mute until further notice',
-    makeMember: 'Make a member',
-    makeAdmin: 'Make an admin',
-    makeOwner: 'Make the owner',
+    unmute: 'Unmute',
+    muteHour: 'Mute for 1 hour',
+    mute: 'Mute indefinitely',
+    makeMember: 'Make member',
+    makeAdmin: 'Make admin',
+    makeOwner: 'Transfer ownership',
     newOwnerQuestion: (name: string) => ({
       title: `Make ${name} the owner?`,
       text: 'You become an admin. Only the new owner can undo this.',
       action: 'Make owner'
     }),
-    remove: 'Remove from the group',
+    remove: 'Remove from group',
     removeQuestion: (name: string) => ({
       title: `Remove ${name}?`,
       text: 'Only an admin can add this user again.',
@@ -489,20 +497,20 @@ export const english = {
     invitation: 'Invitation',
     invitationHint: 'Anyone who opens the link joins the group.',
     invitationLink: 'Invitation link',
-    createLink: 'Create a link',
-    copyLink: 'Copy the link',
+    createLink: 'Create link',
+    copyLink: 'Copy link',
     revokeLink: 'Revoke',
-    leave: 'Leave the group',
+    leave: 'Leave group',
     succession: 'Another member becomes the owner.',
-    ending: 'The group ends.',
+    ending: 'The group will be deleted.',
     leaveQuestion: (consequence: string) => ({
-      title: 'Leave the group?',
+      title: 'Leave group?',
       text: `${consequence} You can still read the messages up to now.`,
       action: 'Leave'
     }),
-    dissolve: 'Delete the group',
+    dissolve: 'Delete group',
     dissolveQuestion: {
-      title: 'Delete the group?',
+      title: 'Delete group?',
       text: 'It ends for all members, who can still read its messages. Its name cannot be used again.',
       action: 'Delete'
     }
@@ -523,11 +531,15 @@ export const english = {
     peopleHint: 'Type a name and choose a suggestion.',
     peopleUnchecked: 'Other names are not checked.',
     open: {
-      group: { title: 'Find a group', action: 'Open', hint: 'Its name, or an invitation link.' },
+      group: {
+        title: 'Join by name or link',
+        action: 'Open',
+        hint: 'Enter a group name or paste an invitation link.'
+      },
       room: {
-        title: 'Enter a room',
-        action: 'Enter',
-        hint: 'A room is open to anyone who knows its name. It needs no creation.'
+        title: 'Join a room',
+        action: 'Join',
+        hint: 'Rooms are drop-in chats. Anyone who knows the name can join.'
       }
     },
     invalidName: 'This name is empty or too long.'
@@ -545,12 +557,13 @@ export const english = {
     join: 'Join',
     askToJoin: 'Ask to join',
     muted: (until: string | undefined) => `You are muted${until ? ` until ${until}` : ''}.`,
-    adminsOnly: 'Only admins may write to this group.'
+    adminsOnly: 'Only admins can post in this group.'
   },
 
   /** The parts of a sentence about a change of a group. */
   groupEvents: {
     sentence: (who: string, what: string) => `${who} ${what}`,
+    ready: 'This group is ready for new messages',
     you: 'you',
     created: (users: string) => (users ? `created the group with ${users}` : 'created the group'),
     changed: (changes: readonly string[]) => list.format(changes) || 'changed the group',
@@ -565,7 +578,7 @@ export const english = {
       member: (users: string) => `made ${users} a member`
     },
     muted: (users: string) => `muted ${users}`,
-    unmuted: (users: string) => `let ${users} write again`,
+    unmuted: (users: string) => `unmuted ${users}`,
     dissolved: 'deleted the group',
     requested: 'asked to join',
     declined: (users: string) => `declined the request of ${users}`,
@@ -576,12 +589,12 @@ export const english = {
 
   groupChoices: {
     joining: {
-      label: 'Who may join',
+      label: 'Who can join',
       values: { closed: 'Invited people', approval: 'Anyone, if approved', open: 'Anyone' },
       events: {
-        closed: 'closed the group',
+        closed: 'made the group private',
         approval: 'let anyone ask to join',
-        open: 'opened the group to anyone'
+        open: 'made the group public'
       }
     },
     history: {
@@ -593,7 +606,7 @@ export const english = {
       }
     },
     reading: {
-      label: 'Who may read without joining',
+      label: 'Who can read without joining',
       values: { members: 'No one', anyone: 'Anyone who could join and see all messages' },
       events: {
         members: 'required people to join before they read',
@@ -601,17 +614,17 @@ export const english = {
       }
     },
     posting: {
-      label: 'Who may write',
+      label: 'Who can post',
       values: { members: 'All members', admins: 'Only admins' },
-      events: { members: 'let all members write', admins: 'let only admins write' }
+      events: { members: 'allowed all members to post', admins: 'restricted posting to admins' }
     },
     adding: {
-      label: 'Who may add people',
+      label: 'Who can add people',
       values: { members: 'All members', admins: 'Only admins' },
       events: { members: 'let all members add people', admins: 'let only admins add people' }
     },
     alerting: {
-      label: 'Who may use @all',
+      label: 'Who can use @all',
       values: { members: 'All members', admins: 'Only admins' },
       events: { members: 'let all members use @all', admins: 'let only admins use @all' }
     },
@@ -639,7 +652,7 @@ export const english = {
     status: {
       label: 'Status',
       values: { active: 'Active', archived: 'Archived' },
-      events: { active: 'restored the group', archived: 'archived the group' }
+      events: { active: 'unarchived the group', archived: 'archived the group' }
     }
   },
 
@@ -647,12 +660,12 @@ export const english = {
     kind: 'Room',
     label: (name: string) => `Room ${name}`,
     listeners: (n: number) => `${number(n)} here`,
-    entering: 'entering…',
+    entering: 'joining…',
     outside: 'not in the room',
-    copyLink: 'Copy the link to this room',
-    leave: 'Leave the room',
-    beginning: 'Anyone can enter this room. You see what is written while you are here.',
-    readOnly: 'You can only read in this room.'
+    copyLink: 'Copy room link',
+    leave: 'Leave room',
+    beginning: 'Anyone can join this room. You only see messages sent while you are here.',
+    readOnly: 'This room is read-only.'
   },
 
   settings: {
@@ -679,8 +692,9 @@ export const english = {
   otherError: (text: string) => text,
 
   causes: {
+    guestExpired: 'Your guest access has ended. Ask the person who invited you to extend it.',
     offline: 'This device is offline.',
-    provider: 'The service that confirms your identity has failed. Tell an administrator.',
+    provider: 'Single sign-on failed. Contact an administrator.',
     proxy: (status: string) => `A proxy has answered instead of the server (status ${status}).`
   },
   errors: englishErrors

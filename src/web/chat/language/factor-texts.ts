@@ -1,14 +1,14 @@
 /** The texts of the second factor. They are loaded with its screens, also by the console. */
 export const englishFactorTexts = {
-  title: 'Second factor',
+  title: 'Two-factor authentication',
   isOff: 'A passkey or an authenticator app protects your account if your password is stolen.',
   isOn: 'You sign in with your password and a second factor.',
-  setUp: 'Set up a second factor',
-  manage: 'Manage second factors',
+  setUp: 'Set up two-factor authentication',
+  manage: 'Manage two-factor authentication',
   password: 'Confirm your password',
-  required: 'Your account needs a second factor.',
+  required: 'Your account requires two-factor authentication.',
   signsOut: 'When you add the first one, your other devices are signed out.',
-  prove: 'Confirm that it is you.',
+  prove: 'Verify your identity.',
   lost: 'No second factor and no recovery code? An administrator can reset them.',
   usePasskey: 'Use a passkey',
   anyCode: 'Code from your app, or recovery code',
@@ -31,8 +31,7 @@ export const englishFactorTexts = {
   noPasskey: 'The passkey was not used. Try again, or choose another way.',
   otherAddress: (origins: string) =>
     `Your passkey was added at ${origins}, and works only there. Open that address, or enter a code.`,
-  wrongClock:
-    'This code belongs to another time. Let your phone set its clock automatically, and enter the code that it then shows.',
+  wrongClock: 'Your phone’s clock seems to be wrong. Set it to automatic, then enter a new code.',
   errors: {
     SECOND_FACTOR_REFUSED: 'This code or passkey is wrong, or the code was already used.',
     CODES_PAUSED: 'Too many wrong codes. Try again later, or use a passkey or a recovery code.',

@@ -1,13 +1,13 @@
 import { language } from './language.ts'
 
 const english = {
-  operators: 'Narrow it with from:@name, in:#group, before:2026-03-01 or has:file.',
+  operators: 'Filter with from:@name, in:#group, before:2026-03-01 or has:file.',
   unknownPerson: (name: string) => `No person has the handle “${name}”.`,
   unknownPlace: (name: string) =>
-    `You have no conversation “${name}”, and no open group has this name.`,
+    `You have no conversation “${name}”, and no public group has this name.`,
   badDate: (text: string) => `“${text}” is not a date such as 2026-03-01.`,
   unknownOperator: (text: string) =>
-    `The search does not know “${text}”. Use words, from:, in:, before:, after:, on: and has:file.`,
+    `Unknown filter “${text}”. Use words, from:, in:, before:, after:, on: and has:file.`,
   needsWords: 'Add a word, a sender or has:file.',
   filters: 'Filters',
   day: 'Day',

@@ -7,7 +7,8 @@ const english = {
   inHour: 'In 1 hour',
   tomorrow: 'Tomorrow morning',
   monday: 'Monday morning',
-  zone: (zone: string) => `Time zone: ${zone}. It also works while your devices are off.`,
+  zone: (zone: string) =>
+    `Time zone: ${zone}. Works while you are offline. Signing out puts scheduled messages on hold.`,
   badTime: 'Choose a time in the future, at most a year ahead.',
   note: 'Remind me to',
   optionalNote: 'Note (optional)',
@@ -31,16 +32,30 @@ const english = {
     },
     reminder: { title: 'Delete reminder', text: 'You will not be reminded.', action: 'Delete' }
   },
-  showList: 'Show it',
+  here: 'Scheduled',
+  sendNow: 'Send now',
+  sending: 'Sending…',
+  pending: 'Not scheduled yet. Waiting for a connection…',
+  snooze: 'Snooze',
+  markDone: 'Mark as done',
+  done: 'Done',
+  doubts: {
+    time: 'No clear future time was found. Choose one below.',
+    recurring: 'Recurring reminders are not supported. You can set a one-time reminder.',
+    others: 'You can only set reminders for yourself.'
+  },
+  showList: 'View message',
   unknownCommand: (name: string, isChecked: boolean) => ({
     title: 'Nothing was sent',
     text: `${isChecked ? `/${name} is not a command here.` : `The command /${name} cannot be checked now.`} If you send it as a message, everyone in this conversation can read it.`,
     action: 'Send as a message'
   }),
   errors: {
-    ALREADY_SENT: 'It is too late: it has already been sent.',
+    ALREADY_SENT: 'It has already been sent.',
     SCHEDULED_NOT_FOUND: 'It no longer exists.',
-    SCHEDULE_MISSED: 'The server could not send it within a day.',
+    SCHEDULE_MISSED: 'It could not be sent on time.',
+    SCHEDULE_SIGNED_OUT:
+      'It was scheduled on a device that has been signed out. Send it now, or edit it to confirm.',
     SCHEDULE_RESTORED:
       'The server was restored from older data. Check whether it should still be sent.',
     STORAGE_QUOTA_EXCEEDED: 'You have too many reminders and scheduled messages.'
@@ -54,7 +69,7 @@ const chinese: typeof english = {
   inHour: '1 小时后',
   tomorrow: '明天上午',
   monday: '周一上午',
-  zone: zone => `时区：${zone}。设备关机时同样有效。`,
+  zone: zone => `时区：${zone}。离线时同样有效；退出登录后，定时消息需重新确认。`,
   badTime: '请选择一年以内的未来时间。',
   note: '提醒内容',
   optionalNote: '备注（可选）',
@@ -73,6 +88,18 @@ const chinese: typeof english = {
     message: { title: '删除定时消息', text: '此消息不会发送，内容也会被删除。', action: '删除' },
     reminder: { title: '删除提醒', text: '你将不会收到此提醒。', action: '删除' }
   },
+  here: '定时消息',
+  sendNow: '立即发送',
+  sending: '正在发送…',
+  pending: '尚未设置，正在等待连接…',
+  snooze: '稍后提醒',
+  markDone: '标为完成',
+  done: '已完成',
+  doubts: {
+    time: '未能识别出明确的未来时间，请在下方选择。',
+    recurring: '不支持重复提醒。你可以设置一次性提醒。',
+    others: '你只能为自己设置提醒。'
+  },
   showList: '查看',
   unknownCommand: (name, isChecked) => ({
     title: '尚未发送',
@@ -82,7 +109,8 @@ const chinese: typeof english = {
   errors: {
     ALREADY_SENT: '来不及了：它已经发送。',
     SCHEDULED_NOT_FOUND: '它已不存在。',
-    SCHEDULE_MISSED: '服务器未能在一天内发送。',
+    SCHEDULE_MISSED: '未能按时发送。',
+    SCHEDULE_SIGNED_OUT: '设置此消息的设备已退出登录。请立即发送，或编辑以确认。',
     SCHEDULE_RESTORED: '服务器已从较早的数据恢复。请确认是否仍需发送。',
     STORAGE_QUOTA_EXCEEDED: '你的提醒和定时消息过多。'
   }

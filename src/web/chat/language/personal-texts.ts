@@ -4,23 +4,23 @@ const english = {
   thread: 'Thread',
   threadIn: (group: string) => `Thread in ${group}`,
   backTo: (group: string) => `Back to ${group}`,
-  closeThread: 'Close the thread',
+  closeThread: 'Close thread',
   replies: (count: number): string => (count === 1 ? '1 reply' : `${count} replies`),
   unread: (count: number) => `${count} new`,
   viewThread: 'View thread',
   follow: 'Follow',
   unfollow: 'Unfollow',
-  broadcast: 'Also send to the group',
+  broadcast: 'Also send to group',
   all: {
-    allowed: (name: string) => `${name} notifies all members, also those who are away.`,
+    allowed: (name: string) => `${name} notifies all members, even those who are away.`,
     forbidden: (name: string) => `${name} notifies no one: only admins may use it here.`,
     inThread: (name: string) => `${name} notifies no one, unless you also send this to the group.`
   },
-  editNotifiesNoOne: 'A mention that an edit adds notifies no one.',
+  editNotifiesNoOne: 'People you mention in an edit are not notified.',
   outside: (people: string, count: number) =>
     `${people} ${count === 1 ? 'is' : 'are'} not in this group.`,
   adminAdds: 'Only admins can add people.',
-  addOutsiders: 'Add to the group',
+  addOutsiders: 'Add to group',
   notifies: {
     repeat: 'If you add them, your message is sent again to notify them.',
     mention: 'If you add them, a new message mentions them.',
@@ -30,7 +30,7 @@ const english = {
   slowMode: (pause: string) => `Slow mode: ${pause} between your messages.`,
   slowWait: (clock: string) => `Slow mode: you can send again in ${clock}.`,
   largeGroup: 'In a group of this size, your default includes only mentions.',
-  notifyOf: 'Notify me of',
+  notifyOf: 'Notify me about',
   levels: { all: 'All messages', mentions: 'Mentions and followed threads', nothing: 'Nothing' },
   userLevels: {
     all: 'All messages',
@@ -40,9 +40,9 @@ const english = {
   defaultLevel: (level: string) => `My default (${level})`,
   levelHint: 'This applies to badges, sounds and notifications on all your devices.',
   userLevelHint:
-    'This applies to badges, sounds and notifications on all your devices. Each conversation can have its own choice.',
+    'This applies to badges, sounds and notifications on all your devices. You can override it for each conversation.',
   empty: {
-    threads: 'Threads that you write in or follow appear here.',
+    threads: 'Threads you reply to or follow appear here.',
     mentions: 'Messages that mention you appear here.',
     saved: 'Save a message from its menu to find it here.'
   },
@@ -56,7 +56,7 @@ const english = {
   from: 'From',
   to: 'Until',
   quietDays: 'Quiet all day on',
-  zoneFollows: 'It follows the device that you use.',
+  zoneFollows: 'It is updated automatically.',
   quietHint: (zone: string) =>
     `No sounds or notifications on any of your devices. Time zone: ${zone}.`
 }

@@ -1,39 +1,44 @@
 import { language } from './language.ts'
 
 const english = {
-  findGroups: 'Search the open groups',
-  noGroups: 'No open group was found.',
-  partial: 'A part of the server is down, so this list may be incomplete.',
+  findGroups: 'Search public groups',
+  noGroups: 'No public groups found.',
+  partial: 'Some servers are down, so this list may be incomplete.',
   more: 'Show more',
   members: (count: number) => `${count} ${count === 1 ? 'member' : 'members'}`,
   join: 'Join',
   open: 'Open',
   view: 'View',
-  people: 'E-mail addresses or user names',
+  people: 'Email addresses or usernames',
   peopleHint: (max: number) => `Up to ${max}, on separate lines or with commas.`,
   invite: 'Invite',
-  mailed: 'Sent by mail.',
-  notMailed: 'The mail could not be sent. Pass this link on.',
-  passOn: 'Pass this link on. It works once.',
+  mailed: 'Email sent.',
+  notMailed: 'The email could not be sent. Share this link instead.',
+  passOn: 'Share this link. It can be used once.',
   copy: 'Copy',
   copyAll: 'Copy all links',
   teamLink: 'Team link',
-  teamLinkHint: 'Anyone who has this link can join. It is shown only now.',
-  limit: 'Number of people',
-  days: 'Valid for days',
-  createLink: 'Create a team link',
+  teamLinkHint: 'Anyone who has this link can join. Copy it now, as it will not be shown again.',
+  limit: 'Maximum uses',
+  days: 'Days until expiry',
+  createLink: 'Create team link',
   linkState: (used: number, limit: number, until: string) =>
     `${used} of ${limit} used, valid until ${until}`,
   revoke: 'Revoke',
   console: 'Manage people and groups in the console',
   welcome: 'Welcome! Create your account.',
+  welcomeTo: (team: string) => `Welcome to ${team}`,
+  waiting: (count: number) =>
+    `You have unread messages in ${count} ${count === 1 ? 'conversation' : 'conversations'}.`,
+  invitedTo: (team: string, inviter: string) =>
+    inviter ? `${inviter} invited you to join ${team}.` : `You are invited to join ${team}.`,
   done: 'done',
-  taken: 'This user name is taken.',
+  taken: 'This username is taken.',
   hasAccount: 'This name already has an account or messages. The console can give it a new link.',
   teamOf: (name: string) => `${name}’s team`,
   nameHint: 'Everyone in the team sees it above their conversations.',
-  badName: "A user name has only a–z, 0–9 and . _ + ' = -",
-  forbidden: 'You may not invite this person.'
+  badName: "Usernames can only contain a–z, 0–9 and . _ + ' = -",
+  forbidden: 'You do not have permission to invite this person.'
 }
 
 const chinese: typeof english = {
@@ -62,6 +67,10 @@ const chinese: typeof english = {
   revoke: '撤销',
   console: '在控制台中管理成员和群组',
   welcome: '欢迎！请创建你的账号。',
+  welcomeTo: team => `欢迎来到 ${team}`,
+  waiting: count => `${count} 个会话有未读消息。`,
+  invitedTo: (team, inviter) =>
+    inviter ? `${inviter} 邀请你加入 ${team}。` : `邀请你加入 ${team}。`,
   done: '已完成',
   taken: '此用户名已被使用。',
   hasAccount: '此用户名已有账号或消息。可以在控制台中为其生成新链接。',

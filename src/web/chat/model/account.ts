@@ -94,7 +94,7 @@ export class Account {
   get wouldLoseMessages(): boolean {
     const chat = this.#current?.chat
     if (chat?.uploads.waiting.value.length) return true
-    if (!chat || chat.connection.waiting.value === 0) return false
+    if (!chat || chat.connection.waiting.value + chat.later.outbox.value.length === 0) return false
     return this.storesNothing || chat.client.storeError !== undefined
   }
 
@@ -161,9 +161,13 @@ export class Account {
   async requestSignOut(): Promise<void> {
     const current = this.#current
     if (!current) return
-    const { client, uploads } = current.chat
+    const { client, uploads, later } = current.chat
     const stored = await client.countUnsent()
-    const unsent = stored + client.unsentCounts.failed + uploads.waiting.peek().length
+    const unsent =
+      stored +
+      client.unsentCounts.failed +
+      uploads.waiting.peek().length +
+      later.outbox.peek().length
     if (this.#current !== current) return
     if (unsent === 0) await this.signOut()
     else this.unsentAtSignOut.value = unsent

@@ -256,7 +256,7 @@ describe('the chat of a user', () => {
     fake.setState('connecting')
     open.beginEdit(live.add('ann', 'old'))
     void write('new')
-    expect(chat.notices.current.value?.text).toMatch(/sent later/)
+    expect(chat.notices.current.value?.text).toMatch(/when you reconnect/)
     await expect.poll(() => edit.mock.calls[0]?.[2]?.timeoutMs).toBeGreaterThan(60_000)
   })
 

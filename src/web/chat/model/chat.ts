@@ -26,6 +26,7 @@ import { CatchUp, stopsOf } from './reading/catch-up.ts'
 import { Groups } from './search/groups.ts'
 import { inSections } from './sections.ts'
 import { keepUploads } from './unsent/kept-uploads.ts'
+import { Later } from './unsent/later.ts'
 import { UnsentWork } from './unsent/unsent-work.ts'
 
 /** Users whose presence is watched: those of the newest conversations. */
@@ -81,6 +82,7 @@ export class Chat {
   readonly bodyLimitBytes: ReadonlySignal<number>
   readonly drafts: UnsentWork
   readonly uploads: Uploads
+  readonly later: Later
   readonly joinRequests: JoinRequests
   readonly guestGroups: GuestGroups
   readonly #effects: (() => void)[]
@@ -92,12 +94,13 @@ export class Chat {
     this.connection = new Connection(client)
     this.conversations = new ConversationList(client)
     this.contacts = new Contacts(client, uid)
-    this.people = new People(client, drafts)
+    this.people = new People(client, drafts, this.conversations.items)
     people.value = this.people
     this.groups = new Groups(client, this.conversations)
     this.finder = new Finder(this.conversations, this.people, this.groups, uid)
     this.joinRequests = new JoinRequests(client, this.conversations)
-    this.guestGroups = new GuestGroups(new Team(client))
+    this.guestGroups = new GuestGroups(new Team(client), drafts)
+    this.later = new Later({ uid, request: client.request.bind(client) }, drafts)
     this.uploads = new Uploads(client, () => import('./files/uploader.ts'))
     this.drafts = new UnsentWork(drafts, client, this.uploads)
     this.bodyLimitBytes = computed(() => {
@@ -107,6 +110,8 @@ export class Chat {
     })
     client.on('message', message => {
       if (this.#isWanted(message)) this.incoming.value = message
+      // Each scheduled item ends with a message of the user: the scheduled one, or a notice.
+      if (message.from === uid && (message.isDeferred || message.isReminder)) this.later.refresh()
       // Imported messages are older.
       if (Date.now() - message.atMs < 60_000) this.people.noteWriter(message.from)
     })
@@ -123,6 +128,7 @@ export class Chat {
     this.#effects = [
       this.connection.stop,
       ...(drafts.openFiles ? [keepUploads(this.uploads, drafts)] : []),
+      () => this.later.stop(),
       () => this.people.stop(),
       () => this.guestGroups.stop(),
       effect(() => {
@@ -130,6 +136,7 @@ export class Chat {
         untracked(() => void this.conversations.refresh())
         void this.contacts.loadBlocked()
         this.uploads.resume()
+        this.later.refresh()
         this.people.loadOwn().catch(() => {})
       }),
       effect(() => {

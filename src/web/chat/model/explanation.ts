@@ -29,6 +29,7 @@ function causeOf({ code, facts, message, cause }: RingsetError): string | undefi
   // A refusal of a message whose earlier attempt has an unknown outcome.
   const refused = code === 'CANCELLED' && texts[facts.reason as ErrorCode]
   if (refused) return refused
+  if (code === 'BANNED' && /guest/.test(message)) return t.causes.guestExpired
   if (!unanswered.test(code)) return texts[code]
   if (globalThis.navigator?.onLine === false) return t.causes.offline
   // With a status, something has responded.

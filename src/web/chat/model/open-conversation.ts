@@ -255,12 +255,12 @@ export class OpenConversation {
     })
   }
 
-  /** Gives the draft, without its files, to `take`. It stays in the composer if that rejects. */
-  async handOverDraft(take: (content: Content) => Promise<unknown>): Promise<void> {
+  /** Gives the draft, without its files, to `take`. Rejects if a mention cannot be looked up. */
+  async handOverDraft(take: (content: Content) => void): Promise<void> {
     const text = this.#draft.message.peek()
     const unknown = this.#unknownMentions(text)
     if (unknown.length > 0) await this.#lookUp(unknown)
-    await take({ text, ...this.#partsOf(text) })
+    take({ text, ...this.#partsOf(text) })
     this.live.setTyping(false)
     if (text === this.#draft.message.peek()) this.#clearDraft()
   }

@@ -31,6 +31,14 @@ export function eventText(
   if (given.action === 'join' && given.uids.length > 1) {
     return t.groupEvents.joinedTogether(usersText(given.uids, uid, labelOf, t.common.you))
   }
+  // An import keeps a group archived until its history is complete.
+  if (
+    given.action === 'update' &&
+    given.from === '' &&
+    given.settings.status === 'active' &&
+    changesOf(given).length === 1
+  )
+    return t.groupEvents.ready
   // A back end creates a group for its owner.
   const event = given.action === 'create' ? { ...given, from: given.from || given.owner } : given
   const actor = event.from === uid ? t.common.you : labelOf(event.from) || isolated(backEnd)

@@ -27,11 +27,47 @@ it.each([
   ['我明天交报告', '03-28T07:00', '交报告'],
   ['me to buy 2 apples', undefined, 'buy 2 apples'],
   ['me to ask about the Monday report', undefined, 'ask about the Monday report'],
+  ['me on the 15th at 10am to pay', '04-15T08:00', 'pay'],
+  ['me to pay on the 31st', '03-31T07:00', 'pay'],
+  ['me on the 15th of May to pay', '05-15T07:00', 'pay'],
+  ['me 05.04.2027 to pay', '04-05T07:00', 'pay'],
+  ['me tomorrow to send the weekly report', '03-28T07:00', 'send the weekly report'],
+  ['明天中午1点开会', '03-28T11:00', '开会'],
+  ['明天中午12点开会', '03-28T10:00', '开会'],
+  ['明天晚上12点睡觉', '03-28T22:00', '睡觉'],
+  ['后天3点开会', '03-29T13:00', '开会'],
+  ['me tomorrow to call Bob at 3pm', undefined, 'tomorrow to call Bob at 3pm'],
+  ['me to pay at the end of next month', '04-30T07:00', 'pay'],
+  ['me to pay on the 32nd at 10am', undefined, 'pay on the 32nd at 10am'],
   ['', undefined, '']
 ])('/remind %s', (phrase, time, text) => {
-  const { atMs, ...rest } = parseReminder(phrase, now)
+  const { atMs, ...rest } = parseReminder(phrase, now, 'en-US')
   expect({ time: atMs && new Date(atMs).toISOString().slice(5, 16), ...rest }).toEqual({
     time,
     text
   })
+})
+
+it.each([
+  ['05/04/2027', 'en-US', '05-04'],
+  ['05/04/2027', 'de-DE', '04-05'],
+  ['tomorrow', 'en-GB', '02-01'],
+  ['in 1 month', 'en-US', '02-28'],
+  ['next month', 'en-US', '02-28'],
+  ['in 2 months', 'en-US', '03-31'],
+  ['in 3 months', 'en-GB', '04-30'],
+  ['1个月后', 'zh-CN', '02-28']
+])('on 31 January, %s in %s is %s', (phrase, locale, day) => {
+  const { atMs } = parseReminder(phrase, new Date('2027-01-31T09:30Z'), locale)
+  expect(new Date(atMs!).toISOString().slice(5, 10)).toBe(day)
+})
+
+it.each([
+  'me to plan every Monday at 9',
+  'me daily at 9 to plan',
+  'me on Mondays to plan',
+  'me every 2 weeks to plan',
+  '每周一9点开会'
+])('%s asks for a repetition', phrase => {
+  expect(parseReminder(phrase, now, 'en-US')).toMatchObject({ atMs: undefined, isRecurring: true })
 })

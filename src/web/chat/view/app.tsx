@@ -10,15 +10,15 @@ import { Banner } from './banner.tsx'
 import { CallLayer } from './calls/call-buttons.tsx'
 import { Conversation } from './conversation/conversation.tsx'
 import { Ended } from './ended.tsx'
-import { Rings } from './icons.tsx'
 import { lazy } from './lazy.tsx'
 import { Overlays } from './overlays/overlay.tsx'
 import {
   beginAddresses,
   claimAddress,
   isAttentive,
-  isCompact,
+  isNarrow,
   isWide,
+  layout,
   leaveConversation,
   placeInAddress,
   replaceAddress
@@ -31,6 +31,10 @@ import { SignIn } from './sign-in/sign-in.tsx'
 import { SignOutQuestion } from './sign-out-question.tsx'
 
 const ThreadView = lazy(async () => (await import('./personal/thread.tsx')).ThreadView)
+const Home = lazy(
+  async () => (await import('./team/home.tsx')).Home,
+  () => null
+)
 const RoomView = lazy(async () => (await import('./conversation/room.tsx')).RoomView)
 
 export function App({ account }: { readonly account: Account }) {
@@ -79,6 +83,8 @@ function Messenger({ account, chat }: SectionProps) {
   )
   useSignalEffect(() => {
     if (!isAttentive.value || chat.connection.status.value.state !== 'connected') return
+    // Another device may have scheduled something.
+    chat.later.refresh()
     // The next look at the page tries again.
     import('../installed/alerts.ts').then(alerts => alerts.followTimeZone(chat)).catch(() => {})
   })
@@ -90,7 +96,7 @@ function Messenger({ account, chat }: SectionProps) {
     'messenger',
     open && 'open',
     thread && isWide.value && 'with-thread',
-    isCompact.value && 'compact'
+    layout.value !== 'bubbles' && `lines ${layout.value}`
   ]
   return (
     <div class={classes.filter(Boolean).join(' ')}>
@@ -101,7 +107,7 @@ function Messenger({ account, chat }: SectionProps) {
       )}
       {thread && <ThreadView key={thread} chat={chat} open={thread} />}
       {open?.kind === 'room' && <RoomView key={open} chat={chat} open={open} />}
-      {!open && <NothingOpen />}
+      {!open && <main class="nothing-open">{!isNarrow.value && <Home chat={chat} />}</main>}
       <CallLayer chat={chat} />
       <Overlays chat={chat} />
       <Announcer chat={chat} />
@@ -142,13 +148,4 @@ function followMessageLink(
 async function followInvitation(chat: Chat, place: Destination): Promise<void> {
   if (!(await chat.join(place)) || placeInAddress.peek() !== place) return
   replaceAddress({ kind: 'group', name: place.name })
-}
-
-function NothingOpen() {
-  return (
-    <main class="nothing-open">
-      <Rings />
-      <p>{t.list.nothingOpen}</p>
-    </main>
-  )
 }

@@ -1,6 +1,6 @@
 import { t } from '../language/language.ts'
 import type { Destination } from '../model/destination.ts'
-import { handleOf, nameOf, people, profileOf } from '../model/people/names.ts'
+import { distinguishingHandle, handleOf, nameOf, people, profileOf } from '../model/people/names.ts'
 import { RoomIcon } from './icons.tsx'
 
 const characters = new Intl.Segmenter()
@@ -40,10 +40,12 @@ export function Avatar({
 
 /**
  * The name of a user, with the handle. A long name is shortened, so that the handle stays visible.
+ * @param isBrief omits the handle unless the name could mislead.
  */
-export function Name({ uid }: { readonly uid: string }) {
+export function Name({ uid, isBrief }: { readonly uid: string; readonly isBrief?: boolean }) {
   const state = profileOf(uid)?.state
-  const handle = `${handleOf(uid)} ${(state && t.team[state]) ?? ''}`.trim()
+  const handle =
+    `${(isBrief ? distinguishingHandle : handleOf)(uid)} ${(state && t.team[state]) ?? ''}`.trim()
   return (
     <span class="user-name">
       <bdi>{nameOf(uid)}</bdi>

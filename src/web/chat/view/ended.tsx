@@ -2,7 +2,7 @@ import type { ConnectionStatus } from '@ringset/sdk/client'
 import { t } from '../language/language.ts'
 import type { Account } from '../model/account.ts'
 import { endOf } from '../model/explanation.ts'
-import { labelOf } from '../model/people/names.ts'
+import { labelOf, profileOf } from '../model/people/names.ts'
 import { Rings } from './icons.tsx'
 
 interface EndedProps {
@@ -21,7 +21,11 @@ export function Ended({ account, uid, status }: EndedProps) {
       <div class="card">
         <Rings />
         <h1>{t.connection.ended(labelOf(uid))}</h1>
-        <p role="alert">{endOf(status)}</p>
+        <p role="alert">
+          {status.error?.code === 'BANNED' && profileOf(uid)?.isGuest
+            ? t.causes.guestExpired
+            : endOf(status)}
+        </p>
         <button type="button" class="primary" onClick={() => account.reconnect()}>
           {replacements.has(status.error?.code ?? '') ? t.connection.useHere : t.common.tryAgain}
         </button>

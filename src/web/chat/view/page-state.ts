@@ -1,6 +1,7 @@
-import { signal } from '@preact/signals'
+import { computed, signal } from '@preact/signals'
 import { localValues, preferenceKeys } from '../model/browser-storage.ts'
 import { type Destination, parsePath, pathOf } from '../model/destination.ts'
+import { people } from '../model/people/names.ts'
 
 const readAttention = (): boolean => document.visibilityState === 'visible' && document.hasFocus()
 
@@ -32,8 +33,18 @@ export const isWide = matching('(min-width: 70rem)')
 /** The page shows either the sidebar or a conversation. */
 export const isNarrow = matching('(max-width: 44rem)')
 
-/** Messages are lines, not bubbles. */
-export const isCompact = signal(localValues.get(preferenceKeys.layout) === 'compact')
+const layouts = ['standard', 'compact', 'bubbles'] as const
+
+/** The layout of messages that the user has chosen, if any. */
+export const layoutChoice = signal(
+  layouts.find(name => name === localValues.get(preferenceKeys.layout))
+)
+
+/** By default, a team in a wide window gets the denser standard layout. */
+export const layout = computed(
+  () =>
+    layoutChoice.value ?? (people.value?.isTeam.value && !isNarrow.value ? 'standard' : 'bubbles')
+)
 
 const storedList = localValues.get(preferenceKeys.list)
 

@@ -100,7 +100,7 @@ function PlanDialog({ action }: { readonly action: Action }) {
   }
   const { value, failure } = plan
   return (
-    <Dialog title={value?.title ?? (failure ? 'That is not possible' : 'Planning')} onClose={close}>
+    <Dialog title={value?.title ?? (failure ? 'Action unavailable' : 'Planning')} onClose={close}>
       <Loaded answer={plan}>
         {({ effects }) => (
           <ul class="effects">

@@ -19,7 +19,7 @@ export function AlertsPage({ now }: { readonly now: Overview }) {
         <Table
           label="current alerts"
           columns={['State', 'Alert', 'Since']}
-          empty="There is no alert."
+          empty="No alerts."
           rows={joined(now.alerts.toSorted((a, b) => a.beganAtMs - b.beganAtMs))
             .sort((a, b) => Number(b.firing) - Number(a.firing))
             .map(alert => [
@@ -52,7 +52,7 @@ export function AlertsPage({ now }: { readonly now: Overview }) {
             <Table
               label="findings"
               columns={['Result', 'Check', 'Finding']}
-              empty="There is no finding."
+              empty="No findings."
               rows={findings
                 .toSorted((a, b) => order.indexOf(a.level) - order.indexOf(b.level))
                 .map(({ level, check, text, remedy }) => [

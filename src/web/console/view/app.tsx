@@ -10,6 +10,7 @@ import { openForm } from './forms.tsx'
 import { AuditPage, DrillsPage } from './history-pages.tsx'
 import { IntegrationsPage } from './integrations.tsx'
 import { MetricsPage } from './metrics.tsx'
+import { HomePage } from './overview/home.tsx'
 import { OverviewPage } from './overview/overview.tsx'
 import { Badge, FailureNote, IconButton } from './parts.tsx'
 import { SettingsPage } from './settings.tsx'
@@ -18,7 +19,8 @@ import { StatisticsPage } from './statistics.tsx'
 import { roles } from './team.tsx'
 import { GroupsPage, UsersPage } from './users.tsx'
 
-const pages = [
+const allPages = [
+  { id: 'home', title: 'Overview', Page: HomePage },
   { id: 'cluster', title: 'Cluster', Page: OverviewPage },
   { id: 'metrics', title: 'Metrics', Page: MetricsPage },
   { id: 'statistics', title: 'Statistics', Page: StatisticsPage },
@@ -32,6 +34,8 @@ const pages = [
   { id: 'drills', title: 'Drills', Page: DrillsPage }
 ]
 
+const pagesOf = (now: Overview | undefined) => allPages.slice(now?.nodes.length === 1 ? 0 : 1)
+
 const hash = signal(location.hash)
 // Unlike `hashchange`, this event comes before the next key or click.
 addEventListener('popstate', () => {
@@ -41,7 +45,9 @@ addEventListener('popstate', () => {
 export function App() {
   const now = overview.value
   const [id, query = ''] = hash.value.slice(1).split('?')
+  const pages = pagesOf(now)
   const page = pages.find(page => page.id === id) ?? pages[0]!
+  const hasVerdict = now !== undefined && ['home', 'cluster'].includes(page.id)
   const cluster = greeting.value?.cluster
   useEffect(() => {
     document.title = [page.title, cluster, 'ringset console'].filter(Boolean).join(' · ')
@@ -61,7 +67,7 @@ export function App() {
         {now && <Navigation now={now} current={page.id} />}
         <div class="tools">
           {now && <Operator now={now} />}
-          <IconButton icon="theme" label="Change the theme" onClick={changeTheme} />
+          <IconButton icon="theme" label="Switch theme" onClick={changeTheme} />
         </div>
       </header>
       <main>
@@ -69,8 +75,8 @@ export function App() {
           <SignIn />
         ) : (
           <>
-            {(page !== pages[0] || !now) && <h1 class="for-screen-readers">{page.title}</h1>}
-            {(page !== pages[0] || !now) && <FailureNote failure={failure.value} />}
+            {!hasVerdict && <h1 class="for-screen-readers">{page.title}</h1>}
+            {!hasVerdict && <FailureNote failure={failure.value} />}
             {now && <page.Page now={now} query={new URLSearchParams(query)} />}
           </>
         )}
@@ -84,7 +90,7 @@ export function App() {
 
 function Navigation({ now, current }: { readonly now: Overview; readonly current: string }) {
   const firing = now.alerts.filter(alert => alert.firing).length
-  const shown = pages.filter(({ id }) => id !== 'drills' || now.lab !== null)
+  const shown = pagesOf(now).filter(({ id }) => id !== 'drills' || now.lab !== null)
   return (
     <nav aria-label="Pages">
       {shown.map(({ id, title }) => (
@@ -96,13 +102,13 @@ function Navigation({ now, current }: { readonly now: Overview; readonly current
   )
 }
 
-function Operator({ now: { operator, servedBy } }: { readonly now: Overview }) {
+function Operator({ now: { operator, servedBy, nodes } }: { readonly now: Overview }) {
   const isDemo = greeting.value?.signIn === 'demo'
   return (
     <>
       <span class="note operator">
-        {isDemo ? 'demo mode' : `${operator.name}, ${roles[operator.role]!.toLowerCase()}`} ·
-        through {servedBy}
+        {isDemo ? 'demo mode' : `${operator.name}, ${roles[operator.role]!.toLowerCase()}`}
+        {nodes.length > 1 && ` · through ${servedBy}`}
       </span>
       {!isDemo && (
         <button type="button" class="button" onClick={() => signOut()}>

@@ -3,15 +3,15 @@ import { Card } from './parts.tsx'
 import { PagedTable, PersonLink, State } from './team.tsx'
 
 const kinds: Record<string, string> = {
-  pair: 'Call of two',
+  pair: 'Direct call',
   conference: 'Conference in',
   stream: 'Live stream in',
-  phone: 'Telephone call'
+  phone: 'Phone call'
 }
 
 export function CallsPage() {
   return (
-    <Card title="Running calls" note="The viewers of live streams are not listed.">
+    <Card title="Active calls" note="The viewers of live streams are not listed.">
       <PagedTable
         call="calls"
         label="calls"

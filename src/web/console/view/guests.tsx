@@ -1,5 +1,6 @@
-import { apiAction, type ListedGuest } from '@ringset/operations/console/api'
+import { apiAction, type ListedGuest, type Person } from '@ringset/operations/console/api'
 import { dayOf, endOfDay } from '../../chat/text/last-day.ts'
+import { greeting } from '../model/cluster.ts'
 import { moment } from '../model/format.ts'
 import { ActionButton, ask } from './actions.tsx'
 import { Field, FormButton, FormDialog } from './forms.tsx'
@@ -8,7 +9,7 @@ import { Link, PagedTable, State } from './team.tsx'
 
 export function GuestList() {
   return (
-    <Card title="Guests" note="They see only their groups. Invite them on the chat page.">
+    <Card title="Guests" note="Guests only see their own groups. Invite them on the chat page.">
       <PagedTable
         call="guests"
         label="guests"
@@ -28,9 +29,9 @@ export function GuestList() {
                 </FormButton>
                 <ActionButton
                   action={apiAction('promoteGuest', { uid })}
-                  label={`Make a member: ${name || uid}`}
+                  label={`Make member: ${name || uid}`}
                 >
-                  Make a member
+                  Make member
                 </ActionButton>
               </div>
             ]
@@ -44,7 +45,7 @@ export function GuestList() {
 function ExtendForm({ uid, name, untilMs }: ListedGuest) {
   return (
     <FormDialog
-      title={`Extend the access of ${name || uid}`}
+      title={`Extend access for ${name || uid}`}
       action="Continue"
       onSubmit={({ day = '' }) =>
         void ask(apiAction('updateGuest', { uid, untilMs: endOfDay(day) }))
@@ -59,4 +60,33 @@ function ExtendForm({ uid, name, untilMs }: ListedGuest) {
       />
     </FormDialog>
   )
+}
+
+export const hasGuests = (): boolean => ['accounts', 'oidc'].includes(greeting.value?.signIn ?? '')
+
+export function DemoteButton({ uid, name }: Person) {
+  const submit = ({ names = '', day = '' }: Record<string, string>): undefined => {
+    const groups = names
+      .split(',')
+      .map(group => group.trim())
+      .filter(Boolean)
+    ask(apiAction('demoteMember', { uid, groups, untilMs: endOfDay(day) }))
+  }
+  const form = (
+    <FormDialog title={`Convert ${name || uid} to a guest`} action="Continue" onSubmit={submit}>
+      <Field
+        label="Groups to keep"
+        name="names"
+        hint="Separate group names with commas."
+        required
+      />
+      <Field
+        label="Last day (empty for no expiry)"
+        name="day"
+        type="date"
+        min={dayOf(Date.now())}
+      />
+    </FormDialog>
+  )
+  return <FormButton form={form}>Convert to guest</FormButton>
 }

@@ -38,7 +38,7 @@ export function AuditPage({ query }: { readonly query: URLSearchParams }) {
           <Table
             label="actions"
             columns={['Time', 'Action', 'State', 'Who', '#']}
-            empty="There is no entry."
+            empty="No entries."
             rows={tasks.map(task => [
               moment(task.atMs),
               <div key="what" class="wide">
@@ -68,13 +68,13 @@ export function DrillsPage() {
   const folder = answer.value?.folder
   const hint = folder && `The reports in \`${folder}\`.`
   return (
-    <Card title="Reports of drills" note={hint && <Prose text={hint} />}>
+    <Card title="Drill reports" note={hint && <Prose text={hint} />}>
       <Loaded answer={answer}>
         {({ reports }) => (
           <Table
             label="reports"
             columns={['Drill', 'Verdict', 'Folder', 'Time']}
-            empty="There is no report yet."
+            empty="No reports yet."
             rows={reports.map(({ name, title, path, atMs }) => {
               const [scenario, verdict] = title.split(': ')
               return [

@@ -20,7 +20,7 @@ function Sinks({ now }: { readonly now: Overview }) {
   return (
     <Card
       title="Sinks"
-      note="The receivers of events."
+      note="Where events are delivered."
       tools={<FormButton form={<SinkForm />}>New webhook</FormButton>}
     >
       <Table
@@ -36,7 +36,7 @@ function Sinks({ now }: { readonly now: Overview }) {
           'Last error',
           '#'
         ]}
-        empty="There is no sink."
+        empty="No sinks."
         rows={now.sinks.map(({ id: name, state, ...sink }) => {
           const webhook = webhooks.find(({ id }) => id === name)
           const verb = state === 'paused' ? 'Resume' : 'Pause'
@@ -109,7 +109,7 @@ function SinkForm({ webhook }: { readonly webhook?: Choices['webhooks'][number] 
         }
       />
       <Field
-        label="Types of events"
+        label="Event types"
         name="types"
         defaultValue={webhook?.types.join(', ')}
         hint="Such as message.*, group.changed. Empty for all."
@@ -128,7 +128,7 @@ function Keys() {
   return (
     <Card
       title="API keys"
-      note="The cluster does not know the keys themselves."
+      note="Keys are shown only once, when you create them."
       tools={<FormButton form={<NewKeyForm />}>New key</FormButton>}
     >
       <Loaded answer={useRead('keys', 2_000)}>
@@ -136,7 +136,7 @@ function Keys() {
           <Table
             label="API keys"
             columns={['Name', 'Scopes', 'Tenant', 'Created', 'Expires', '#']}
-            empty="There is no key."
+            empty="No API keys."
             rows={all.map(({ name, scopes, tenant, createdAtMs, expiresAtMs }) => [
               <strong key="name">{name}</strong>,
               scopes.join(', '),
@@ -177,7 +177,7 @@ function NewKeyForm() {
       <Scopes chosen={[]} />
       <TenantField by="id" none="All" />
       <Field
-        label="Valid for days"
+        label="Days until expiry"
         name="days"
         type="number"
         min={1}

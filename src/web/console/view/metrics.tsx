@@ -25,7 +25,7 @@ function panelsOf({ columns }: History, { sets }: Overview): Panel[] {
   return [
     { title: 'Throughput: messages per second', lines: acks, ...rate },
     {
-      title: 'Latency of the acknowledgement',
+      title: 'Acknowledgement latency',
       lines: { p50: 'median', p99: '99th percentile' },
       format: duration,
       leastMax: 4

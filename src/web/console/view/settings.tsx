@@ -71,7 +71,7 @@ export function SettingsPage() {
             tools={
               <input
                 type="search"
-                aria-label="Filter the settings"
+                aria-label="Search settings"
                 placeholder="Filter"
                 onInput={event => setFilter(event.currentTarget.value.trim().toLowerCase())}
               />
@@ -80,7 +80,7 @@ export function SettingsPage() {
             <Table
               label="settings"
               columns={['Name', 'Value', '#']}
-              empty="No setting has this name."
+              empty="No settings found."
               rows={settings
                 .filter(
                   ({ name, title }) =>

@@ -7,7 +7,7 @@ import { FailureNote, Prose } from './parts.tsx'
 
 /** `entry.signIn` → how a user gets a role. */
 const roleHints: Readonly<Record<string, string>> = {
-  accounts: 'An administrator gives that role on the page People.',
+  accounts: 'An administrator gives that role on the People page.',
   oidc: 'The role comes from `entry.oidc.roles`, or from `entry.administrators`.',
   none: 'List the uid in `entry.administrators`. `ringset token UID` prints a token.'
 }
@@ -82,7 +82,7 @@ function Fields({ method }: { readonly method: string }) {
   if (method === 'none' || method === 'jwt') {
     return (
       <label>
-        {method === 'jwt' ? 'Token of your identity provider' : 'Connect token'}
+        {method === 'jwt' ? 'Identity provider token' : 'Connect token'}
         <input
           name="credential"
           type="password"
@@ -96,7 +96,7 @@ function Fields({ method }: { readonly method: string }) {
   return (
     <>
       <label>
-        User name
+        Username
         <input name="user" autocomplete="username" autocapitalize="none" required />
       </label>
       <label>

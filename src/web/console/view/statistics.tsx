@@ -135,11 +135,11 @@ function Charts({ statistics }: { readonly statistics: Statistics }) {
   const { days, isPartial } = statistics
   const missing = isPartial && (
     <p class="failure" role="alert">
-      A set does not respond, so the figures that it stores are missing.
+      A set is not responding, so some statistics are missing.
     </p>
   )
   if (days.length === 0) {
-    return missing || <p class="empty">There are no figures yet. They are saved once a minute.</p>
+    return missing || <p class="empty">No data yet. Statistics are saved once a minute.</p>
   }
   const unit = days.length > dailyPointsMax ? 'week' : 'day'
   const points = unit === 'week' ? weeksOf(days) : days.map(day => [day])

@@ -222,7 +222,7 @@ function InviteForm({ people }: { readonly people: string }) {
   return (
     <FormDialog title="Invite people" action="Invite" onSubmit={inviteAll}>
       <label>
-        E-mail addresses or user names
+        Email addresses or usernames
         <textarea
           name="people"
           rows={6}
@@ -252,7 +252,7 @@ export function ResetButton({ uid, name }: Person) {
       <p>Deletes the password, signs all devices out, and shows a new link.</p>
       <label class="choice">
         <input type="checkbox" name="factors" />
-        Also delete the second factors
+        Also reset two-factor authentication
       </label>
     </FormDialog>
   )
@@ -269,7 +269,7 @@ export function TeamLinks() {
       }
     >
       <Field
-        label="Number of people"
+        label="Maximum uses"
         name="limit"
         type="number"
         min={1}
@@ -278,7 +278,7 @@ export function TeamLinks() {
         required
       />
       <Field
-        label="Valid for days"
+        label="Days until expiry"
         name="days"
         type="number"
         min={1}
@@ -292,7 +292,7 @@ export function TeamLinks() {
   return (
     <Card
       title="Team links"
-      note="People create their own accounts with them."
+      note="Anyone with a link can create an account."
       tools={<FormButton form={form}>New team link</FormButton>}
     >
       <PagedTable

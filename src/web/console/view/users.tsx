@@ -8,7 +8,7 @@ import {
 import { useEffect, useState } from 'preact/hooks'
 import { bytes, clock, duration, moment, number } from '../model/format.ts'
 import { ActionButton, act } from './actions.tsx'
-import { GuestList } from './guests.tsx'
+import { DemoteButton, GuestList, hasGuests } from './guests.tsx'
 import { Badge, Card, Facts, Loaded, Table, useRead } from './parts.tsx'
 import {
   ActivationButton,
@@ -38,13 +38,13 @@ export function UsersPage({
   return (
     <div class="stack">
       <div class="finders">
-        <Finder kind="find" label="Uid, @handle or name" button="Find user" value={text} />
+        <Finder kind="find" label="Name, @handle or user ID" button="Find user" value={text} />
       </div>
       {text && <People text={text} />}
       {user && <User uid={user} />}
       {user && <UserTrace uid={user} nowMs={now.atMs} />}
       {!text && !user && <PeopleList />}
-      {!text && !user && hasAccounts() && <GuestList />}
+      {!text && !user && hasGuests() && <GuestList />}
       {!text && !user && hasAccounts() && <TeamLinks />}
     </div>
   )
@@ -55,7 +55,7 @@ export function GroupsPage({ query }: { readonly now: Overview; readonly query: 
   return (
     <div class="stack">
       <div class="finders">
-        <Finder kind="group" label="Name of a group" button="Show group" value={group} />
+        <Finder kind="group" label="Group name" button="Show group" value={group} />
       </div>
       {group ? <Group name={group} /> : <GroupList />}
     </div>
@@ -109,7 +109,7 @@ function People({ text }: { readonly text: string }) {
     if (uid !== undefined) location.replace(linkTo('user', uid))
   }, [uid])
   return (
-    <Card title="Users" tools={<a href={linkTo('user', text)}>Use the text as a uid</a>}>
+    <Card title="Users" tools={<a href={linkTo('user', text)}>Look up as user ID</a>}>
       <Loaded answer={answer}>
         {people => (
           <Table
@@ -135,6 +135,7 @@ function User({ uid }: { readonly uid: string }) {
     <>
       <ActionButton action={apiAction('signOutUser', { uid })}>Sign out everywhere</ActionButton>
       <ResetButton {...answer.value} />
+      {hasGuests() && <DemoteButton {...answer.value} />}
       {!isDeactivated && (
         <ActionButton action={apiAction(isBanned ? 'unbanUser' : 'banUser', { uid })}>
           {isBanned ? 'Unban' : 'Ban'}
@@ -183,11 +184,11 @@ function UserDetails({ user }: { readonly user: UserFacts }) {
           moment(device.connectedAtMs)
         ])}
       />
-      <h3>Newest conversations</h3>
+      <h3>Recent conversations</h3>
       <Table
         label="conversations"
         columns={['With', 'Kind', 'Newest message', '#Unread']}
-        empty="The user has no conversation."
+        empty="No conversations."
         rows={conversations.map(({ kind, name, title, newestAtMs, unread }) => [
           <Link key="name" kind={kind} name={name} title={title} />,
           kind,
@@ -216,7 +217,7 @@ function UserTrace({ uid, nowMs }: { readonly uid: string; readonly nowMs: numbe
       }
       tools={
         <ActionButton action={{ do: 'trace', uid, minutes }} onClick={act}>
-          {isOn ? 'End the trace' : `Trace for ${traceMinutes} minutes`}
+          {isOn ? 'Stop trace' : `Trace for ${traceMinutes} minutes`}
         </ActionButton>
       }
     >
@@ -234,7 +235,7 @@ function UserTrace({ uid, nowMs }: { readonly uid: string; readonly nowMs: numbe
               '#Gateway',
               '#Device'
             ]}
-            empty={isOn ? 'No packet so far.' : 'The trace is off.'}
+            empty={isOn ? 'No packets yet.' : 'The trace is off.'}
             rows={events.slice(-shownEvents).reverse().map(traceRow)}
           />
         )}
@@ -248,7 +249,7 @@ function traceRow(event: Trace['events'][number]) {
   return [
     `${clock(atMs)}.${`${atMs % 1_000}`.padStart(3, '0')}`,
     <span key="kind" class="unbroken">
-      <span class="note direction">{fromClient ? 'sent' : 'got'}</span> <code>{kind}</code>{' '}
+      <span class="note direction">{fromClient ? 'sent' : 'received'}</span> <code>{kind}</code>{' '}
       {error && <Badge tone="bad">{error}</Badge>}
     </span>,
     <bdi key="session">{event.session}</bdi>,
@@ -270,7 +271,7 @@ function Members({ name, dissolved }: { readonly name: string; readonly dissolve
       <div class="finders">
         <Finder
           kind="member"
-          label="Uid, @handle or name"
+          label="Name, @handle or user ID"
           button="Find member"
           value={undefined}
           onFind={setFind}
@@ -322,7 +323,7 @@ function Group({ name }: { readonly name: string }) {
           settings: { status: isArchived ? 'active' : 'archived' }
         })}
       >
-        {isArchived ? 'Restore' : 'Archive'}
+        {isArchived ? 'Unarchive' : 'Archive'}
       </ActionButton>
     </>
   )

@@ -218,9 +218,13 @@ export const guestMethods = {
       await checkDemotion(call, uid)
       const by = await checkGroups(call, request)
       const guests = new Guests(call)
-      await guests.demote(uid, { groups, untilMs, invitedBy: call.caller.name })
+      const isComplete = await guests.demote(uid, { groups, untilMs, invitedBy: call.caller.name })
       await guests.addToGroups(uid, groups, by)
-      return {}
+      if (isComplete) return {}
+      throw new RingsetError(
+        'SET_UNAVAILABLE',
+        `${uid} is a guest, and leaves the remaining groups when their set is back`
+      )
     }
   },
   promoteGuest: {

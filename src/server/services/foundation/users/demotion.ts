@@ -42,16 +42,32 @@ export async function confineToGroups(
 }
 
 async function leaveAndClear(
-  { asBackend }: ServiceContext,
+  context: ServiceContext,
   uid: string,
   session: string,
   state: ReadState | undefined
 ): Promise<void> {
-  const name = parseSession(session).routingKey
-  const group = asBackend().group(name, { uid })
-  const left = await group.leave().catch(ignoring('GROUP_NOT_FOUND'))
+  const group = context.asBackend().group(parseSession(session).routingKey, { uid })
+  const latest = state?.latest ?? 0
+  const left = await group
+    .leave()
+    .catch(ignoring('GROUP_NOT_FOUND'))
+    .catch(async error => {
+      // While the group's set is down, the user could still read the copy in the own set.
+      await clearHistory(context, { uid, session, clearedTo: latest }, state)
+      throw error
+    })
   // The last message is the event that tells devices about the end of the membership.
-  const clearedTo = (left?.changed ? left.msgid : (state?.latest ?? 0)) - 1
+  const clearedTo = (left?.changed ? left.msgid : latest) - 1
+  await clearHistory(context, { uid, session, clearedTo }, state)
+}
+
+async function clearHistory(
+  { asBackend }: ServiceContext,
+  { uid, session, clearedTo }: { uid: string; session: string; clearedTo: number },
+  state: ReadState | undefined
+): Promise<void> {
+  const name = parseSession(session).routingKey
   if (clearedTo <= (state?.settings?.clearedTo ?? 0)) return
   let version = state?.settings?.version ?? 0
   const clear = async (): Promise<void> => {

@@ -96,9 +96,9 @@ export class Guests {
   /**
    * Makes any user a guest who keeps only the memberships in `groups`, and no role. It adds the
    * user to no group, and is idempotent. While the set of a group is down, a task does the rest.
-   * Rejects with FEATURE_DISABLED.
+   * Resolves with whether all memberships have ended. Rejects with FEATURE_DISABLED.
    */
-  async demote(uid: string, { groups, ...access }: GuestAccess): Promise<void> {
+  async demote(uid: string, { groups, ...access }: GuestAccess): Promise<boolean> {
     const { accounts, records } = this.#context
     this.#requireLevel()
     // The record ends the user's connections. Before that, devices still learn what to delete.
@@ -107,6 +107,7 @@ export class Guests {
     const sinceMs =
       (await this.#guests.get(uid, uid))?.value.sinceMs ?? Math.floor(records.wallMs())
     await this.#change(uid, [this.#guests.putting(uid, { ...access, sinceMs, keeps: [...groups] })])
+    return (await this.#guests.get(uid, uid))?.value.keeps === undefined
   }
 
   /**

@@ -1,5 +1,6 @@
 import { signal } from '@preact/signals'
 import type { Conversation, Team } from '@ringset/sdk/client'
+import type { DraftStore } from '../draft.ts'
 
 /** The limit of the groups in one request. */
 const groupsAtOnce = 100
@@ -7,10 +8,12 @@ const groupsAtOnce = 100
 const recheckMs = 5_000
 /** No event reports an expiry or a promotion, so all answers are renewed at this interval. */
 const keptMs = 300_000
+const storeKey = 'groups with guests'
 
-/** Which of the user's groups have guests. */
+/** Which of the user's groups have guests. It is stored, because people also write offline. */
 export class GuestGroups {
   readonly #names = signal<ReadonlySet<string>>(new Set())
+  #store: DraftStore | undefined
   readonly #team: Pick<Team, 'groupsWithGuests'>
   /** The number of members that each group had when it was last examined. */
   readonly #memberCounts = new Map<string, number>()
@@ -18,11 +21,13 @@ export class GuestGroups {
   readonly #renewal = setInterval(() => this.renew(), keptMs)
   #recheck: ReturnType<typeof setTimeout> | undefined
 
-  constructor(team: Pick<Team, 'groupsWithGuests'>) {
+  constructor(team: Pick<Team, 'groupsWithGuests'>, store: DraftStore) {
+    this.#store = store
+    this.#names.value = new Set(store.draftOf(storeKey).split('\n').filter(Boolean))
     this.#team = team
   }
 
-  has(name: string): boolean {
+  has(name = ''): boolean {
     return this.#names.value.has(name)
   }
 
@@ -51,6 +56,8 @@ export class GuestGroups {
   }
 
   stop(): void {
+    // A late answer must not write to the store after a sign-out.
+    this.#store = undefined
     clearInterval(this.#renewal)
     clearTimeout(this.#recheck)
   }
@@ -67,7 +74,9 @@ export class GuestGroups {
         ...groups
       ])
       const isSame = after.size === before.length && before.every(name => after.has(name))
-      if (!isSame) this.#names.value = after
+      if (isSame) continue
+      this.#names.value = after
+      this.#store?.saveDraft(storeKey, [...after].join('\n'))
     }
   }
 }

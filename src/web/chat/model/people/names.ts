@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals'
 import type { Feature, Profile } from '@ringset/sdk/client'
 import { isolated } from '../../text/event-text.ts'
-import type { People } from './people.ts'
+import { foldedName, type People } from './people.ts'
 
 /** Of the user of this tab. Like the texts of the language, names are needed everywhere. */
 export const people = signal<People | undefined>(undefined)
@@ -11,7 +11,7 @@ export function profileOf(uid: string): Profile | null | undefined {
   return people.value && uid !== '' ? people.value.profileOf(uid) : null
 }
 
-/** The display name. Any user can choose any name, so `handleOf` must be near. */
+/** The display name. Any user can choose any name, so show `distinguishingHandle` with it. */
 export function nameOf(uid: string): string {
   const profile = profileOf(uid)
   return profile === undefined ? '…' : (profile?.name ?? uid)
@@ -23,12 +23,25 @@ export function handleOf(uid: string): string {
   return profile && profile.handle !== profile.name ? `@${profile.handle}` : ''
 }
 
-/** A user within a sentence: "Ann Lee (@ann)", and only "Ann Lee" for the handle `ann.lee`. */
-export function labelOf(uid: string): string {
-  const name = nameOf(uid)
+/**
+ * The handle, only where the name could mislead: another known user has the same name, or the
+ * handle has no word of it. Chinese names are exempt from the latter, since handles are in pinyin.
+ */
+export function distinguishingHandle(uid: string): string {
   const handle = handleOf(uid)
-  const isImplied = handle === '' || handle === `@${name.toLowerCase().replaceAll(' ', '.')}`
-  return isImplied ? isolated(name) : `${isolated(name)} (${isolated(handle)})`
+  const name = foldedName(nameOf(uid))
+  if (people.value?.sharedNames.value.has(name)) return handle
+  const isImplied = name
+    .split(' ')
+    .some(word => word.length > 1 && foldedName(handle).includes(word))
+  return isImplied || /^\p{sc=Han}+$/u.test(name) ? '' : handle
+}
+
+/** A user within a sentence: "Ann Lee", or "Ann Lee (@eve)" if the name could mislead. */
+export function labelOf(uid: string): string {
+  const name = isolated(nameOf(uid))
+  const handle = distinguishingHandle(uid)
+  return handle === '' ? name : `${name} (${isolated(handle)})`
 }
 
 /** The texts by which a user is found in a list. It loads no profile. */

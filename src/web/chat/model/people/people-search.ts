@@ -45,7 +45,8 @@ export class PeopleSearch {
       !text.includes(' ') && directory.resolve(text, { timeoutMs }),
       directory.profile(text),
       text.includes('@') && directory.profile(text.toLowerCase()),
-      own.peek()?.canSearch !== false && directory.search(text, { timeoutMs, limit: this.#limit })
+      own.peek()?.canSearch !== false && directory.search(text, { timeoutMs, limit: this.#limit }),
+      own.peek()?.isGuest === true && this.#people.searchGroups(text)
     ])
     if (text !== this.#text) return
     const found = answers.flatMap(answer => (answer.status === 'fulfilled' && answer.value) || [])

@@ -1,11 +1,12 @@
-import { batch, type Signal, signal } from '@preact/signals'
-import type { RingsetError } from '@ringset/sdk/client'
+import { batch, type ReadonlySignal, type Signal, signal } from '@preact/signals'
 import {
   type BasicClient,
+  type Conversation,
   Directory,
   type OwnProfile,
   type Profile,
-  type ProfileChange
+  type ProfileChange,
+  type RingsetError
 } from '@ringset/sdk/client'
 import type { DraftStore } from '../draft.ts'
 
@@ -33,6 +34,15 @@ interface Person {
   pictureId: string
 }
 
+/** The words of a name, without case, accents and punctuation. */
+export const foldedName = (name: string): string =>
+  name
+    .normalize('NFKD')
+    .toLowerCase()
+    .replace(/[\p{M}\p{Cf}]/gu, '')
+    .replace(/\P{L}+/gu, ' ')
+    .trim()
+
 /** The profiles of the users that the page shows. Reading one loads it. */
 export class People {
   readonly directory: Directory
@@ -43,6 +53,11 @@ export class People {
    * start.
    */
   readonly isTeam = signal(false)
+  /** The `foldedName`s that several known users have. */
+  readonly sharedNames = signal<ReadonlySet<string>>(new Set())
+  readonly #uidsByName = new Map<string, string>()
+  readonly #client: BasicClient
+  readonly #conversations: ReadonlySignal<readonly Conversation[]> | undefined
   readonly #store: DraftStore | undefined
   readonly #known = new Map<string, Person>()
   /** Users whose profile is requested again, because the request has failed. */
@@ -52,11 +67,17 @@ export class People {
   #saving: ReturnType<typeof setTimeout> | undefined
   #isStopped = false
 
-  constructor(client: BasicClient, store?: DraftStore) {
+  constructor(
+    client: BasicClient,
+    store?: DraftStore,
+    conversations?: ReadonlySignal<readonly Conversation[]>
+  ) {
+    this.#client = client
+    this.#conversations = conversations
     this.directory = new Directory(client)
     this.#store = store
     this.isTeam.value = !!store?.draftOf(teamKey)
-    for (const profile of storedProfiles(store)) this.#personOf(profile.uid).profile.value = profile
+    for (const profile of storedProfiles(store)) this.#set(profile)
   }
 
   /** Undefined while it is loaded; null if the user has none. */
@@ -83,6 +104,17 @@ export class People {
     } catch (error) {
       if (!/^(USER_UNKNOWN|BAD_)/.test((error as RingsetError).code)) throw error
     }
+  }
+
+  /** A guest cannot search the directory, and searches the members of the own groups instead. */
+  async searchGroups(text: string): Promise<Profile[]> {
+    const { searchMembers } = await import('./member-search.ts')
+    return await searchMembers(
+      this.#client,
+      this.directory,
+      this.#conversations?.peek() ?? [],
+      text
+    )
   }
 
   /** A local address of the user's picture. */
@@ -135,7 +167,7 @@ export class People {
     const state = hasWritten && profile.state === 'invited' ? undefined : profile.state
     const learned = { uid, name, handle, status, pictureId, isBot, isGuest, state }
     if (JSON.stringify(known.peek()) === JSON.stringify(learned)) return
-    known.value = learned
+    this.#set(learned)
     this.#saveSoon()
   }
 
@@ -153,6 +185,16 @@ export class People {
     batch(() => {
       for (const change of this.#changes.splice(0)) change()
     })
+  }
+
+  #set(profile: Profile): void {
+    const name = foldedName(profile.name)
+    if (this.#uidsByName.size > knownMax) this.#uidsByName.clear()
+    const isShared = (this.#uidsByName.get(name) ?? profile.uid) !== profile.uid
+    if (isShared && !this.sharedNames.peek().has(name))
+      this.sharedNames.value = new Set(this.sharedNames.peek()).add(name)
+    this.#uidsByName.set(name, profile.uid)
+    this.#personOf(profile.uid).profile.value = profile
   }
 
   #setOwn(own: OwnProfile): OwnProfile {

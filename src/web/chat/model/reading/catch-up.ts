@@ -74,6 +74,8 @@ export class CatchUp {
     const last = this.#trail.value.at(-1)
     return last !== undefined && last.key === this.#openKey()
   })
+  /** Why the last step has stopped at its place. */
+  readonly reason = computed(() => this.#trail.value.at(-1)?.kind)
   /** Where `next` leads. */
   readonly upcoming = computed(() => {
     const others = this.others.value

@@ -4,7 +4,7 @@ import { botTexts } from '../../language/bot-texts.ts'
 import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { Sender } from '../message/message.tsx'
 import { MessageText } from '../message/message-text.tsx'
-import { isCompact } from '../page-state.ts'
+import { layout } from '../page-state.ts'
 
 /** The messages that bots are writing, as further items of the list of messages. */
 export function Streams({ chat, open }: ConversationProps) {
@@ -20,7 +20,7 @@ export function Streams({ chat, open }: ConversationProps) {
         class={`message other starts ends ${open.peer ? '' : 'with-sender'}`}
         aria-busy="true"
       >
-        {(!open.peer || isCompact.value) && <Sender uid={from} />}
+        {(!open.peer || layout.value !== 'bubbles') && <Sender uid={from} />}
         <div class="bubble-line">
           <div class="bubble" dir="auto">
             <MessageText text={text || '…'} mentions={undefined} chat={chat} isWhole />

@@ -1,3 +1,4 @@
+import { useRef } from 'preact/hooks'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { titleOf } from '../../model/destination.ts'
@@ -28,6 +29,28 @@ function nameOfStop({ conversation, place }: Stop): string {
   return place.thread ? t.list.threadIn(title) : title
 }
 
+/** Why catching up has stopped here. A mention may be far below the first unread message. */
+function Reason({ chat, open }: ConversationProps) {
+  const reason = chat.catchUp.reason.value!
+  const shown = useRef(0)
+  const jump = async (): Promise<void> => {
+    const { nextMention } = await import('../../model/reading/next-mention.ts')
+    shown.current = (await nextMention(chat.client, open, shown.current)) ?? 0
+    if (shown.current > 0) await open.scrollTo(shown.current)
+    else chat.notices.inform(t.message.originalMissing)
+  }
+  return (
+    <p>
+      <b>{t.catchUp.reasons[reason === 'quiet' ? 'rest' : reason]}</b>
+      {reason === 'mention' && (
+        <button type="button" class="text-button" onClick={() => chat.notices.attempt(jump)}>
+          {t.catchUp.toMention}
+        </button>
+      )}
+    </p>
+  )
+}
+
 /** The bar below the messages of the place that catching up has opened. */
 export function CatchUpBar({ chat, open }: ConversationProps) {
   const { isActive, upcoming, others } = chat.catchUp
@@ -36,6 +59,7 @@ export function CatchUpBar({ chat, open }: ConversationProps) {
   const isRead = open.snapshot.value.unread === 0
   return (
     <div class="catch-up">
+      <Reason chat={chat} open={open} />
       {next ? (
         <>
           <span>{t.catchUp.left(others.value.length)}</span>

@@ -82,14 +82,14 @@ function ConversationHeader({ chat, open }: ConversationProps) {
       title={
         peer ? (
           <ProfileButton uid={peer}>
-            <Name uid={peer} />
+            <Name uid={peer} isBrief />
           </ProfileButton>
         ) : (
           open.title.value
         )
       }
       mark={<Lock group={group} />}
-      label={group && chat.guestGroups.has(group.name) ? t.team.hasGuests : undefined}
+      label={chat.guestGroups.has(open.live.group?.name) ? t.team.hasGuests : undefined}
       status={status}
       isTyping={isTyping}
     >

@@ -4,6 +4,7 @@ import type { ComponentChildren, Ref } from 'preact'
 import { useLayoutEffect, useMemo } from 'preact/hooks'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
+import { placeKey } from '../../model/draft.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
 import { labelOf, teamName } from '../../model/people/names.ts'
 import { type MessageRow, type Row, rowsOf } from '../../model/rows.ts'
@@ -63,6 +64,7 @@ export function MessageList({ chat, open }: ConversationProps) {
         <Rows chat={chat} open={open} rows={rows} />
         {hasNewer && <Loading chat={chat} open={open} side="later" />}
         {loaded && !hasNewer && <OpenStreams chat={chat} open={open} />}
+        {!hasNewer && <Scheduled chat={chat} open={open} />}
         {!hasNewer && typing.length > 0 && (
           <li class="typing" aria-hidden="true">
             <span />
@@ -75,6 +77,23 @@ export function MessageList({ chat, open }: ConversationProps) {
       <ReplyBelow hasFailed={newestOwn?.state === 'failed'} isShown={isReplyBelow} />
       <ToEnd open={open} isHidden={atEnd} onClick={toEnd} />
     </div>
+  )
+}
+
+const ScheduledMessages = lazy(
+  async () => (await import('../later/later-list.tsx')).ScheduledMessages,
+  () => null
+)
+
+function Scheduled({ chat, open }: ConversationProps) {
+  const items = chat.later.items.value.filter(
+    ({ kind, session, content }) =>
+      kind === 'message' && placeKey(session, content.thread) === open.key
+  )
+  return items.length === 0 ? null : (
+    <li>
+      <ScheduledMessages chat={chat} items={items} />
+    </li>
   )
 }
 
@@ -115,7 +134,7 @@ export function Rows({ chat, open, rows }: RowsProps) {
         isNewest={row === newest}
       />
     ) : row.kind === 'day' && open && !open.live.root ? (
-      <li key={row.key} class="separator">
+      <li key={row.key} class="separator date">
         <button
           type="button"
           class="day"
@@ -141,7 +160,7 @@ const laterTypes: readonly unknown[] = Object.values(scheduleNotices)
 
 function Separator({ row, chat }: { readonly row: Exclude<Row, MessageRow>; readonly chat: Chat }) {
   const { uid } = chat
-  if (row.kind === 'day') return <li class="separator">{dayText(row.atMs, Date.now())}</li>
+  if (row.kind === 'day') return <li class="separator date">{dayText(row.atMs, Date.now())}</li>
   if (row.kind === 'unread') return <li class="separator unread">{t.conversation.newMessages}</li>
   if (row.kind === 'notice') {
     const { msgid, atMs, recalled, text, from } = row.item

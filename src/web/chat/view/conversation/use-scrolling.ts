@@ -36,6 +36,7 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
     const { hasNewer, error } = open.snapshot.peek()
     atEnd.value = -scrollTop < atEndPx && !hasNewer
     noteVisible()
+    showStickyDate(scroller.current)
     if (!error) {
       if (-scrollTop < loadDistancePx) void live.loadNewer()
       if (scrollHeight - clientHeight + scrollTop < loadDistancePx) void live.loadOlder()
@@ -207,6 +208,13 @@ function messagesOf(scroller: Element, selector = '[data-msgid]'): HTMLElement[]
 
 function messageOf(scroller: Element, msgid: number | undefined): Element | null {
   return msgid === undefined ? null : scroller.querySelector(`[data-msgid="${msgid}"]`)
+}
+
+/** The style sheet shows the date of the topmost messages once their separator has scrolled away. */
+function showStickyDate(scroller: HTMLElement): void {
+  const top = topPx(scroller)
+  const passed = messagesOf(scroller, '.separator.date').findLast(date => topPx(date) < top)
+  scroller.parentElement!.dataset.date = passed?.textContent ?? ''
 }
 
 /** Scrolls back to an element that is above the view. */

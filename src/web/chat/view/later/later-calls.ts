@@ -1,29 +1,15 @@
-import { signal } from '@preact/signals'
-import { type ErrorCode, RingsetError, Schedule } from '@ringset/sdk/client'
+import { type ErrorCode, RingsetError } from '@ringset/sdk/client'
 import { locale } from '../../language/language.ts'
 import { laterTexts } from '../../language/later-texts.ts'
-import type { Chat } from '../../model/chat.ts'
 import { explanation, PageError } from '../../model/explanation.ts'
-
-/** Counts the attempts of this page to change the schedule. The list is read again after each. */
-export const scheduleChanges = signal(0)
 
 const ownText = (code: string): string | undefined =>
   (laterTexts().errors as Record<string, string>)[code]
 
-/** Rejects with a `PageError` for the errors of the schedule. */
-export async function changeSchedule<T>(
-  chat: Chat,
-  change: (schedule: Schedule) => Promise<T>
-): Promise<T> {
-  try {
-    return await change(new Schedule(chat.client))
-  } catch (error) {
-    const text = error instanceof RingsetError && ownText(error.code)
-    throw text ? new PageError(text) : error
-  } finally {
-    scheduleChanges.value++
-  }
+/** Throws the errors of the schedule as a `PageError`, and others as they are. */
+export function explainSchedule(error: unknown): never {
+  const text = error instanceof RingsetError && ownText(error.code)
+  throw text ? new PageError(text) : error
 }
 
 /** Why a scheduled message has failed. A later release may have stored the code. */

@@ -1,4 +1,4 @@
-import type { Content, MessageRef, Scheduled } from '@ringset/sdk/client'
+import { type Content, type MessageRef, p2pSession, type Scheduled } from '@ringset/sdk/client'
 import type { ComponentChildren } from 'preact'
 import { useId, useState } from 'preact/hooks'
 import { t } from '../../language/language.ts'
@@ -6,11 +6,13 @@ import { laterTexts } from '../../language/later-texts.ts'
 import type { Chat } from '../../model/chat.ts'
 import { PageError } from '../../model/explanation.ts'
 import { mentionNames, namesOfAll } from '../../model/people/names.ts'
+import type { LaterItem } from '../../model/unsent/later.ts'
 import { mentionsIn } from '../../text/markdown.ts'
 import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { FormDialog } from '../overlays/overlay.tsx'
+import { hasKeyboard } from '../page-state.ts'
 import './later.css'
-import { changeSchedule, isSchedulable, momentText } from './later-calls.ts'
+import { explainSchedule, isSchedulable, momentText } from './later-calls.ts'
 
 const minuteMs = 60_000
 const morningHour = 9
@@ -35,9 +37,9 @@ function suggestedTimes() {
 interface TimeDialogProps {
   readonly title: string
   readonly action: string
-  readonly atMs?: number | undefined
-  /** @param key is the same for a retry with the same values. */
-  onSubmit(values: { atMs: number; text: string; key: string }): Promise<unknown>
+  /** By default tomorrow morning. With null, the user has to choose a time. */
+  readonly atMs?: number | null | undefined
+  onSubmit(values: { atMs: number; text: string }): unknown
   readonly children?: ComponentChildren
 }
 
@@ -45,16 +47,15 @@ function TimeDialog({ title, action, atMs: givenMs, onSubmit, children }: TimeDi
   const texts = laterTexts()
   const id = useId()
   const [suggested] = useState(suggestedTimes)
-  const [nonce] = useState(() => crypto.getRandomValues(new Uint32Array(2)).join())
   const [chosenMs, setChosenMs] = useState(
     givenMs && isSchedulable(givenMs) ? givenMs : suggested.tomorrow
   )
-  const [value, setValue] = useState(fieldValueOf(chosenMs))
+  const [value, setValue] = useState(givenMs === null ? '' : fieldValueOf(chosenMs))
   const submit = async ({ text = '' }: Record<string, string>): Promise<void> => {
     // The field has no seconds, and names two instants in the hour in which clocks go back.
     const atMs = value === fieldValueOf(chosenMs) ? chosenMs : new Date(value).getTime()
     if (!isSchedulable(atMs)) throw new PageError(texts.badTime)
-    await onSubmit({ atMs, text, key: `${nonce} ${atMs} ${text.length}` })
+    await onSubmit({ atMs, text })
   }
   const choose = (atMs: number): void => {
     setChosenMs(atMs)
@@ -88,11 +89,20 @@ function TimeDialog({ title, action, atMs: givenMs, onSubmit, children }: TimeDi
           onInput={event => setValue(event.currentTarget.value)}
         />
         <p class="hint" id={`${id}-zone`}>
+          <b class="chosen-time">{value && momentText(new Date(value).getTime())}</b>
           {texts.zone(new Intl.DateTimeFormat().resolvedOptions().timeZone)}
         </p>
       </div>
     </FormDialog>
   )
+}
+
+/** As in the composer, Enter submits and Shift+Enter begins a line. */
+function submitOnEnter(event: KeyboardEvent): void {
+  if (event.key !== 'Enter' || event.shiftKey || event.isComposing || !hasKeyboard.matches) return
+  event.preventDefault()
+  // The key that has opened the dialog may still be held.
+  if (!event.repeat) (event.currentTarget as HTMLTextAreaElement).form!.requestSubmit()
 }
 
 function TextField({
@@ -117,6 +127,7 @@ function TextField({
         defaultValue={text}
         required={isRequired}
         autofocus
+        onKeyDown={submitOnEnter}
       />
     </div>
   )
@@ -124,22 +135,45 @@ function TextField({
 
 interface RemindProps {
   readonly chat: Chat
-  readonly about?: MessageRef
+  readonly title?: string
+  /** Explains what the page has not understood. */
+  readonly note?: string
+  readonly about?: MessageRef | undefined
   readonly text?: string
-  readonly atMs?: number | undefined
+  readonly atMs?: TimeDialogProps['atMs']
   readonly onSet?: () => void
 }
 
-export function RemindDialog({ chat, about, text = '', atMs, onSet }: RemindProps) {
+export function RemindDialog({
+  chat,
+  title = t.later.remind,
+  note,
+  about,
+  text = '',
+  atMs,
+  onSet
+}: RemindProps) {
   const texts = laterTexts()
-  const submit: TimeDialogProps['onSubmit'] = async ({ atMs, text, key }) => {
-    const reminder = { text: text.trim() || texts.reminder, about }
-    await changeSchedule(chat, schedule => schedule.remind(reminder, { atMs }, { key }))
+  const submit: TimeDialogProps['onSubmit'] = ({ atMs, text }) => {
+    const content = { text: text.trim() || texts.reminder }
+    chat.later.add({
+      kind: 'reminder',
+      session: p2pSession(chat.uid, chat.uid),
+      content,
+      about,
+      atMs
+    })
     onSet?.()
-    chat.notices.inform(texts.reminderSet(momentText(atMs)))
+    const isConnected = chat.connection.status.peek().state === 'connected'
+    chat.notices.inform(isConnected ? texts.reminderSet(momentText(atMs)) : texts.pending)
   }
   return (
-    <TimeDialog title={t.later.remind} action={texts.setReminder} atMs={atMs} onSubmit={submit}>
+    <TimeDialog title={title} action={texts.setReminder} atMs={atMs} onSubmit={submit}>
+      {note && (
+        <p class="later-note" role="alert">
+          {note}
+        </p>
+      )}
       <TextField label={about ? texts.optionalNote : texts.note} text={text} isRequired={!about} />
     </TimeDialog>
   )
@@ -148,18 +182,20 @@ export function RemindDialog({ chat, about, text = '', atMs, onSet }: RemindProp
 /** Schedules the message in the composer. */
 export function SendLaterDialog({ chat, open }: ConversationProps) {
   const texts = laterTexts()
-  const submit: TimeDialogProps['onSubmit'] = async ({ atMs, key }) => {
+  const submit: TimeDialogProps['onSubmit'] = async ({ atMs }) => {
     const { uploads } = chat
     const attached = uploads.attachedTo(open.key)
     const files = attached.map(({ result }) => result.peek())
     if (!files.every(file => file !== undefined)) throw new PageError(texts.waitForFiles)
     await open.handOverDraft(content =>
-      changeSchedule(chat, schedule =>
-        schedule.send(open.live.session, { ...content, files }, { atMs }, { key })
-      )
+      chat.later.add({
+        kind: 'message',
+        session: open.live.session,
+        content: { ...content, files },
+        atMs
+      })
     )
     uploads.attached.value = uploads.attached.peek().filter(one => !attached.includes(one))
-    chat.notices.inform(texts.scheduled(momentText(atMs)))
   }
   return <TimeDialog title={t.later.send} action={texts.schedule} onSubmit={submit} />
 }
@@ -173,12 +209,11 @@ function withText(chat: Chat, { session, content }: Scheduled, text: string): Co
   return { ...content, text, mentions: mentions.slice(0, mentionsMax), mentionsAll }
 }
 
-export function EditDialog({ chat, item }: { readonly chat: Chat; readonly item: Scheduled }) {
+export function EditDialog({ chat, item }: { readonly chat: Chat; readonly item: LaterItem }) {
   const texts = laterTexts()
-  const { id, kind, content, about } = item
+  const { kind, content, about } = item
   const submit: TimeDialogProps['onSubmit'] = async ({ atMs, text }) => {
-    const body = kind === 'message' ? withText(chat, item, text) : text
-    await changeSchedule(chat, schedule => schedule.change(id, { body, time: { atMs } }))
+    await chat.later.change(item, atMs, withText(chat, item, text)).catch(explainSchedule)
     chat.notices.inform(texts[kind === 'message' ? 'scheduled' : 'reminderSet'](momentText(atMs)))
   }
   return (

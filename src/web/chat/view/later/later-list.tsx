@@ -1,35 +1,23 @@
-import type { MessageItem, MessageRef, Scheduled } from '@ringset/sdk/client'
-import { Schedule, scheduleNotices } from '@ringset/sdk/client'
-import { useEffect } from 'preact/hooks'
+import { type MessageItem, type MessageRef, p2pSession, scheduleNotices } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import { laterTexts } from '../../language/later-texts.ts'
 import type { Chat } from '../../model/chat.ts'
 import { filesText } from '../../model/files/file-kind.ts'
+import type { LaterItem } from '../../model/unsent/later.ts'
 import { timeText } from '../format.ts'
 import { IconButton } from '../icon-button.tsx'
-import { ClockIcon, DeleteIcon, EditIcon } from '../icons.tsx'
+import { CheckIcon, ClockIcon, DeleteIcon, EditIcon, SendIcon } from '../icons.tsx'
 import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
 import { ListedMessage, placeTitle, useRead } from '../personal/lists.tsx'
 import { showView } from '../sidebar/shown-view.ts'
-import { changeSchedule, failureText, momentText, scheduleChanges } from './later-calls.ts'
-import { EditDialog } from './later-dialogs.tsx'
+import { explainSchedule, failureText, momentText } from './later-calls.ts'
+import { EditDialog, RemindDialog } from './later-dialogs.tsx'
 
 /** The user's reminders and scheduled messages. */
 export function LaterView({ chat }: { readonly chat: Chat }) {
   const isConnected = chat.connection.status.value.state === 'connected'
-  const result = useRead(
-    () => new Schedule(chat.client).list(),
-    [scheduleChanges.value, isConnected]
-  )
-  // Each item ends with a message of the user: the scheduled one, or a notice.
-  useEffect(
-    () =>
-      chat.client.on('message', ({ from, isDeferred, isReminder }) => {
-        if (from === chat.uid && (isDeferred || isReminder)) scheduleChanges.value++
-      }),
-    [chat]
-  )
-  const items = result?.value ?? []
+  const result = useRead(() => chat.later.sync(), [isConnected])
+  const items = chat.later.items.value
   return (
     <div class="view-body">
       <p class="hint" role="status">
@@ -37,26 +25,60 @@ export function LaterView({ chat }: { readonly chat: Chat }) {
       </p>
       <ul class="later-list">
         {items.map(item => (
-          <LaterItem key={item.id} chat={chat} item={item} />
+          <LaterRow key={item.id} chat={chat} item={item} />
         ))}
       </ul>
     </div>
   )
 }
 
-function LaterItem({ chat, item }: { readonly chat: Chat; readonly item: Scheduled }) {
+/** The scheduled messages of a conversation or thread, below its sent ones. */
+export function ScheduledMessages({
+  chat,
+  items
+}: {
+  readonly chat: Chat
+  readonly items: readonly LaterItem[]
+}) {
+  return (
+    <ul class="later-list scheduled-here" aria-label={laterTexts().here}>
+      {items.map(item => (
+        <LaterRow key={item.id} chat={chat} item={item} title={laterTexts().here} />
+      ))}
+    </ul>
+  )
+}
+
+function LaterRow({
+  chat,
+  item,
+  title
+}: {
+  readonly chat: Chat
+  readonly item: LaterItem
+  readonly title?: string
+}) {
   const texts = laterTexts()
-  const { id, kind, session, content, about, error } = item
-  const cancel = () => changeSchedule(chat, schedule => schedule.cancel(id))
+  const { key, kind, session, content, about, error } = item
+  const cancel = () => chat.later.cancel(item).catch(explainSchedule)
+  const sendNow = () => chat.later.change(item, Date.now()).catch(explainSchedule)
+  const isDue = !error && !key && item.atMs <= Date.now()
   return (
     <li>
       <div class="later-head">
         <p>
           <b dir="auto">
-            {kind === 'message' ? texts.to(placeTitle(chat, session)) : texts.reminder}
+            {title ?? (kind === 'message' ? texts.to(placeTitle(chat, session)) : texts.reminder)}
           </b>
-          <small>{momentText(item.atMs)}</small>
+          <small>{isDue ? texts.sending : momentText(item.atMs)}</small>
         </p>
+        {kind === 'message' && (
+          <IconButton
+            icon={SendIcon}
+            label={texts.sendNow}
+            onClick={() => chat.notices.attempt(sendNow)}
+          />
+        )}
         <IconButton
           icon={EditIcon}
           label={texts.edit[kind]}
@@ -75,6 +97,7 @@ function LaterItem({ chat, item }: { readonly chat: Chat; readonly item: Schedul
             .join(' · ')}
         </p>
       )}
+      {key && !error && <p class="later-pending late">{texts.pending}</p>}
       {error && (
         <p class="later-failure">
           {texts.notSent} {failureText(error)}
@@ -82,6 +105,49 @@ function LaterItem({ chat, item }: { readonly chat: Chat; readonly item: Schedul
       )}
       {about && <ListedMessage chat={chat} row={about} />}
     </li>
+  )
+}
+
+/** A reaction marks a reminder as done, so that all devices of the user agree. */
+const doneEmoji = '✅'
+
+const reminderText = ({ text }: MessageItem): string => text.replace(/^⏰ ?/, '')
+
+function ReminderActions({ chat, item }: { readonly chat: Chat; readonly item: MessageItem }) {
+  const texts = laterTexts()
+  if (item.reactions.some(({ emoji }) => emoji === doneEmoji)) {
+    return (
+      <small class="later-done">
+        <CheckIcon />
+        {texts.done}
+      </small>
+    )
+  }
+  const { session, msgid } = (item.content.fields ?? {}) as Partial<MessageRef>
+  const about = session && msgid ? { session, msgid } : undefined
+  const markDone = () =>
+    chat.notices.attempt(() =>
+      chat.client.react(p2pSession(chat.uid, chat.uid), item.msgid!, doneEmoji)
+    )
+  const snooze = () =>
+    showOverlay(
+      <RemindDialog
+        chat={chat}
+        title={texts.snooze}
+        text={reminderText(item)}
+        about={about}
+        onSet={markDone}
+      />
+    )
+  return (
+    <div class="buttons">
+      <button type="button" class="secondary" onClick={markDone}>
+        {texts.markDone}
+      </button>
+      <button type="button" class="secondary" onClick={snooze}>
+        {texts.snooze}
+      </button>
+    </div>
   )
 }
 
@@ -95,8 +161,7 @@ export function LaterNotice({ chat, item }: { readonly chat: Chat; readonly item
     <div class="later-notice">
       <p dir="auto">
         <ClockIcon />
-        {isUnsent ? t.later.unsent : item.text.replace(/^⏰ ?/, '')}{' '}
-        <small>{timeText(item.atMs)}</small>
+        {isUnsent ? t.later.unsent : reminderText(item)} <small>{timeText(item.atMs)}</small>
       </p>
       {isUnsent && session && (
         <>
@@ -109,6 +174,7 @@ export function LaterNotice({ chat, item }: { readonly chat: Chat; readonly item
         </>
       )}
       {session && msgid && <ListedMessage chat={chat} row={{ session, msgid }} />}
+      {!isUnsent && <ReminderActions chat={chat} item={item} />}
     </div>
   )
 }

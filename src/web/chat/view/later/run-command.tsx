@@ -6,7 +6,7 @@ import type { Draft } from '../../model/draft.ts'
 import { PageError } from '../../model/explanation.ts'
 import { commandsOf } from '../bots/commands.ts'
 import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
-import { changeSchedule, isSchedulable, momentText } from './later-calls.ts'
+import { isSchedulable } from './later-calls.ts'
 import { RemindDialog } from './later-dialogs.tsx'
 
 /** Chinese needs no space after the name. */
@@ -44,15 +44,23 @@ async function remind(chat: Chat, draft: Draft, typed: string): Promise<void> {
     throw new PageError(t.common.notLoaded)
   })
   const phrase = typed.replace(remindPattern, '').trim()
-  const { atMs, text } = parseReminder(phrase, new Date())
+  const { atMs, text, isRecurring } = parseReminder(phrase, new Date(), navigator.language)
   const clear = (): void => {
     if (draft.message.peek() === typed) draft.text = ''
   }
-  // The dialog also makes it clear that a reminder is for no other user or group.
-  if (atMs === undefined || !isSchedulable(atMs) || text === '' || /^[@#]/.test(phrase)) {
-    return showOverlay(<RemindDialog chat={chat} text={text} atMs={atMs} onSet={clear} />)
-  }
-  await changeSchedule(chat, schedule => schedule.remind({ text }, { atMs }))
-  clear()
-  chat.notices.inform(laterTexts().reminderSet(momentText(atMs)))
+  const { doubts } = laterTexts()
+  const isUnderstood = atMs !== undefined && isSchedulable(atMs)
+  const notes = [
+    /^[@#]/.test(phrase) && doubts.others,
+    isRecurring ? doubts.recurring : !isUnderstood && phrase !== '' && doubts.time
+  ]
+  showOverlay(
+    <RemindDialog
+      chat={chat}
+      text={text}
+      atMs={isUnderstood ? atMs : null}
+      note={notes.filter(Boolean).join(' ')}
+      onSet={clear}
+    />
+  )
 }

@@ -14,7 +14,7 @@ import { IconButton } from '../icon-button.tsx'
 import { ForwardIcon, MessageIcon, MoreIcon, PinIcon, SmileIcon } from '../icons.tsx'
 import { lazy } from '../lazy.tsx'
 import { ProfileButton } from '../overlays/profile-button.tsx'
-import { hasKeyboard, isCompact } from '../page-state.ts'
+import { hasKeyboard, layout } from '../page-state.ts'
 import {
   openThread,
   showItem,
@@ -79,9 +79,9 @@ function Item({ row, chat, open, isNewestOwn, isNewest }: MessageProps) {
       onPointerEnter={({ pointerType }) => setHovered(pointerType === 'mouse')}
       onPointerLeave={() => setHovered(false)}
     >
-      {isCompact.value && <time class="line-time">{timeText(item.atMs)}</time>}
-      {(hasSender || isCompact.value) && startsSeries ? (
-        <Sender uid={from} />
+      {layout.value === 'compact' && <time class="line-time">{timeText(item.atMs)}</time>}
+      {(hasSender || layout.value !== 'bubbles') && startsSeries ? (
+        <Sender uid={from} atMs={item.atMs} />
       ) : (
         <span class="for-screen-readers">{own ? t.common.you : nameOf(from)}: </span>
       )}
@@ -123,19 +123,24 @@ function Item({ row, chat, open, isNewestOwn, isNewest }: MessageProps) {
       {open && state === 'failed' ? (
         <Failure open={open} item={item} />
       ) : (
-        <Meta row={row} isNewestOwn={isNewestOwn} />
+        <Meta
+          row={row}
+          isNewestOwn={isNewestOwn}
+          hasTime={endsSeries && !hasSender && layout.value === 'bubbles'}
+        />
       )}
     </li>
   )
 }
 
-export function Sender({ uid }: { readonly uid: string }) {
+export function Sender({ uid, atMs }: { readonly uid: string; readonly atMs?: number }) {
   return (
     <p class="sender">
       <ProfileButton uid={uid} isSkipped>
         <Avatar name={uid} />
-        <Name uid={uid} />
+        <Name uid={uid} isBrief />
       </ProfileButton>
+      {atMs !== undefined && <time>{timeText(atMs)}</time>}
     </p>
   )
 }
@@ -258,11 +263,15 @@ function Reactions({ chat, open, item }: ItemProps) {
   )
 }
 
-function Meta({ row, isNewestOwn }: Pick<MessageProps, 'row' | 'isNewestOwn'>) {
+function Meta({
+  row,
+  isNewestOwn,
+  hasTime
+}: Pick<MessageProps, 'row' | 'isNewestOwn'> & { readonly hasTime: boolean }) {
   const { item, endsSeries } = row
   const isEdited = item.editedAtMs !== undefined && !item.recalled
   const hasState = endsSeries && item.own && !item.recalled
-  if (!endsSeries && !isEdited && !item.pinned) return null
+  if (!hasTime && !hasState && !isEdited && !item.pinned) return null
   return (
     <p class="meta">
       {item.pinned && (
@@ -274,10 +283,10 @@ function Meta({ row, isNewestOwn }: Pick<MessageProps, 'row' | 'isNewestOwn'>) {
       {isEdited && (
         <span title={t.message.editedAt(timeText(item.editedAtMs!))}>
           {t.message.edited}
-          {endsSeries && ' ·'}
+          {hasTime && ' ·'}
         </span>
       )}
-      {endsSeries && <time>{timeText(item.atMs)}</time>}
+      {hasTime && <time>{timeText(item.atMs)}</time>}
       {hasState && <StateMark state={item.state} />}
       {hasState && isNewestOwn && <span aria-hidden="true">{t.message.states[item.state]}</span>}
     </p>

@@ -43,6 +43,7 @@ export function ThreadView({ chat, open }: ConversationProps) {
         }
         avatar={!isBeside && <Avatar name={open.peer ?? title} kind={place.kind} />}
         title={texts.thread}
+        label={chat.guestGroups.has(open.live.group?.name) ? t.team.hasGuests : undefined}
         status={title}
       >
         {open.isActive.value && (!open.peer || items.some(item => item.msgid !== root)) && (

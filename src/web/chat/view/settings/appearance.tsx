@@ -4,7 +4,7 @@ import { isLanguage, type Language, languages, loadLanguage, t } from '../../lan
 import { localValues, preferenceKeys } from '../../model/browser-storage.ts'
 import { PageError } from '../../model/explanation.ts'
 import { ChoiceField } from '../overlays/fields.tsx'
-import { isCompact, listChoice } from '../page-state.ts'
+import { layout, layoutChoice, listChoice } from '../page-state.ts'
 import type { SectionProps } from './section-props.ts'
 
 const storedLanguage = localValues.get(preferenceKeys.language)
@@ -25,9 +25,9 @@ export function Appearance({ account, chat }: SectionProps) {
     dataset.theme = theme
     store(preferenceKeys.theme, theme)
   }
-  const setLayout = (layout: string): void => {
-    isCompact.value = layout === 'compact'
-    store(preferenceKeys.layout, layout)
+  const setLayout = (chosen: typeof layout.value): void => {
+    layoutChoice.value = chosen
+    store(preferenceKeys.layout, chosen)
   }
   const setLanguage = async (language: Language | 'browser'): Promise<void> => {
     const before = chosenLanguage.peek()
@@ -53,7 +53,7 @@ export function Appearance({ account, chat }: SectionProps) {
         label={dialogTexts().appearance.layout}
         name="layout"
         choices={dialogTexts().appearance.layouts}
-        value={isCompact.value ? 'compact' : 'bubbles'}
+        value={layout.value}
         onChange={setLayout}
       />
       <ChoiceField

@@ -55,7 +55,7 @@ export function ConversationItem({
           <PeopleIcon />
         </span>
       )}
-      <Badges chat={chat} conversation={conversation} />
+      <Badges chat={chat} conversation={conversation} isLine={!!isLine} />
     </>
   )
   const isUnread = conversation.unread > 0 || settings.markedUnread
@@ -63,7 +63,7 @@ export function ConversationItem({
     <li ref={item}>
       <a
         class={isLine ? 'conversation-item one-line' : 'conversation-item'}
-        data-unread={isUnread && conversation.notify === 'all'}
+        data-unread={isUnread && !settings.muted}
         href={addressOf(place)}
         title={isLine ? title : undefined}
         aria-current={isOpen ? 'page' : undefined}
@@ -74,7 +74,7 @@ export function ConversationItem({
         <Avatar name={peer || title} kind={place.kind} online={chat.isOnline(peer)} />
         <span class="line">
           <span class="name" dir="auto">
-            {peer === chat.uid ? t.list.notes : peer ? <Name uid={peer} /> : title}
+            {peer === chat.uid ? t.list.notes : peer ? <Name uid={peer} isBrief /> : title}
           </span>
           <Audience chat={chat} group={conversation.group} />
           {chat.isOnline(peer) && <span class="for-screen-readers">{t.conversation.online}</span>}
@@ -144,8 +144,15 @@ function DraftPreview({ kind, text }: UnsentMark) {
   )
 }
 
-function Badges({ chat, conversation }: ConversationItemProps) {
-  const { unread, notify, settings } = conversation
+/** Only direct messages and mentions get a coloured badge. An unread group in a section is bold. */
+function Badges({
+  chat,
+  conversation,
+  isLine
+}: ConversationItemProps & { readonly isLine: boolean }) {
+  const { unread, notify, settings, group } = conversation
+  const tone = unread === 0 ? 'dot' : notify === 'all' && !group ? '' : 'quiet'
+  const isBold = isLine && group && !settings.muted
   const { mentions } = chat.countsOf(conversation)
   return (
     <>
@@ -159,7 +166,7 @@ function Badges({ chat, conversation }: ConversationItemProps) {
         </span>
       )}
       {(unread > 0 || settings.markedUnread) && (
-        <span class={`badge ${unread === 0 ? 'dot' : notify === 'all' ? '' : 'quiet'}`}>
+        <span class={isBold ? 'for-screen-readers' : `badge ${tone}`}>
           {unread > 99 ? '99+' : unread || ''}
           <span class="for-screen-readers"> {t.list.unread}</span>
         </span>
@@ -189,7 +196,7 @@ export function DraftItem({ chat, placeKey }: { readonly chat: Chat; readonly pl
             {placeKey !== session ? (
               t.list.threadIn(title)
             ) : isUser ? (
-              <Name uid={place.name} />
+              <Name uid={place.name} isBrief />
             ) : (
               title
             )}

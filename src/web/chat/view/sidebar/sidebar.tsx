@@ -19,9 +19,9 @@ import {
   BackIcon,
   CheckIcon,
   ClockIcon,
-  DownIcon,
   EditIcon,
   MessageIcon,
+  MoreIcon,
   PeopleIcon,
   PlusIcon,
   Rings,
@@ -43,7 +43,7 @@ import {
 import type { SectionProps } from '../settings/section-props.ts'
 import { showSettings } from '../settings/settings.tsx'
 import { markAllRead } from '../shortcuts.tsx'
-import { FirstSteps, newGroupStep, teamSteps } from '../team/first-steps.tsx'
+import { FirstSteps, memberSteps, newGroupStep, teamSteps } from '../team/first-steps.tsx'
 import { ConversationItem, DraftItem, RoomItem } from './conversation-item.tsx'
 import { Sections, useSections } from './sections.tsx'
 import { closeView, showView, sideView } from './shown-view.ts'
@@ -95,6 +95,12 @@ export function Sidebar({ account, chat }: SectionProps) {
           label={t.search.title}
           onClick={() => showView({ kind: 'search', words: '' })}
         />
+        <IconButton
+          icon={MoreIcon}
+          label={t.team.menu}
+          opensMenu
+          onClick={event => showTeamMenu(event, chat)}
+        />
       </header>
       <FinderField chat={chat} isHidden={isSearch} />
       {!isSearch && <OwnLists chat={chat} />}
@@ -145,21 +151,16 @@ function OwnLists({ chat }: { readonly chat: Chat }) {
           )}
         </button>
       ))}
-      <UnreadActions chat={chat} />
+      {/* Its space is reserved, so that nothing moves when it appears. */}
+      <button
+        type="button"
+        class="unread-actions"
+        data-shown={chat.catchUp.stops.value.length > 0}
+        onClick={() => catchUp(chat)}
+      >
+        {t.catchUp.start}
+      </button>
     </p>
-  )
-}
-
-/**
- * The buttons for unread messages. Their space is reserved, so that nothing moves when they appear.
- */
-function UnreadActions({ chat }: { readonly chat: Chat }) {
-  const hasUnread = chat.catchUp.stops.value.length > 0
-  return (
-    <span class="unread-actions" data-shown={hasUnread}>
-      <IconButton icon={DownIcon} label={t.catchUp.start} onClick={() => catchUp(chat)} />
-      <IconButton icon={CheckIcon} label={t.list.markAllRead} onClick={() => markAllRead(chat)} />
-    </span>
   )
 }
 
@@ -206,7 +207,7 @@ const switchUser = () => ({
 function showNewMenu(event: MouseEvent, chat: Chat): void {
   const ofMembers = [
     newGroupStep(chat),
-    {
+    memberSteps(chat)[0] ?? {
       label: t.groupForms.open.group.title,
       icon: SearchIcon,
       run: () => showOverlay(<OpenPlaceDialog chat={chat} kind="group" />)
@@ -223,9 +224,15 @@ function showNewMenu(event: MouseEvent, chat: Chat): void {
       label: t.list.notes,
       icon: EditIcon,
       run: () => goTo({ kind: 'user', name: chat.uid })
-    },
+    }
+  ])
+}
+
+function showTeamMenu(event: MouseEvent, chat: Chat): void {
+  showMenu(event, t.team.menu, [
     ...teamSteps(chat),
-    ...(hasTeamName(chat) ? [switchUser()] : [])
+    { label: t.list.markAllRead, icon: CheckIcon, run: () => markAllRead(chat) },
+    hasTeamName(chat) && switchUser()
   ])
 }
 

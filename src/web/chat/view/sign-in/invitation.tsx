@@ -2,6 +2,7 @@ import { useSignal } from '@preact/signals'
 import { type InvitedAccount, Onboarding } from '@ringset/sdk/client'
 import { useEffect } from 'preact/hooks'
 import { t } from '../../language/language.ts'
+import { teamTexts } from '../../language/team-texts.ts'
 import { isolated } from '../../text/event-text.ts'
 import { arrival, chosenName } from './arrival.ts'
 import { acceptLink, leaveIfInvalid, NewPassword, newPasswordOf } from './new-password.tsx'
@@ -20,7 +21,7 @@ export function InvitationForm({ account, offer, form }: MethodProps) {
     const action = form.problem.value === '' ? undefined : t.common.tryAgain
     return <SignInForm form={form} action={action} onSubmit={load} />
   }
-  const { uid, name, isReset } = invited.value
+  const { uid, name, isReset, teamName = location.host, inviter = '' } = invited.value
   const accept = async (values: FormData): Promise<void> => {
     const typed = `${values.get('name') ?? ''}`.trim()
     chosenName.value = typed === '' || typed === name ? undefined : { uid, name: typed }
@@ -30,6 +31,11 @@ export function InvitationForm({ account, offer, form }: MethodProps) {
   const asksName = !isReset && name === ''
   return (
     <SignInForm form={form} action={texts.setPassword} onSubmit={accept}>
+      {!isReset && (
+        <p>
+          <b>{teamTexts().invitedTo(isolated(teamName), isolated(inviter))}</b>
+        </p>
+      )}
       <p>{isReset ? texts.reset : texts.welcome(isolated(name || uid))}</p>
       {!isReset && (
         <label>

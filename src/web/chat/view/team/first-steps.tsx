@@ -41,16 +41,15 @@ const guestsStep = (chat: Chat) => ({
   run: () => showOverlay(<GuestsDialog chat={chat} />)
 })
 
-function memberSteps(chat: Chat) {
+export function memberSteps(chat: Chat) {
   const run = () => showOverlay(<GroupsDialog chat={chat} />)
   return chat.people.own.value?.canSearch ? [{ label: t.team.groups, icon: SearchIcon, run }] : []
 }
 
 export function teamSteps(chat: Chat) {
-  return [
-    ...memberSteps(chat),
-    ...(chat.people.own.value?.mayInvite ? [...administratorSteps(chat), guestsStep(chat)] : [])
-  ]
+  const { mayInvite, mayManageGuests = mayInvite } = chat.people.own.value ?? {}
+  const [rename, invite] = mayInvite ? administratorSteps(chat) : []
+  return [invite, mayManageGuests && guestsStep(chat), rename]
 }
 
 /** What a new user sees below the conversations. */

@@ -9,8 +9,10 @@ import { PageError } from '../../model/explanation.ts'
 import { isolated } from '../../text/event-text.ts'
 import { dayOf, endOfDay } from '../../text/last-day.ts'
 import { Lock } from '../group/audience.tsx'
+import { PeopleField, uidsIn } from '../group/people-field.tsx'
 import { TextField } from '../overlays/fields.tsx'
 import { confirmAction, Dialog, showOverlay, useOverlay } from '../overlays/overlay.tsx'
+import { useRead } from '../personal/lists.tsx'
 import { linkOf, type Outcome, OutcomeItem, reasonOf, useSubmit } from './team.tsx'
 
 interface Props {
@@ -71,10 +73,11 @@ const accessOf = (values: FormData) => ({
 
 function InviteForm({ chat, onChange }: Changing) {
   const texts = guestTexts()
+  const hasPasswords = chat.people.own.value?.mayInvite
   const outcome = useSignal<Outcome | undefined>(undefined)
   const form = useSubmit(async (values, element) => {
     const label = `${values.get('user')}`.trim()
-    const name = `${values.get('name')}`.trim() || undefined
+    const name = `${values.get('name') ?? ''}`.trim() || undefined
     const access = accessOf(values)
     if (access.groups.length === 0) throw new PageError(texts.chooseGroup)
     const { mailed, notMailed, passOn, hasAccount } = teamTexts()
@@ -84,18 +87,37 @@ function InviteForm({ chat, onChange }: Changing) {
         throw new PageError(reasonOf(error, hasAccount))
       })
     element.reset()
-    const note = invited.mailed ? mailed : invited.mailed === false ? notMailed : passOn
-    outcome.value = { label, note, link: linkOf(`invitation=${invited.code}`) }
+    const note = invited.mailed
+      ? mailed
+      : invited.mailed === false
+        ? notMailed
+        : invited.code
+          ? passOn
+          : texts.signsIn
+    outcome.value = { label, note, link: linkOf(invited.code ? `invitation=${invited.code}` : '/') }
     await onChange()
   })
   return (
     <form {...form}>
-      <TextField label={texts.person} name="user" hint={texts.about} required autofocus />
-      <TextField label={t.accounts.fullName} name="name" maxLength={64} />
-      <AccessFields chat={chat} />
+      <TextField
+        label={hasPasswords ? texts.person : texts.address}
+        name="user"
+        hint={texts.about}
+        required
+        autofocus
+      />
+      {hasPasswords && <TextField label={t.accounts.fullName} name="name" maxLength={64} />}
+      <AccessFields key={outcome.value} chat={chat} />
       <div class="buttons">
         <button type="submit" class="primary">
           {texts.invite}
+        </button>
+        <button
+          type="button"
+          class="secondary"
+          onClick={() => showOverlay(<DemoteDialog chat={chat} onChange={onChange} />)}
+        >
+          {texts.demote}
         </button>
       </div>
       {outcome.value && <OutcomeItem {...outcome.value} />}
@@ -110,10 +132,16 @@ function AccessFields({ chat, guest }: Props & { readonly guest?: Guest }) {
     .flatMap(({ group }) => (group?.state === 'member' && !group.dissolved ? group : []))
     .filter(({ name }) => !guest?.groups.includes(name))
     .sort((a, b) => (a.title || a.name).localeCompare(b.title || b.name))
+  const chosen = useSignal<string[]>([])
   const isCurrent = guest !== undefined && guest.untilMs > 0
   return (
     <>
-      <fieldset class="guest-groups">
+      <fieldset
+        class="guest-groups"
+        onChange={({ currentTarget }) => {
+          chosen.value = new FormData(currentTarget.form!).getAll('groups').map(String)
+        }}
+      >
         <legend>{guest ? texts.furtherGroups : texts.groups}</legend>
         <div>
           {groups.map(group => (
@@ -125,6 +153,11 @@ function AccessFields({ chat, guest }: Props & { readonly guest?: Guest }) {
           ))}
         </div>
       </fieldset>
+      <div class="guest-history" aria-live="polite">
+        {chosen.value.map(name => (
+          <HistoryNote key={name} chat={chat} name={name} />
+        ))}
+      </div>
       <label class="field">
         {texts.lastDay}
         <input
@@ -136,6 +169,42 @@ function AccessFields({ chat, guest }: Props & { readonly guest?: Guest }) {
         <span class="hint">{texts.lastDayHint}</span>
       </label>
     </>
+  )
+}
+
+/** Says whether a new guest reads the past of a group. While that is unknown, it warns too. */
+function HistoryNote({ chat, name }: Props & { readonly name: string }) {
+  const history = useRead(() => chat.client.group(name).info(), [name])?.value?.history
+  return <p>{guestTexts().history[history ?? 'unknown'](isolated(chat.groups.titleOf(name)))}</p>
+}
+
+function DemoteDialog({ chat, onChange }: Changing) {
+  const texts = guestTexts()
+  const { close } = useOverlay()
+  const form = useSubmit(async values => {
+    const access = accessOf(values)
+    if (access.groups.length === 0) throw new PageError(texts.chooseGroup)
+    for (const uid of await uidsIn(chat, `${values.get('people')}`)) {
+      await new Team(chat.client).demoteMember(uid, access).catch((error: RingsetError) => {
+        throw error.code === 'FORBIDDEN' ? new PageError(texts.hasRole) : error
+      })
+    }
+    await onChange()
+    close()
+  })
+  return (
+    <Dialog title={texts.demote} class="team">
+      <form {...form}>
+        <PeopleField chat={chat} label={t.groupForms.people} except={[chat.uid]} required />
+        <AccessFields chat={chat} />
+        <p>{texts.demoteWarning}</p>
+        <div class="buttons">
+          <button type="submit" class="primary danger">
+            {texts.confirmDemote}
+          </button>
+        </div>
+      </form>
+    </Dialog>
   )
 }
 

@@ -14,9 +14,10 @@ import { explanation, PageError } from '../../model/explanation.ts'
 import { inviteesMax, inviteesOf } from '../../text/invitees.ts'
 import { Avatar } from '../avatar.tsx'
 import { copyText } from '../clipboard.ts'
+import { OpenPlaceDialog } from '../group/group-forms.tsx'
 import { CheckIcon } from '../icons.tsx'
 import { TextField } from '../overlays/fields.tsx'
-import { Dialog, FormDialog, useOverlay } from '../overlays/overlay.tsx'
+import { Dialog, FormDialog, showOverlay, useOverlay } from '../overlays/overlay.tsx'
 import { goTo } from '../page-state.ts'
 import { arrival, chosenName } from '../sign-in/arrival.ts'
 import { acceptLink, leaveIfInvalid, NewPassword, newPasswordOf } from '../sign-in/new-password.tsx'
@@ -154,6 +155,7 @@ export function GroupsDialog({ chat }: Props) {
           }}
         />
       </div>
+      <JoinByName chat={chat} />
       <ul>
         {groups?.map(group => (
           <GroupItem
@@ -176,6 +178,20 @@ export function GroupsDialog({ chat }: Props) {
         </button>
       )}
     </Dialog>
+  )
+}
+
+/** Leads to the groups that the directory does not list. */
+function JoinByName({ chat }: Props) {
+  const { close } = useOverlay()
+  const show = (): void => {
+    close()
+    showOverlay(<OpenPlaceDialog chat={chat} kind="group" />)
+  }
+  return (
+    <button type="button" class="text-button" onClick={show}>
+      {t.groupForms.open.group.title}
+    </button>
   )
 }
 

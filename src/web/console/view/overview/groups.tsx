@@ -126,7 +126,7 @@ function MemberRow(props: MemberProps) {
       <td class="epoch">{!isDown && <Epoch node={node} now={now} />}</td>
       <td class="buttons">
         <div>
-          {now.lab && mayAct.value && (
+          {now.lab && mayAct.value && now.nodes.length > 1 && (
             <FaultButtons node={member.node} isOut={isDown || fault !== undefined} now={now} />
           )}
           <IconButton
@@ -270,7 +270,7 @@ function MemberDialog(
                 }}
                 onClick={plan}
               >
-                {gateway.state === 'draining' ? 'End the drain' : 'Drain'}
+                {gateway.state === 'draining' ? 'Stop draining' : 'Drain'}
               </ActionButton>
             )}
           </li>

@@ -1,7 +1,7 @@
 import type { Overview } from '@ringset/operations/console/api'
 import { useState } from 'preact/hooks'
 import { failure, mayAct, ring } from '../../model/cluster.ts'
-import { clock, duration, number, sentence, withoutCommands } from '../../model/format.ts'
+import { clock, duration, number, percent, sentence, withoutCommands } from '../../model/format.ts'
 import { ActionButton, ask } from '../actions.tsx'
 import { Badge, Card, Dialog, Facts, Icon, Prose, Table } from '../parts.tsx'
 import { GroupCard } from './groups.tsx'
@@ -16,7 +16,7 @@ export function OverviewPage({ now }: { readonly now: Overview }) {
         <Card title="Ring" class="ring-card" tools={mayAct.value && <RingTools now={now} />}>
           {ring.value && <RingView ring={ring.value} now={now} />}
         </Card>
-        {now.lab && <Lab lab={now.lab} now={now} />}
+        {now.lab && now.nodes.length > 1 && <Lab lab={now.lab} now={now} />}
       </div>
       <div class="stack">
         {[...now.sets, now.arbiters].map(group => (
@@ -39,7 +39,7 @@ export function OverviewPage({ now }: { readonly now: Overview }) {
   )
 }
 
-function Verdict({ now }: { readonly now: Overview }) {
+export function Verdict({ now }: { readonly now: Overview }) {
   const unknown = failure.value && {
     level: 'unknown',
     title: 'The state of the cluster is unknown',
@@ -65,7 +65,9 @@ function Verdict({ now }: { readonly now: Overview }) {
       <Facts
         class="figures"
         facts={[
-          ['Nodes up', `${running} of ${now.nodes.length}`],
+          now.nodes.length === 1
+            ? ['Disk used', percent(now.nodes[0]!.usage.disk)]
+            : ['Nodes up', `${running} of ${now.nodes.length}`],
           ['Users online', number(now.usersOnline)],
           ['Messages/s', number(rate)],
           [
@@ -133,7 +135,7 @@ function Handlers({ now: { handlers } }: { readonly now: Overview }) {
 }
 
 /** Below the sets, so that no button moves when a problem appears. */
-function Problems({ now: { verdict } }: { readonly now: Overview }) {
+export function Problems({ now: { verdict } }: { readonly now: Overview }) {
   const texts = [...verdict.problems, ...verdict.warnings]
   if (texts.length === 0) return null
   return (
@@ -202,7 +204,7 @@ function MoveDialog({ now, onClose }: { readonly now: Overview; readonly onClose
             Cancel
           </button>
           <button type="submit" class="button primary">
-            Show the plan
+            Preview
           </button>
         </footer>
       </form>

@@ -1,0 +1,145 @@
+/*
+ * The user's reminders and scheduled messages. A new one first enters an outbox in the browser's
+ * storage, with an idempotency key, and is retried with that key until the cluster has answered.
+ * So it survives a reload and an outage, and a lost answer cannot schedule it twice.
+ */
+
+import { computed, signal } from '@preact/signals'
+import {
+  type BasicClient,
+  type RingsetError,
+  randomSecret,
+  Schedule,
+  type Scheduled
+} from '@ringset/sdk/client'
+import type { DraftStore } from '../draft.ts'
+import { isOutage } from '../explanation.ts'
+
+const keyPrefix = 'later '
+const retryMs = 3_000
+
+type NewItem = Pick<Scheduled, 'kind' | 'session' | 'content' | 'about' | 'atMs'>
+
+export interface LaterItem extends Scheduled {
+  /** Set while the item is in the outbox: its key in the store, and its idempotency key. */
+  readonly key?: string
+}
+
+export class Later {
+  /** The items that the cluster has not confirmed, including those that it has refused. */
+  readonly outbox = signal<readonly LaterItem[]>([])
+  /** All items, the earliest first. */
+  readonly items = computed((): LaterItem[] => {
+    const listed = this.#listed.value
+    const unlisted = this.outbox.value.filter(({ id }) => !listed.some(item => item.id === id))
+    return [...listed, ...unlisted].sort((a, b) => a.atMs - b.atMs)
+  })
+  readonly #listed = signal<readonly Scheduled[]>([])
+  readonly #schedule: Schedule
+  readonly #store: DraftStore
+  #queue: Promise<unknown> = Promise.resolve()
+  #retry: ReturnType<typeof setTimeout> | undefined
+  #isQueued = false
+  #isStopped = false
+
+  constructor(client: Pick<BasicClient, 'request' | 'uid'>, store: DraftStore) {
+    this.#schedule = new Schedule(client)
+    this.#store = store
+    this.#readOutbox()
+  }
+
+  add(item: NewItem): void {
+    const key = keyPrefix + randomSecret()
+    this.#save(key, { ...item, key, id: Schedule.idOf(key), state: 'waiting', error: undefined })
+    this.refresh()
+  }
+
+  /** Like `sync`, in the background. Calls that wait for their turn are merged. */
+  refresh(): void {
+    if (!this.#isQueued) this.sync().catch(() => {})
+  }
+
+  /** Sends the outbox, and reads the list. After a failure, the outbox is retried. */
+  sync(): Promise<void> {
+    this.#isQueued = true
+    return this.#inTurn(async () => {
+      this.#isQueued = false
+      clearTimeout(this.#retry)
+      if (this.#isStopped) return
+      try {
+        for (const item of this.#readOutbox()) if (!item.error) await this.#submit(item)
+      } catch (error) {
+        this.#retry = setTimeout(() => this.refresh(), retryMs)
+        throw error
+      }
+      this.#listed.value = await this.#schedule.list()
+      // The cluster ends an item a moment after its message has arrived here.
+      const isDue = this.#listed.peek().some(({ atMs, error }) => !error && atMs <= Date.now())
+      if (isDue) this.#retry = setTimeout(() => this.refresh(), retryMs)
+    })
+  }
+
+  /** Rejects as `Schedule.change`. */
+  async change(item: LaterItem, atMs: number, content = item.content): Promise<void> {
+    if (item.key) {
+      await this.cancel(item)
+      return this.add({ ...item, atMs, content })
+    }
+    const body = item.kind === 'message' ? content : content.text
+    // Another device may have edited the text, so a new time alone must not write it.
+    const change = { time: { atMs }, ...(content !== item.content && { body }) }
+    await this.#schedule.change(item.id, change).finally(() => this.refresh())
+  }
+
+  /** Rejects as `Schedule.cancel`. The cluster may also have an item that is in the outbox. */
+  cancel({ id, key }: LaterItem): Promise<void> {
+    return this.#inTurn(async () => {
+      await this.#schedule.cancel(id).catch((error: RingsetError) => {
+        if (error.code !== 'SCHEDULED_NOT_FOUND') throw error
+      })
+      if (key) this.#save(key, undefined)
+    }).finally(() => this.refresh())
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    clearTimeout(this.#retry)
+  }
+
+  async #submit({ key, ...item }: LaterItem): Promise<void> {
+    const { id, kind, session, content, about, atMs } = item
+    try {
+      await (kind === 'message'
+        ? this.#schedule.send(session, content, { atMs }, { key })
+        : this.#schedule.remind({ text: content.text, about }, { atMs }, { key }))
+      this.#listed.value = [...this.#listed.peek().filter(other => other.id !== id), item]
+      this.#save(key!, undefined)
+    } catch (error) {
+      const { code } = error as RingsetError
+      if (isOutage(error) || code === 'RATE_LIMITED') throw error
+      const reason = code === 'BAD_REQUEST' && atMs < Date.now() ? 'SCHEDULE_MISSED' : code
+      this.#save(key!, { ...item, key: key!, state: 'failed', error: reason })
+    }
+  }
+
+  /** Runs one task at a time, so that a cancellation cannot overtake the submission of its item. */
+  #inTurn(task: () => Promise<void>): Promise<void> {
+    const result = this.#queue.then(task)
+    this.#queue = result.catch(() => {})
+    return result
+  }
+
+  #save(key: string, item: LaterItem | undefined): void {
+    // A sign-out has deleted the store.
+    if (this.#isStopped) return
+    this.#store.saveDraft(key, item ? JSON.stringify(item) : '')
+    this.#readOutbox()
+  }
+
+  /** The store is shared with the user's other tabs. */
+  #readOutbox(): readonly LaterItem[] {
+    const keys = this.#store.sessions().filter(key => key.startsWith(keyPrefix))
+    this.outbox.value = keys.flatMap(key => JSON.parse(this.#store.draftOf(key) || '[]'))
+    return this.outbox.peek()
+  }
+}

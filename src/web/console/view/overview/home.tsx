@@ -1,0 +1,40 @@
+import type { Overview } from '@ringset/operations/console/api'
+import { bytes, percent } from '../../model/format.ts'
+import { ActionButton } from '../actions.tsx'
+import { Card, Facts } from '../parts.tsx'
+import { PeopleList } from '../team.tsx'
+import { Problems, Verdict } from './overview.tsx'
+
+/** The first page for a single server, whose administrator has no use for rings and epochs. */
+export function HomePage({ now }: { readonly now: Overview }) {
+  const { version, usage } = now.nodes[0]!
+  const [disk] = now.disks
+  return (
+    <div class="overview">
+      <Verdict now={now} />
+      <div class="stack">
+        <Problems now={now} />
+        <Card title="Disk" tools={<ActionButton action={{ do: 'backup' }}>Back up</ActionButton>}>
+          <Facts
+            facts={[
+              ['Free space', disk ? bytes(disk.freeBytes) : 'unknown'],
+              ['Forecast', disk?.forecast ?? 'unknown']
+            ]}
+          />
+        </Card>
+        <Card title="Server">
+          <Facts
+            facts={[
+              ['CPU', percent(usage.cpu)],
+              ['Memory', percent(usage.memory)],
+              ['Version', version]
+            ]}
+          />
+        </Card>
+      </div>
+      <div class="stack">
+        <PeopleList />
+      </div>
+    </div>
+  )
+}
