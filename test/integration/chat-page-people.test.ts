@@ -56,7 +56,10 @@ async function visitor(uid: string, width: number): Promise<Page> {
   await page.goto(url)
   await page.getByLabel('Name').fill(uid)
   await click(page, 'Sign in')
-  await page.getByRole('link', { name: /general/ }).waitFor()
+  await page
+    .getByRole('navigation')
+    .getByRole('link', { name: /general/ })
+    .waitFor()
   await openSettings(page, 'Profile')
   return page
 }
@@ -97,7 +100,10 @@ it('people find each other by name, and appear with name, handle and picture', a
   await ann.locator('main header .avatar img').waitFor()
   const field = ann.getByRole('textbox', { name: /^Message to/ })
   await field.pressSequentially('Hello\n')
-  await bob.getByRole('link', { name: /Ann Lee @ann.*Hello/ }).waitFor()
+  await bob
+    .getByRole('navigation')
+    .getByRole('link', { name: /Ann Lee.*Hello/ })
+    .waitFor()
   await picture(ann, 'conversation')
 
   await click(ann, 'Groups and rooms')
@@ -113,7 +119,10 @@ it('people find each other by name, and appear with name, handle and picture', a
   await picture(ann, 'mention')
   await ann.getByRole('option', { name: 'Bob Müller @bob' }).click()
   await field.press('Enter')
-  await bob.getByRole('link', { name: /team.*1 mention/ }).click()
+  await bob
+    .getByRole('navigation')
+    .getByRole('link', { name: /team.*1 mention/ })
+    .click()
   await bob.locator('.mention.me', { hasText: '@Bob Müller' }).waitFor()
   await bob.locator('.sender', { hasText: 'Ann Lee' }).waitFor()
   await picture(bob, 'group')
@@ -126,6 +135,9 @@ it('people find each other by name, and appear with name, handle and picture', a
   // Without the entry point, the page has the names that it has stored.
   await ann.route('**/v1/profile*', route => route.abort())
   await ann.reload()
-  await ann.getByRole('link', { name: /Bob Müller @bob/ }).waitFor()
+  await ann
+    .getByRole('navigation')
+    .getByRole('link', { name: /Bob Müller @bob/ })
+    .waitFor()
   expect(problems).toEqual([])
 })

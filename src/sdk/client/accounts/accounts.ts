@@ -153,7 +153,7 @@ export class Onboarding {
   }
 
   /** Checks what follows `#team=` in a link. Rejects with INVITATION_INVALID. */
-  teamLink(code: string, options?: CallOptions): Promise<{ prefix: string }> {
+  teamLink(code: string, options?: CallOptions): Promise<{ prefix: string; teamName?: string }> {
     return this.#entry.call('POST', 'team-link', { ...options, body: { code }, idempotent: true })
   }
 

@@ -143,7 +143,7 @@ export const english = {
     toMention: 'Jump to mention',
     next: 'Next:',
     left: (n: number) => `${number(n)} more`,
-    last: 'No other unread messages.',
+    last: 'No other unread conversations.',
     done: 'You’re all caught up.',
     end: 'Stop catching up',
     offScreen: 'Unread:',

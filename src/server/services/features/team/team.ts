@@ -86,9 +86,15 @@ function addJoining({ routes }: EntryContext, options: TeamOptions): void {
       access: 'public',
       summary: 'Check a team link, without using it',
       body: z.object({ code }),
-      answer: z.object({ prefix: text.describe('The uids of the new users begin with it.') })
+      answer: z.object({
+        prefix: text.describe('The uids of the new users begin with it.'),
+        teamName: text.optional()
+      })
     },
-    async ({ body }) => ({ prefix: (await links.open(body.code)).link.prefix })
+    async ({ body }) => ({
+      prefix: (await links.open(body.code)).link.prefix,
+      teamName: options.config.directory.teamName
+    })
   )
   routes.add(
     {

@@ -4,7 +4,7 @@ import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { explanation } from '../../model/explanation.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
-import { hasFeature, labelOf, profileOf } from '../../model/people/names.ts'
+import { hasFeature, isGuest, labelOf, profileOf } from '../../model/people/names.ts'
 import { Attach } from '../files/attach.tsx'
 import { untilText } from '../format.ts'
 import { IconButton } from '../icon-button.tsx'
@@ -55,7 +55,7 @@ export function ConversationFooter({ chat, open }: ConversationProps) {
     return () => clearTimeout(timer)
   }, [mutedUntilMs])
   const isOutsider = group && (group.dissolved || group.state !== 'member')
-  const obstacle = open.live.group ? groupObstacle(open) : userObstacle(chat, open)
+  const obstacle = open.live.group ? groupObstacle(chat, open) : userObstacle(chat, open)
   if (!isOutsider && !obstacle) return <Writing chat={chat} open={open} />
   return (
     <>
@@ -85,8 +85,11 @@ function userObstacle(chat: Chat, open: OpenConversation): Obstacle | undefined 
   return { text: t.conversation.request(labelOf(peer)), actions }
 }
 
-function groupObstacle(open: OpenConversation): Obstacle | undefined {
+function groupObstacle(chat: Chat, open: OpenConversation): Obstacle | undefined {
   const { group, error } = open.snapshot.value
+  // A guest gets no details of a former group, so only the list knows that the user has left.
+  const listed = chat.conversations.of(open.live.session)?.group?.state
+  if (isGuest() && (listed === 'left' || listed === 'removed')) return { text: t.errors.NOT_MEMBER }
   if (!group) {
     // Without a connection the user can write, as in other conversations.
     if (error?.code === 'GROUP_NOT_FOUND') return { text: explanation(error) }

@@ -210,7 +210,7 @@ function messageOf(scroller: Element, msgid: number | undefined): Element | null
   return msgid === undefined ? null : scroller.querySelector(`[data-msgid="${msgid}"]`)
 }
 
-/** The style sheet shows the date of the topmost messages once their separator has scrolled away. */
+/** Gives the style sheet the date of the topmost messages, once its separator is out of view. */
 function showStickyDate(scroller: HTMLElement): void {
   const top = topPx(scroller)
   const passed = messagesOf(scroller, '.separator.date').findLast(date => topPx(date) < top)

@@ -6,7 +6,7 @@ import { filesText } from '../../model/files/file-kind.ts'
 import type { LaterItem } from '../../model/unsent/later.ts'
 import { timeText } from '../format.ts'
 import { IconButton } from '../icon-button.tsx'
-import { CheckIcon, ClockIcon, DeleteIcon, EditIcon, SendIcon } from '../icons.tsx'
+import { CheckIcon, ClockIcon, DeleteIcon, EditIcon } from '../icons.tsx'
 import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
 import { ListedMessage, placeTitle, useRead } from '../personal/lists.tsx'
 import { showView } from '../sidebar/shown-view.ts'
@@ -73,11 +73,9 @@ function LaterRow({
           <small>{isDue ? texts.sending : momentText(item.atMs)}</small>
         </p>
         {kind === 'message' && (
-          <IconButton
-            icon={SendIcon}
-            label={texts.sendNow}
-            onClick={() => chat.notices.attempt(sendNow)}
-          />
+          <button type="button" class="text-button" onClick={() => chat.notices.attempt(sendNow)}>
+            {texts.sendNow}
+          </button>
         )}
         <IconButton
           icon={EditIcon}

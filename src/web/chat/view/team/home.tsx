@@ -27,7 +27,7 @@ export function Home({ chat }: { readonly chat: Chat }) {
   const unread = new Set(chat.catchUp.stops.value.map(({ conversation }) => conversation))
   const shown = [...new Set([...unread, ...chats])].slice(0, shownMax)
   // Without sections, the sidebar already shows these previews.
-  const hasList = chat.finder.hasSections.value && shown.length > 0
+  const hasList = chat.finder.hasSections.value && shown.length > 1
   return (
     <div class="home">
       <Rings />

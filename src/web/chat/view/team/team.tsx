@@ -11,6 +11,7 @@ import { locale, t } from '../../language/language.ts'
 import { isGivenName, teamTexts } from '../../language/team-texts.ts'
 import type { Chat } from '../../model/chat.ts'
 import { explanation, PageError } from '../../model/explanation.ts'
+import { isolated } from '../../text/event-text.ts'
 import { inviteesMax, inviteesOf } from '../../text/invitees.ts'
 import { Avatar } from '../avatar.tsx'
 import { copyText } from '../clipboard.ts'
@@ -430,12 +431,12 @@ export function JoinForm({ account, offer, form }: MethodProps) {
   const code = arrival.peek()?.value ?? ''
   const texts = teamTexts()
   const onboarding = new Onboarding(account.entry)
-  const prefix = useSignal('')
+  const link = useSignal<{ prefix: string; teamName?: string }>({ prefix: '' })
   /** A second attempt must not use the team link again. */
   const joined = useRef<{ uid: string; code: string } | undefined>(undefined)
   const attempt = useMemo(randomSecret, [])
   const load = async (): Promise<void> => {
-    prefix.value = (await onboarding.teamLink(code).catch(leaveIfInvalid)).prefix
+    link.value = await onboarding.teamLink(code).catch(leaveIfInvalid)
   }
   useEffect(() => void form.attempt(load), [])
   const join = async (values: FormData): Promise<void> => {
@@ -453,6 +454,9 @@ export function JoinForm({ account, offer, form }: MethodProps) {
   }
   return (
     <SignInForm form={form} action={t.accounts.setPassword} onSubmit={join}>
+      <p>
+        <b>{texts.invitedTo(isolated(link.value.teamName ?? location.host), '')}</b>
+      </p>
       <p>{texts.welcome}</p>
       <label>
         {t.accounts.fullName}
@@ -465,7 +469,7 @@ export function JoinForm({ account, offer, form }: MethodProps) {
           autocomplete="username"
           autocapitalize="none"
           spellcheck={false}
-          defaultValue={prefix.value}
+          defaultValue={link.value.prefix}
           readOnly={joined.current !== undefined}
           required
         />
