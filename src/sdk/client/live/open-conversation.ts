@@ -62,9 +62,9 @@ const pollMaxMs = 60_000
 const visitorPollMaxMs = 8_000
 /**
  * The stored copy is shown after this time without an answer, or when a connection fails. People
- * do not notice the delay, and on a good link it saves drawing the conversation twice.
+ * hardly notice the delay, and on a good link it saves drawing the conversation twice.
  */
-const copyAfterMs = 100
+const copyAfterMs = 200
 
 /** What a `LiveConversation` reads and follows between `open` and `close`. */
 export class OpenConversation {

@@ -285,3 +285,15 @@ describe('the chat of a user', () => {
     expect([found.chosen?.name, found.newPeers[0]]).toEqual([name, newPeer])
   })
 })
+
+it('repeats a jump within the stored copy when the cluster has answered', async () => {
+  const { fake, open, live } = chatOfAnn()
+  await expect.poll(() => open.snapshot.value.loaded).toBe(true)
+  fake.receive('bob', 'sought')
+  const msgid = open.snapshot.value.items.at(-1)!.msgid!
+  live.change({ isStored: true })
+  await open.scrollTo(msgid)
+  open.target.value = undefined
+  live.change({ isStored: false })
+  await expect.poll(() => open.target.value?.msgid).toBe(msgid)
+})

@@ -27,6 +27,10 @@ const recentMs = 1_000
 const maxMentions = 100
 /** A message can be at the bottom of the view only if there are about this many above it. */
 const itemsInView = 40
+/** A jump within the stored copy is repeated if the cluster answers within this time. */
+const jumpRepeatMs = 10_000
+/** With this `offsetPx`, the view scrolls past a message to the end of the list. */
+const endOffsetPx = 1_000_000
 const lookUpTimeoutMs = 5_000
 /** Edits, reactions and pins wait for a connection for this time. */
 const amendTimeoutMs = 3_600_000
@@ -100,6 +104,8 @@ export class OpenConversation {
   #lookedUp = ''
   /** The message to show once it is read. */
   #sought: { msgid: number; offsetPx: number | undefined; isAsked: boolean } | undefined
+  /** The last jump within the stored copy. The first answer may replace those messages. */
+  #jumpInCopy: { msgid: number; offsetPx: number | undefined; atMs: number } | undefined
   #isLookingUp = false
   #isClosed = false
   /** No unread message up to this msgid has stayed outside the view. */
@@ -358,6 +364,7 @@ export class OpenConversation {
     if (!sought || sought.isAsked || !loaded) return
     if (isStored && !items.some(({ msgid }) => msgid === sought.msgid)) return
     sought.isAsked = true
+    if (isStored) this.#jumpInCopy = { ...sought, atMs: performance.now() }
     await this.live.loadAround(sought.msgid)
     const at = this.live.snapshot.items.findIndex(({ msgid }) => msgid === sought.msgid)
     if (at >= 0 && at < itemsInView) await this.live.loadOlder()
@@ -435,8 +442,12 @@ export class OpenConversation {
     return known.length > 0 ? Math.min(...known) : undefined
   }
 
-  /** The user has skipped the recent messages. */
+  /** The user has skipped the recent messages, and jumped to the end. */
   forgetRecent(): void {
+    const { isStored, items } = this.live.snapshot
+    const msgid = items.findLast(item => item.msgid !== undefined)?.msgid
+    if (isStored && msgid)
+      this.#jumpInCopy = { msgid, offsetPx: endOffsetPx, atMs: performance.now() }
     this.#arrivals = []
   }
 
@@ -452,6 +463,11 @@ export class OpenConversation {
     const msgid = loaded && !hasNewer ? firstOfOthers(snapshot, loadedTo) : undefined
     if (msgid !== undefined) {
       this.#arrivals = [...this.#arrivals.filter(isRecent), { msgid, atMs: performance.now() }]
+    }
+    if (this.#jumpInCopy && !snapshot.isStored) {
+      const { atMs, ...jump } = this.#jumpInCopy
+      if (performance.now() - atMs < jumpRepeatMs) this.#sought ??= { ...jump, isAsked: false }
+      this.#jumpInCopy = undefined
     }
     this.snapshot.value = snapshot
     void this.#seek()

@@ -147,7 +147,9 @@ export function Rows({ chat, open, rows }: RowsProps) {
       </li>
     ) : row.kind === 'unread' && open?.snapshot.value.isStored && open.lacksUnread ? (
       <li key={row.key} class="separator unread">
-        {t.conversation.notOnDevice.unread}
+        {chat.connection.status.value.state === 'connected'
+          ? t.common.loading
+          : t.conversation.notOnDevice.unread}
       </li>
     ) : (
       <Separator key={row.key} row={row} chat={chat} />

@@ -9,6 +9,8 @@ import type { ConversationProps } from './conversation-props.ts'
 /** More messages are loaded when the top or the bottom is this near. */
 const loadDistancePx = 800
 const atEndPx = 40
+/** The sticky date gives way to a separator that is this near the top. */
+const stickyDatePx = 48
 /** While the user scrolls, visible messages are marked as read at this interval. */
 const markIntervalMs = 500
 
@@ -213,13 +215,18 @@ function messageOf(scroller: Element, msgid: number | undefined): Element | null
 /** Gives the style sheet the date of the topmost messages, once its separator is out of view. */
 function showStickyDate(scroller: HTMLElement): void {
   const top = topPx(scroller)
-  const passed = messagesOf(scroller, '.separator.date').findLast(date => topPx(date) < top)
-  scroller.parentElement!.dataset.date = passed?.textContent ?? ''
+  const nearest = messagesOf(scroller, '.separator.date').findLast(
+    date => topPx(date) < top + stickyDatePx
+  )
+  scroller.parentElement!.dataset.date = nearest && topPx(nearest) < top ? nearest.textContent : ''
 }
 
-/** Scrolls back to an element that is above the view. */
+/** Scrolls back to an element that is above the view, with its line "New messages". */
 function revealAbove(scroller: Element, element: Element | null): void {
-  if (element && topPx(element) < topPx(scroller)) element.scrollIntoView()
+  if (!element || topPx(element) >= topPx(scroller)) return
+  const before = element.previousElementSibling
+  const first = before?.matches('.separator.unread') ? before : element
+  first.scrollIntoView()
 }
 
 /** A visible message, which keeps its place when the rows change. */
