@@ -60,7 +60,7 @@ afterEach(async () => {
   expect(exceptions).toEqual([])
 })
 
-const finder = () => page.getByRole('textbox', { name: /conversation/ })
+const finder = () => page.getByRole('textbox', { name: /^Search people/ })
 const composer = () => page.getByRole('textbox', { name: /^Message to/ })
 
 async function signIn(name: string): Promise<void> {

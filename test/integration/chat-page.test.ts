@@ -67,7 +67,7 @@ describe('the chat page', () => {
 
   it('delivers messages to a user of another set who was offline, and counts unread ones', async () => {
     annPage = await signIn(ann)
-    await annPage.getByRole('textbox', { name: /conversation/ }).fill(bob)
+    await annPage.getByRole('textbox', { name: /^Search people/ }).fill(bob)
     await annPage.keyboard.press('Enter')
     await write(annPage, '<img src=x onerror=alert(1)> https://example.org')
     await expect.poll(() => newestState(annPage).textContent()).toMatch(/Sent/)
@@ -100,7 +100,7 @@ describe('the chat page', () => {
     const page = await (await browser.newContext()).newPage()
     page.setDefaultTimeout(timeout)
     const submit = () => page.getByRole('button', { name: 'Sign in' }).click()
-    const refused = page.getByRole('alert').filter({ hasText: /wrong|not valid/ })
+    const refused = page.getByRole('alert').filter({ hasText: /Incorrect|not valid/ })
     const ownName = page.locator('.own-name')
     try {
       const url = `http://127.0.0.1:${(service.address() as AddressInfo).port}/`
@@ -356,7 +356,7 @@ describe('the chat page', () => {
     const page = await signIn('dora')
     await page.setViewportSize({ width: 360, height: 380 })
     await page.getByRole('link', { name: /eve/ }).waitFor()
-    await page.getByRole('textbox', { name: /conversation/ }).press('ArrowDown')
+    await page.getByRole('textbox', { name: /^Search people/ }).press('ArrowDown')
     await page.keyboard.press('Enter')
     await page.getByRole('button', { name: 'Insert emoji' }).click()
     expect((await page.locator('.emoji-picker').boundingBox())!.y).toBeGreaterThanOrEqual(0)
@@ -372,7 +372,7 @@ describe('the chat page', () => {
     await annPage.evaluate(`location.hash = '#/'`)
     await field(annPage).waitFor({ state: 'detached' })
     await annPage
-      .getByRole('textbox', { name: /conversation/ })
+      .getByRole('textbox', { name: /^Search people/ })
       .fill(bob.toUpperCase().slice(0, -1))
     await annPage.keyboard.press('Enter')
     await annPage.getByRole('main', { name: `Conversation with ${bob}` }).waitFor()

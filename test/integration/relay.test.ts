@@ -59,7 +59,7 @@ it('the page reaches a standby through two relays when the active gateway is kil
   const problems: string[] = []
   const ann = await visit(browser, `http://127.0.0.1:${httpPort}`, problems)
   await ann.signIn('ann')
-  const finder = ann.page.getByRole('textbox', { name: /conversation/ })
+  const finder = ann.page.getByRole('textbox', { name: /^Search people/ })
   await finder.fill('bob')
   await finder.press('Enter')
   await ann.write('before')

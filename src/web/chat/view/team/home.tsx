@@ -6,7 +6,7 @@ import { placeOf } from '../../model/destination.ts'
 import { teamName } from '../../model/people/names.ts'
 import { isolated } from '../../text/event-text.ts'
 import { Rings } from '../icons.tsx'
-import { navigations, placeInAddress, replaceAddress } from '../page-state.ts'
+import { replaceAddress } from '../page-state.ts'
 import { ConversationItem } from '../sidebar/conversation-item.tsx'
 import './team.css'
 
@@ -21,7 +21,8 @@ export function Home({ chat }: { readonly chat: Chat }) {
   const { chats } = chat.finder.folders.value
   const only = chat.people.isTeam.value && chats.length === 1 && chats[0]!.group && chats[0]
   useEffect(() => {
-    const isIdle = navigations.peek() === 0 && !placeInAddress.peek() && chat.finder.text === ''
+    // A user who has closed a conversation is at `#/`.
+    const isIdle = location.hash === '' && chat.finder.text === ''
     if (only && isIdle) replaceAddress(placeOf(only))
   }, [!only])
   const unread = new Set(chat.catchUp.stops.value.map(({ conversation }) => conversation))
