@@ -65,6 +65,8 @@ const visitorPollMaxMs = 8_000
  * hardly notice the delay, and on a good link it saves drawing the conversation twice.
  */
 const copyAfterMs = 200
+/** With more than a page of unread messages, the answer may replace the copy, which waits. */
+const partialCopyAfterMs = 2_000
 
 /** What a `LiveConversation` reads and follows between `open` and `close`. */
 export class OpenConversation {
@@ -187,9 +189,16 @@ export class OpenConversation {
       const isOffline = client.status.state === 'connecting' && client.status.error !== undefined
       if ((isLate || isOffline) && !this.timeline.loaded && !signal.aborted) this.#showCopy()
     }
-    const timer = setTimeout(() => {
+    const onLate = (): void => {
       isLate = true
       consider()
+    }
+    let timer = setTimeout(async () => {
+      await store.ready
+      if (signal.aborted) return
+      const { conversations, uid } = this.#env
+      if (uid() !== '' && conversations.of(this.#session).unread <= pageItems) onLate()
+      else timer = setTimeout(onLate, partialCopyAfterMs - copyAfterMs)
     }, copyAfterMs)
     signal.addEventListener('abort', () => clearTimeout(timer))
     client.on('state', consider, { signal })

@@ -63,6 +63,7 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
     if (!loaded) return
     const { current } = scroller
     if (anchor?.element.isConnected) current!.scrollBy(0, topPx(anchor.element) - anchor.topPx)
+    else if (wasStored.current && !isStored) current!.scrollTop = 0
     if (!isPlaced.peek()) revealAbove(current!, current!.querySelector('.separator.unread'))
     else if ((wasStored.current && !isStored) || (atEnd.peek() && !open.hasSkipped.peek()))
       revealAbove(current!, messageOf(current!, open.firstToKeepVisible()))
