@@ -211,7 +211,7 @@ describe('the end of the status', () => {
     expect((await new Directory(client).own()).isGuest).toBeUndefined()
   })
 
-  it('the tokens of a guest count only while the user is one, and are then renewed', async () => {
+  it('the tokens of a guest name the account, so they continue after a promotion', async () => {
     const { code } = await api.inviteGuest({ uid: 'uma', groups: ['project'] })
     const signedIn = await new Onboarding(url).accept(code, password)
     const { token } = await call('login', { user: 'uma', password })
@@ -220,13 +220,10 @@ describe('the end of the status', () => {
     const issued = await api.issueToken({ uid: 'uma' })
     await (await connect({ entry: url, uid: 'uma', token: issued.token })).close()
     await api.promoteGuest({ uid: 'uma' })
-    await eventually(async () => (await call('list-people', {}, token)).code).toBe('TOKEN_EXPIRED')
+    await eventually(async () => (await call('list-people', {}, token)).code).toBeUndefined()
     await eventually(() => codeOf(new Directory(client).list())).toBe('done')
     for (const one of [token, issued.token]) {
-      expect(await codeOf(connect({ entry: url, uid: 'uma', token: one }))).toBe('TOKEN_EXPIRED')
-      await eventually(async () => (await call('profiles', { uids: [] }, one)).code).toBe(
-        'TOKEN_EXPIRED'
-      )
+      await (await connect({ entry: url, uid: 'uma', token: one })).close()
     }
   })
 

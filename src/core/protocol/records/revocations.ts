@@ -18,7 +18,12 @@ export const revocationSchema = z.discriminatedUnion('type', [
   step('deactivate', {}),
   step('erase', {}),
   step('signOut', { beforeMs: z.number(), ids: z.array(z.number()) }),
-  step('guest', { untilMs: z.number(), invitedBy: z.string() }),
+  step('guest', {
+    untilMs: z.number(),
+    invitedBy: z.string(),
+    invitedTo: z.array(z.string()).optional()
+  }),
+  step('demote', { untilMs: z.number(), invitedBy: z.string(), groups: z.array(z.string()) }),
   step('block', { uid }),
   /** Deletes the password, and voids the link and the sign-ins of an account. */
   step('lockAccount', { withFactors: z.boolean(), changesMs: z.array(z.number()) }),

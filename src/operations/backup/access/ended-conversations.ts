@@ -40,6 +40,19 @@ export function* closedGroups(comparison: Comparison): Generator<Group> {
   }
 }
 
+/** The groups of a user that the newest copy of the user's set has, as of `untilMs`. */
+export function keptGroups(comparison: Comparison, uid: string): string[] {
+  const set = comparison.newerSetOf(uid)!
+  return set
+    .ids('group-info')
+    .filter(isGroup)
+    .flatMap(session => {
+      const group = groupIn(set, session)
+      const member = group.member(uid)
+      return isPresent(member) || (member?.changedAtMs ?? 0) > comparison.untilMs ? group.name : []
+    })
+}
+
 /** Memberships, roles, invitations and settings of groups that a newer state has restricted. */
 export function* endedInGroups(comparison: Comparison): Generator<Ending> {
   for (const group of closedGroups(comparison)) {

@@ -2,11 +2,13 @@ import { signInLimits } from '@ringset/core/protocol'
 import {
   type AuditEntry,
   accountRecords,
+  type Revocation,
   teamRecords,
   type UserRole
 } from '@ringset/core/protocol/records'
 import { isSignedOut } from '@ringset/core/protocol/table'
 import type { Comparison, Ending } from './comparison.ts'
+import { keptGroups } from './ended-conversations.ts'
 import { lockedAccount, loweredRole } from './ended-secrets.ts'
 import type { SetState } from './set-state.ts'
 
@@ -48,16 +50,16 @@ export function* endedUsers(comparison: Comparison): Generator<Ending> {
   for (const uid of new Set(uids)) {
     const [present, newer] = [comparison.closedSetOf(uid), comparison.newerSetOf(uid)]
     if (present === undefined || newer === undefined) continue
-    yield* compareUser(userIn(present, uid), userIn(newer, uid), comparison.untilMs)
+    yield* compareUser(userIn(present, uid), userIn(newer, uid), comparison)
   }
 }
 
-function* compareUser(user: User, newer: User, untilMs: number): Generator<Ending> {
+function* compareUser(user: User, newer: User, comparison: Comparison): Generator<Ending> {
   const { uid, account } = user
   if (user.isErasing) return
   if (newer.erasedAtMs > user.erasedAtMs) {
     yield simple('erase', uid, newer.erasedAtMs)
-    if (newer.erasedAtMs <= untilMs) return
+    if (newer.erasedAtMs <= comparison.untilMs) return
     // The erasure has also deleted the evidence of an earlier change of the password.
     if (account?.passwordHash !== undefined) yield lockedAccount(uid, account)
   }
@@ -66,7 +68,7 @@ function* compareUser(user: User, newer: User, untilMs: number): Generator<Endin
     yield simple('deactivate', uid, newer.deactivatedAtMs)
   }
   yield* signOuts(user, newer)
-  yield* guestLimit(user, newer)
+  yield* guestLimit(user, newer, comparison)
   for (const other of newer.blocked.filter(other => !user.blocked.includes(other))) {
     yield {
       action: 'block',
@@ -94,16 +96,26 @@ function* signOuts({ uid, access }: User, newer: User): Generator<Ending> {
   if (steps.length > 0) yield { action: 'sign out some devices of', subject: uid, steps }
 }
 
-function* guestLimit({ uid, guest }: User, { guest: newer }: User): Generator<Ending> {
+function* guestLimit(
+  { uid, guest }: User,
+  { guest: newer }: User,
+  comparison: Comparison
+): Generator<Ending> {
   if (newer === undefined) return
-  const { untilMs, invitedBy, sinceMs } = newer
-  const ending = {
-    subject: uid,
-    steps: [{ type: 'guest', name: uid, untilMs, invitedBy }]
-  } as const
-  if (guest === undefined) yield { ...ending, action: 'make a guest', atMs: sinceMs }
-  else if (untilMs !== 0 && (guest.untilMs === 0 || untilMs < guest.untilMs)) {
-    yield { ...ending, action: 'shorten or end the access of the guest' }
+  const { untilMs, invitedBy, invitedTo, sinceMs } = newer
+  const access = { name: uid, untilMs, invitedBy }
+  if (guest === undefined) {
+    // The pending invitation of an address still makes its user a guest, but of no group.
+    const step: Revocation = invitedTo
+      ? { type: 'guest', ...access, invitedTo: [] }
+      : { type: 'demote', ...access, groups: keptGroups(comparison, uid) }
+    yield { action: 'make a guest', subject: uid, atMs: sinceMs, steps: [step] }
+  } else if (untilMs !== 0 && (guest.untilMs === 0 || untilMs < guest.untilMs)) {
+    yield {
+      action: 'shorten or end the access of the guest',
+      subject: uid,
+      steps: [{ type: 'guest', ...access }]
+    }
   }
 }
 

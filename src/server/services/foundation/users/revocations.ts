@@ -15,6 +15,7 @@ import { auditKeepMs, operatorsOwner } from '../audit/audit-log.ts'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { Deactivations } from './deactivations.ts'
+import { Guests } from './guests.ts'
 
 type Executors = {
   readonly [Step in Revocation as Step['type']]: (
@@ -68,15 +69,16 @@ const executors: Executors = {
   erase: ({ name }, { asBackend }) => asBackend().eraseUser(name),
   signOut: ({ name: uid, ids, beforeMs }, { asBackend }) =>
     asBackend().request(uid, 'END_SIGN_INS', { uid, ids, beforeMs }),
-  async guest({ name, untilMs, invitedBy }, { records }) {
+  async guest({ name, untilMs, invitedBy, invitedTo }, { records }) {
     const guests = records.collection(teamRecords.guest)
     const nowMs = Math.floor(records.wallMs())
     const before = (await guests.get(name, name))?.value
     await records.write(name, [
-      guests.putting(name, { sinceMs: nowMs, invitedBy, ...before, untilMs }),
+      guests.putting(name, { sinceMs: nowMs, invitedBy, invitedTo, ...before, untilMs }),
       records.collection(teamRecords.guestChange).putting('', {}, { dueAtMs: nowMs })
     ])
   },
+  demote: ({ name, type: _, ...access }, context) => new Guests(context).demote(name, access),
   block({ name: uid, uid: other }, { asBackend }) {
     const request = { uid, session: p2pSession(uid, other), patch: { blocked: true } }
     let version = 0
