@@ -124,6 +124,42 @@ const programs = {
     aptPackage: 'sip-tester',
     isForLongTests: true
   },
+  baresip: {
+    executables: ['baresip'],
+    variable: 'RINGSET_BARESIP',
+    aptPackage: 'baresip-core',
+    isForLongTests: true
+  },
+  Kamailio: {
+    executables: ['kamailio'],
+    folders: ['/usr/sbin'],
+    variable: 'RINGSET_KAMAILIO',
+    aptPackage: 'kamailio',
+    isForLongTests: true
+  },
+  Apprise: {
+    executables: ['apprise'],
+    variable: 'RINGSET_APPRISE',
+    aptPackage: 'apprise',
+    isForLongTests: true
+  },
+  Perl: {
+    executables: ['perl'],
+    variable: 'RINGSET_PERL',
+    aptPackage: 'perl',
+    isForLongTests: true
+  },
+  "MaxMind's writer": {
+    executables: ['Tree.so'],
+    folders: ['x86_64', 'aarch64'].flatMap(machine =>
+      [36, 38, 40].map(
+        minor => `/usr/lib/${machine}-linux-gnu/perl5/5.${minor}/auto/MaxMind/DB/Writer/Tree`
+      )
+    ),
+    variable: 'RINGSET_MMDB_WRITER',
+    aptPackage: 'libmaxmind-db-writer-perl',
+    isForLongTests: true
+  },
   ffmpeg: {
     executables: ['ffmpeg'],
     variable: 'RINGSET_FFMPEG',

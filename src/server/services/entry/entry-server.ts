@@ -59,6 +59,8 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
   const app = Fastify({
     trustProxy: settings.trustedProxies.length > 0 && settings.trustedProxies,
     bodyLimit: maxBodyBytes,
+    // The token of an incoming webhook has the encoded name of a group, and a secret.
+    routerOptions: { maxParamLength: 128 },
     // A request with a field of the wrong type is an error; by default, Fastify converts it.
     // zod has generated the schemas, so their validation would only delay the start.
     ajv: { customOptions: { coerceTypes: false, validateSchema: false, meta: false } },

@@ -2,6 +2,7 @@ import { RingsetError } from '@ringset/core/base'
 import { Limiter, limiterEnv } from '@ringset/core/limits'
 import { hardLimits, isBotUid, isUid, parseSession, readSession } from '@ringset/core/protocol'
 import { botCommand, botRecords } from '@ringset/core/protocol/records'
+import type { FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { ParserThread } from '../../foundation/parsing/parser-thread.ts'
@@ -152,26 +153,46 @@ function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
   // Like Slack, this route ignores the media type: `curl -d` sends JSON as a form.
   routes.app.removeAllContentTypeParsers()
   routes.app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
+  const shared = {
+    method: 'POST',
+    access: 'public',
+    statuses: { 200: 'The message is stored. The answer is `ok`.' },
+    options: { bodyLimit: webhookLimits.requestBytes }
+  } as const
+  const post = async (
+    group: string,
+    secret: string,
+    request: FastifyRequest,
+    reply: FastifyReply
+  ) => {
+    const body = (request.body as Buffer | undefined) ?? Buffer.alloc(0)
+    const unreached = await webhooks.post(group, secret, body, request.headers['content-type'])
+    // Programs compare the body with `ok`.
+    if (unreached.length > 0) {
+      const names = unreached.map(name => encodeURIComponent(name.slice(0, 64).toWellFormed()))
+      reply.header('ringset-not-notified', names.join(', '))
+    }
+    return reply.type('text/plain').send('ok')
+  }
   routes.add(
     {
-      method: 'POST',
+      ...shared,
       path: '/hooks/:group/:secret',
-      access: 'public',
       summary: "Post a message in Slack's format, as JSON or in the form field `payload`",
-      params: z.object({ group: z.string(), secret: z.string() }),
-      statuses: { 200: 'The message is stored. The answer is `ok`.' },
-      options: { bodyLimit: webhookLimits.requestBytes }
+      params: z.object({ group: z.string(), secret: z.string() })
     },
-    async ({ params, request, reply }) => {
-      const body = (request.body as Buffer | undefined) ?? Buffer.alloc(0)
-      const type = request.headers['content-type']
-      const unreached = await webhooks.post(params.group, params.secret, body, type)
-      // Programs compare the body with `ok`.
-      if (unreached.length > 0) {
-        const names = unreached.map(name => encodeURIComponent(name.slice(0, 64).toWellFormed()))
-        reply.header('ringset-not-notified', names.join(', '))
-      }
-      return reply.type('text/plain').send('ok')
+    ({ params, request, reply }) => post(params.group, params.secret, request, reply)
+  )
+  routes.add(
+    {
+      ...shared,
+      path: '/hooks/:token',
+      summary: 'Post a message with the single token `GROUP.SECRET`, as senders for Mattermost do',
+      params: z.object({ token: z.string() })
+    },
+    ({ params, request, reply }) => {
+      const [, group = '', secret = ''] = /^([^.]*)\.(.*)$/.exec(params.token) ?? []
+      return post(group, secret, request, reply)
     }
   )
 }

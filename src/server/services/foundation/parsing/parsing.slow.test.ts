@@ -148,6 +148,16 @@ describe('a post', () => {
     expect(await postOf(payload)).toMatchObject({ mentions, mentionsAll })
   })
 
+  it('may be the field `payload` of a JSON body without a message of its own', async () => {
+    for (const body of [
+      { payload: '{"text": "hi"}' },
+      { payload: { text: 'hi' } },
+      { text: 'hi', payload: 'x' }
+    ]) {
+      expect((await slackPostText(Buffer.from(JSON.stringify(body)), 1_000)).text).toBe('hi')
+    }
+  })
+
   it('may be a field or a file of a multipart form', async () => {
     const json = JSON.stringify({ text: 'grüß a+b&payload=%41' })
     for (const payload of [json, new Blob([json])]) {

@@ -57,12 +57,19 @@ async function payloadOf(request: Buffer, contentType: string): Promise<unknown>
   const json = await textOfBody(field ?? request, contentType)
   let payload: unknown
   try {
-    payload = parseSlackJson(json)
+    payload = unwrapped(parseSlackJson(json))
   } catch {
     throw new RingsetError('BAD_REQUEST', 'the body or the form field `payload` must be JSON')
   }
   if (!hasLoneSurrogate(payload)) return payload
   throw new RingsetError('BAD_REQUEST', 'a text has half of a surrogate pair')
+}
+
+/** Some senders encode their form as JSON, so that the message is in its field `payload`. */
+function unwrapped(body: unknown): unknown {
+  const { payload, text, blocks, attachments } = asFields(body)
+  if (!payload || text || blocks || attachments) return body
+  return typeof payload === 'string' ? parseSlackJson(payload) : payload
 }
 
 /** The bytes of the field `payload` of a multipart form (RFC 7578), which may also be a file. */
