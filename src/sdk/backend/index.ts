@@ -8,6 +8,6 @@ export {
   type RecallOptions
 } from './append.ts'
 export { createToken } from './create-token.ts'
-export { createRuns, ownBytes } from './handlers/handler-runner.ts'
+export { createRuns, ownBytes, refusalResult } from './handlers/handler-runner.ts'
 export { BackendCalls, changeIds, type GroupOptions, LogicClient } from './logic-client.ts'
 export { type BackendLink, NodeLinks } from './node-links.ts'

@@ -95,6 +95,19 @@ export function handlerTests(stageOf: () => Stage): void {
           reason: 'ORDER_SHIPPED',
           text: 'Über the limit'
         })
+        for (const [text, shown] of [
+          ['', 'NO'],
+          ['€'.repeat(400), '€'.repeat(333)]
+        ]) {
+          expect(await request(name, dataWith({ refuse: 'NO', text }))).toEqual({
+            code: 'HANDLER_REFUSED',
+            reason: 'NO',
+            text: shown
+          })
+        }
+        for (const exits of ['system', 'other']) {
+          expect((await request(name, dataWith({ exits }))).code).toBe('HANDLER_FAILED')
+        }
         // The data has one level more than `echo`, and a wrapped result has two more.
         const deep = (levels: number, fields = {}) =>
           request(name, dataWith({ echo: nested(levels), ...fields }))

@@ -20,10 +20,11 @@ async function run({ uid, deviceId, tenant, data }) {
   }
   if (data.crashes) process.exit(1)
   if (data.blocksMs) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, data.blocksMs)
-  if (data.declines && !tried.has(data.id) && tried.add(data.id)) throw new TryAgain(200)
+  if (data.declines && !tried.has(data.id) && tried.add(data.id)) throw new TryAgain(0)
   if (data.inexact) return new Map([['a', 1]])
   if (data.wraps) return [[data.echo]]
-  if (data.refuse) throw new HandlerError(data.refuse, 'Über the limit')
+  if (data.refuse) throw new HandlerError(data.refuse, data.text ?? 'Über the limit')
+  if (data.exits) throw undefined
   if (data.fail) throw new Error('a secret')
   if (data.send) await logic.append({ uid: 'shop', to: uid, body: data.send })
   return 'echo' in data ? data.echo : { uid, deviceId, tenant: tenant ?? null, name, version }

@@ -33,7 +33,9 @@ def report(**facts: Any) -> None:
 def result_of(request: HandlerRequest) -> Any:
     data = request.data
     if "refuse" in data:
-        raise HandlerError(data["refuse"], "Über the limit")
+        raise HandlerError(data["refuse"], data.get("text", "Über the limit"))
+    if "exits" in data:
+        raise SystemExit() if data["exits"] == "system" else BaseException()
     if "fail" in data:
         raise ValueError("a secret")
     who = {"uid": request.uid, "deviceId": request.device_id, "tenant": request.tenant}
@@ -54,7 +56,7 @@ async def run(request: HandlerRequest) -> Any:
         ctypes.PyDLL(None).usleep(data["blocksMs"] * 1000)
     if "declines" in data and data["id"] not in tried:
         tried.add(data["id"])
-        raise TryAgain(0.2)
+        raise TryAgain(0)
     if "inexact" in data:
         return 1234567890123456789
     if "wraps" in data:

@@ -52,14 +52,13 @@ export class HandlerError extends Error {
 
   /**
    * @param reason up to 64 letters, digits, `_`, `-` and `.`, such as `ORDER_SHIPPED`.
-   * @param text up to 1,000 bytes.
+   * @param text the client gets its first 1,000 bytes, or `reason` if it is empty.
    */
   constructor(reason: string, text = reason) {
     super(text)
     if (typeof reason !== 'string' || !isHandlerReason(reason)) {
       throw rules.invalid('HandlerError.reason', 'up to 64 letters, digits, _, - and .', reason)
     }
-    rules.text(handlerLimits.textBytes)(text, 'HandlerError.text')
     this.name = 'HandlerError'
     this.reason = reason
   }
@@ -72,10 +71,10 @@ export class HandlerError extends Error {
 export class TryAgain extends Error {
   readonly afterMs: number
 
-  /** @param afterMs the pause before the next attempt, from 200 to 60,000. */
+  /** @param afterMs the pause before the next attempt. It is clamped to 200 to 60,000. */
   constructor(afterMs = 1_000) {
     super('the handler has done nothing')
     this.name = 'TryAgain'
-    this.afterMs = rules.integer(200, handlerLimits.timeoutMs)(afterMs, 'TryAgain.afterMs')
+    this.afterMs = Math.min(Math.max(Math.ceil(Number(afterMs)) || 0, 200), handlerLimits.timeoutMs)
   }
 }

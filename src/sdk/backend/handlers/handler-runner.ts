@@ -50,14 +50,18 @@ export async function runHandler(
     return { outcome: 'done', reason: '', data: json }
   } catch (error) {
     if (error instanceof TryAgain) return plainResult('busy', 'later', error.afterMs)
-    if (error instanceof HandlerError) {
-      return { outcome: 'refused', reason: error.reason, data: ownBytes(error.message) }
-    }
+    if (error instanceof HandlerError) return refusalResult(error.reason, `${error.message}`)
     log.error('handler_failed', { name, uid, error })
     return plainResult('failed')
   } finally {
     clearTimeout(timer)
   }
+}
+
+/** The result for a refusal. A text above the limit is cut between two characters. */
+export function refusalResult(reason: string, text: string): RunResult {
+  const buffer = Buffer.alloc(Math.min(Buffer.byteLength(text || reason), handlerLimits.textBytes))
+  return { outcome: 'refused', reason, data: buffer.subarray(0, buffer.write(text || reason)) }
 }
 
 /** A kept result in the shared pool of `Buffer.from` would keep the whole pool in memory. */

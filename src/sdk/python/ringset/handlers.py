@@ -5,7 +5,7 @@ import inspect
 import logging
 import re
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -49,11 +49,14 @@ Handler = Callable[[HandlerRequest], Any]
 
 
 class HandlerError(Exception):
-    """A handler raises this to refuse a request. The client gets HANDLER_REFUSED with both texts."""
+    """A handler raises this to refuse a request.
+
+    The client gets HANDLER_REFUSED with `reason` and the first 1,000 bytes of `text`.
+    """
 
     def __init__(self, reason: str, text: str = "") -> None:
-        if not _REASON.fullmatch(reason) or len(text.encode()) > _TEXT_BYTES:
-            problem = "a reason has 1 to 64 letters, digits, _, - and .; a text up to 1,000 bytes"
+        if not _REASON.fullmatch(reason):
+            problem = "a reason has 1 to 64 letters, digits, _, - and ."
             raise RingsetError("INVALID_ARGUMENT", problem)
         super().__init__(reason, text)
         self.reason = reason
@@ -63,15 +66,15 @@ class HandlerError(Exception):
 class TryAgain(Exception):
     """A handler raises this if it has done nothing, and the request should be tried again.
 
-    The instance keeps no result. The client retries the request after `after_s`, from 0.2 to 60,
-    until its deadline, and then gets OVERLOADED.
+    The instance keeps no result. The client retries the request after `after_s`, which is clamped
+    to 0.2 to 60, until its deadline, and then gets OVERLOADED.
     """
 
     def __init__(self, after_s: float = 1) -> None:
-        if not isinstance(after_s, (int, float)) or not 0.2 <= after_s <= 60:
-            raise RingsetError("INVALID_ARGUMENT", "after_s must be from 0.2 to 60")
+        if not isinstance(after_s, (int, float)):
+            raise RingsetError("INVALID_ARGUMENT", "after_s must be a number")
         super().__init__(after_s)
-        self.after_s = after_s
+        self.after_s = min(max(0.2, after_s), 60)
 
 
 class Handlers:
@@ -101,7 +104,8 @@ class Handlers:
             is_async = inspect.iscoroutinefunction(handler)
             value = handler(request) if is_async else await _in_thread(handler, request)
             if self.loop and inspect.iscoroutine(value):
-                value = await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(value, self.loop))
+                future = asyncio.run_coroutine_threadsafe(_contained(value), self.loop)
+                value = await asyncio.wrap_future(future)
             data = values.encode(value)
             if len(data) > _RESULT_BYTES:
                 raise ValueError(f"the result has more than {_RESULT_BYTES} bytes")
@@ -109,10 +113,22 @@ class Handlers:
         except TryAgain as error:
             return Result(Outcome.BUSY, cause=Cause.LATER, retry_after_ms=int(error.after_s * 1000))
         except HandlerError as error:
-            return Result(Outcome.REFUSED, error.reason, error.text.encode())
+            text = str(error.text or error.reason).encode(errors="replace")[:_TEXT_BYTES]
+            # The cut may have split a character.
+            return Result(Outcome.REFUSED, error.reason, text.decode(errors="ignore").encode())
         except (Exception, asyncio.CancelledError):
             log.exception("the handler %s has failed for %s", request.name, request.uid)
             return Result(Outcome.FAILED)
+
+
+async def _contained(handler: Awaitable[Any]) -> Any:
+    """Turns an error such as `SystemExit`, which would stop an event loop, into a plain failure."""
+    try:
+        return await handler
+    except (Exception, asyncio.CancelledError):
+        raise
+    except BaseException as error:
+        raise RuntimeError(f"the handler has raised {type(error).__name__}") from error
 
 
 async def _in_thread(handler: Handler, request: HandlerRequest) -> Any:
