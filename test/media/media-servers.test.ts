@@ -6,10 +6,11 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { CallUpdate } from '@ringset/core/protocol'
 import type { Browser } from 'playwright-core'
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'
 import { caller, expectMedia, fakeDevices, patience, received } from '../support/calls/callers.ts'
 import { startJanus } from '../support/calls/janus.ts'
+import { startBaresip, startKamailio } from '../support/calls/sip-peers.ts'
 import { CommandLine } from '../support/command-line.ts'
 import type { Person } from '../support/page-person.ts'
 import { programPath } from '../support/programs.ts'
@@ -159,6 +160,19 @@ it('an allowed user calls an allowed telephone, and hears its echo', async () =>
   // It has seen one whole call, with its BYE.
   expect(await trunk).toEqual([0, null])
   await ann.sees('Voice call · +4930123456')
+})
+
+it('a browser and baresip hear each other through Kamailio', async () => {
+  onTestFinished(startKamailio(folder))
+  const telephone = await startBaresip(folder, '+4930654321', 440)
+  await ann.go('ann')
+  await ann.choose('Call a telephone')
+  await ann.page.getByLabel(/^Phone number/).fill(telephone.number)
+  await ann.choose('Call')
+  await expectMedia(ann, 1, false)
+  await expect.poll(telephone.peakLevel, patience).toBeGreaterThan(1_000)
+  await ann.choose('Hang up')
+  await expect.poll(telephone.trace).toContain('BYE sip:')
 })
 
 it('three people confer, continue on another server, and a removed one gets no more media', async () => {

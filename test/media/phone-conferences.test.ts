@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePorts } from '@ringset/operations/launch'
@@ -7,6 +7,7 @@ import type { ClusterConfigInput } from '@ringset/server/config'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { callChecks } from '../../src/operations/doctor/call-checks.ts'
 import { startJanus } from '../support/calls/janus.ts'
+import { startBaresip, startKamailio, trunkAccount } from '../support/calls/sip-peers.ts'
 import { startTrunk, tones } from '../support/calls/telephones.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -34,7 +35,7 @@ afterAll(() => {
 })
 
 /** The node `n1` has the routers, and the first list of services. Each other list is a node. */
-function withCluster(...services: ('api' | 'entry')[][]): void {
+function withCluster(services: ('api' | 'entry')[][], ofPhone = {}): void {
   beforeAll(async () => {
     const own = mkdtempSync(join(folder, 'janus-'))
     janus = await startJanus(own, 'fit', sessionTimeoutSeconds)
@@ -64,7 +65,7 @@ function withCluster(...services: ('api' | 'entry')[][]): void {
       sets: [{ id: 's1' }],
       nodes,
       events: { keepMs: 600_000 },
-      calls: { mediaServers: [janus.config, unfit.config], phone }
+      calls: { mediaServers: [janus.config, unfit.config], phone: { ...phone, ...ofPhone } }
     })
     cli = new CommandLine(test.directory, test.directory)
     key = (await cli.json<{ key: string }>('key', 'create', 'dialer', '--scope', 'calls:dial')).key
@@ -93,7 +94,7 @@ async function dial(uid: string, legs: Pick<Telephone, 'number'>[], fields = {},
 const answering = (count: number) =>
   Promise.all(tones.slice(0, count).map(tone => trunk.telephone('answers', tone)))
 
-async function expectTalk(legs: Telephone[]): Promise<void> {
+async function expectTalk(legs: Pick<Telephone, 'hears'>[]): Promise<void> {
   const own = tones.slice(0, legs.length)
   await expect
     .poll(() => legs.map(leg => leg.hears()))
@@ -106,7 +107,7 @@ const expectHungUp = (legs: Telephone[]) =>
     .toEqual(legs.map(() => [invite, 'BYE']))
 
 /** Waits for the last event of a call. Each is its type, the index of its leg, and a reason. */
-async function eventsOf(id: string, legs: Telephone[]): Promise<string[]> {
+async function eventsOf(id: string, legs: Pick<Telephone, 'number'>[]): Promise<string[]> {
   const read = async () => {
     const { stdout } = await cli.run('events', 'list', '--from', 'oldest', '--json')
     const events = stdout
@@ -115,7 +116,8 @@ async function eventsOf(id: string, legs: Telephone[]): Promise<string[]> {
       .map(line => JSON.parse(line))
     return events.flatMap(({ type, data: { call } }) => {
       const leg = legs.findIndex(({ number }) => number === call?.number)
-      return call?.id === id ? `${type}${leg < 0 ? '' : ` ${leg}`} ${call.reason ?? ''}`.trim() : []
+      const reason = call?.reason === 'failed' ? `failed ${call.sipStatus}` : call?.reason
+      return call?.id === id ? `${type}${leg < 0 ? '' : ` ${leg}`} ${reason ?? ''}`.trim() : []
     })
   }
   const last = async () => (await read()).at(-1)
@@ -124,7 +126,7 @@ async function eventsOf(id: string, legs: Telephone[]): Promise<string[]> {
 }
 
 describe('in one process', () => {
-  withCluster(['api', 'entry'])
+  withCluster([['api', 'entry']])
 
   it('two telephones hear each other, are listed and ended, and a retry does not dial', async () => {
     const legs = await answering(2)
@@ -263,8 +265,65 @@ describe('in one process', () => {
   })
 })
 
+describe('with Kamailio as the trunk and baresip as the telephones', () => {
+  const passwordFile = join(folder, 'password')
+  const setPassword = (text: string) => writeFileSync(passwordFile, text, { mode: 0o600 })
+  const account = { trunk: trunkAccount.host, passwordFile, deniedPrefixes: ['+49900'] }
+  let count = 0
+  const telephones = (length: number) =>
+    Promise.all(
+      tones.slice(0, length).map(tone => startBaresip(folder, `+49301234${++count}`, tone))
+    )
+  beforeAll(() => {
+    setPassword(trunkAccount.password)
+    return startKamailio(folder)
+  })
+
+  describe.each(['pcma', 'pcmu'])('and the codec %s', codec => {
+    withCluster([['api']], { ...account, codec })
+
+    it('each telephone rings once, hears the others, and is hung up', async () => {
+      const legs = await telephones(3)
+      const { id } = await dial('three', legs)
+      await expectTalk(legs)
+      for (const { trace } of legs) {
+        expect(trace()).toContain('Session-Expires: 120')
+        expect(trace().match(/Call established/g)).toHaveLength(1)
+      }
+      legs[2]!.hangUp()
+      await expectTalk(legs.slice(0, 2))
+      legs[1]!.hangUp()
+      expect((await eventsOf(id, legs)).at(-1)).toBe('call.ended completed')
+      await expect.poll(legs[0]!.trace).toContain('BYE sip:')
+    })
+  })
+
+  describe('a refusal', () => {
+    withCluster([['api']], account)
+
+    it.each([402, 403, 488, 503, 407])(
+      'with status %i is in the event, the log and doctor',
+      async status => {
+        if (status === 407) setPassword('another password')
+        const legs = [1, 2].map(i => ({ number: `+490${status}123${i}` }))
+        const { id } = await dial('two', legs)
+        const events = await eventsOf(id, legs)
+        expect(events.at(-1)).toBe(`call.ended failed ${status}`)
+        expect(events.join()).toMatch(new RegExp(`call.leg.ended . failed ${status}`))
+        expect(test.logs(['n1'], 1e6)).toContain(`"sipStatus":${status}`)
+        expect(JSON.stringify(await callChecks(test.cluster.control))).toContain(`status ${status}`)
+      }
+    )
+
+    it('of a denied number comes before the trunk', async () => {
+      const legs = [{ number: '+4930123456' }, { number: '+49900123456' }]
+      expect((await dial('two', legs)).code).toBe('CALL_NOT_ALLOWED')
+    })
+  })
+})
+
 describe('without an entry point', () => {
-  withCluster(['api'])
+  withCluster([['api']])
 
   it('a restarted API server takes the call over, and ends it at the limit', async () => {
     await expectTakeover(async () => {
@@ -275,7 +334,7 @@ describe('without an entry point', () => {
 })
 
 describe('with a node for the API', () => {
-  withCluster(['entry'], ['api'])
+  withCluster([['entry'], ['api']])
 
   it('the entry point takes the call over, and ends it at the limit', async () => {
     await expectTakeover(() => test.cluster.killNode('n2'))

@@ -31,7 +31,10 @@ afterAll(() => {
 async function dial(room: string, ...kind: Parameters<typeof trunk.telephone>) {
   const telephone = await trunk.telephone(...kind)
   const link = { room, name: telephone.number }
-  const { phone, mixer } = await janus.dialIntoMixer(link, account, telephone.number, 'pcma')
+  const { phone, mixer } = await janus.dialIntoMixer(link, account, telephone.number, {
+    codec: 'pcma',
+    sessionSeconds: 90
+  })
   const poll = async (): Promise<PhoneProgress> => {
     const progress = await janus.progress(link, phone)
     if (progress.sdp) await janus.mix(link, mixer, progress.sdp)
@@ -42,7 +45,7 @@ async function dial(room: string, ...kind: Parameters<typeof trunk.telephone>) {
 
 it('a busy telephone is reported, and one that rings is cancelled', async () => {
   const [busy, away] = await Promise.all([dial('none', 'busy'), dial('none', 'away')])
-  await expect.poll(busy.poll).toEqual({ end: 'busy' })
+  await expect.poll(busy.poll).toEqual({ end: 'busy', sipStatus: 486 })
   expect(await away.isMixed()).toBe(false)
   await janus.close(away.link)
   await expect.poll(away.requests).toEqual([invite, 'CANCEL'])

@@ -72,6 +72,7 @@ const unrecorded = [
   'record dial-receipt',
   'record local-audit',
   'record stopped-task',
+  'record trunk-refusal',
   'record wanted-handle',
   'restatements',
   'resumption'

@@ -5,7 +5,24 @@ import { probeTurn } from './turn-probe.ts'
 
 const check = 'calls'
 
-/** One finding for each TURN address and each media server. */
+const wrongAccount = 'Check `calls.phone.user` and `calls.phone.passwordFile`.'
+/** What to do about each SIP status. */
+const trunkRemedies: Record<number, string> = {
+  401: wrongAccount,
+  402: 'Check the credit of the account at the provider.',
+  403: `${wrongAccount} The provider may also bar the number, or the address of Janus.`,
+  407: wrongAccount,
+  488: 'The trunk does not accept the codec. Try the other value of `calls.phone.codec`.',
+  503: 'The trunk is unreachable or overloaded. Check `calls.phone.trunk`, and ask the provider.'
+}
+
+function refusalFinding({ sipStatus, atMs }: { sipStatus: number; atMs: number }): Finding {
+  const minutes = Math.max(Math.round((Date.now() - atMs) / 60_000), 0)
+  const text = `the SIP trunk has refused calls with status ${sipStatus}, last ${minutes} min ago`
+  return warn(check, text, trunkRemedies[sipStatus] ?? 'Ask the provider about this status.')
+}
+
+/** One finding for each TURN address, each media server, and each recent refusal of the trunk. */
 export async function callChecks(control: ClusterControl): Promise<Finding[]> {
   const servers = await control.api
     .getCallServers({})
@@ -53,5 +70,10 @@ export async function callChecks(control: ClusterControl): Promise<Finding[]> {
         )
       : []
   )
-  return [...(await Promise.all(ofTurn)), ...ofMedia, ...ofMixers]
+  return [
+    ...(await Promise.all(ofTurn)),
+    ...ofMedia,
+    ...ofMixers,
+    ...servers.trunkRefusals.map(refusalFinding)
+  ]
 }

@@ -40,8 +40,12 @@ export class MemoryMixer implements Pick<MediaServer, Mixing | 'close' | 'closeM
     this.#lineTo(number).unread = { isPickedUp: true, sdp: 'answer' }
   }
 
-  hangUp(number: string, end: EndReason = 'completed'): void {
-    Object.assign(this.#lineTo(number), { unread: { end }, isMixed: false, hasHungUp: true })
+  hangUp(number: string, end: EndReason = 'completed', sipStatus?: number): void {
+    Object.assign(this.#lineTo(number), {
+      unread: { end, sipStatus },
+      isMixed: false,
+      hasHungUp: true
+    })
   }
 
   async check(): Promise<void> {

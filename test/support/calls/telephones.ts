@@ -13,7 +13,7 @@ import { programPath } from '../programs.ts'
 const behaviours = { answers: 1, busy: 2, away: 3, brief: 4, controlled: 5 } as const
 /** In Hz. None is a harmonic of another. */
 export const tones = [440, 700, 1_150] as const
-const samplesPerSecond = 8_000
+export const samplesPerSecond = 8_000
 const amplitude = 6_000
 const headerBytes = 12
 
@@ -33,14 +33,25 @@ const encode = (value: number): number =>
 const angleOf = (hertz: number, sample: number) => (2 * Math.PI * hertz * sample) / samplesPerSecond
 
 /** The amplitude of one frequency in a packet. A Hann window separates the tones. */
-function amplitudeIn(sound: Buffer, hertz: number): number {
+function amplitudeIn(sound: readonly number[], hertz: number): number {
   const sum = (wave: (angle: number) => number) =>
-    sound.reduce((total, byte, i) => {
+    sound.reduce((total, level, i) => {
       const weight = Math.sin((Math.PI * i) / sound.length) ** 2
-      return total + weight * levels[byte]! * wave(angleOf(hertz, i))
+      return total + weight * level * wave(angleOf(hertz, i))
     }, 0)
   return (4 * Math.hypot(sum(Math.cos), sum(Math.sin))) / sound.length
 }
+
+/** One sample of a tone. */
+export const levelOf = (hertz: number, sample: number): number =>
+  amplitude * Math.sin(angleOf(hertz, sample))
+
+/** The tones in most of the last 25 packets, each of which is a list of samples. */
+export const tonesIn = (packets: readonly number[][]): number[] =>
+  tones.filter(
+    hertz =>
+      packets.slice(-25).filter(sound => amplitudeIn(sound, hertz) > amplitude / 10).length > 12
+  )
 
 /** A trunk that is played by sipp. Each of its telephones sends a tone, and listens. */
 export function startTrunk(folder: string, port: number) {
@@ -60,17 +71,15 @@ export function startTrunk(folder: string, port: number) {
     await once(socket, 'listening')
     const number = `+49${behaviours[behaviour]}${socket.address().port}`
     // Each tone has a whole number of periods in a tenth of a second.
-    const wave = Array.from({ length: samplesPerSecond / 10 }, (_, i) =>
-      encode(amplitude * Math.sin(angleOf(tone, i)))
-    )
-    const received: Buffer[] = []
+    const wave = Array.from({ length: samplesPerSecond / 10 }, (_, i) => encode(levelOf(tone, i)))
+    const received: number[][] = []
     let sent = 0
     // The packets of the mixer are the clock of the telephone.
     socket.on('message', (packet, from) => {
       const sound = packet.subarray(
         headerBytes + (packet[0]! & 0x10 ? 4 + 4 * packet.readUInt16BE(14) : 0)
       )
-      received.push(sound)
+      received.push(Array.from(sound, byte => levels[byte]!))
       const header = Buffer.from([0x80, 8, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1])
       header.writeUInt16BE(received.length & 0xffff, 2)
       header.writeUInt32BE(sent, 4)
@@ -79,13 +88,7 @@ export function startTrunk(folder: string, port: number) {
     })
     return {
       number,
-      /** The tones in most of the last 25 packets. */
-      hears: () =>
-        tones.filter(
-          hertz =>
-            received.slice(-25).filter(sound => amplitudeIn(sound, hertz) > amplitude / 10).length >
-            12
-        ),
+      hears: () => tonesIn(received),
       /** Sends sipp a request within the call, which its scenario waits for. */
       hangUp: () => {
         const start = `call to port ${socket.address().port} has the id `

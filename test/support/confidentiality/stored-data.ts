@@ -13,7 +13,7 @@ const unmarked = {
       journal-settings journal-limits journal-aside clock counts-bytes record-due record-count
       record-writes era former-logs expiry slot-retention archive-use restriction-count sequence
       erasures postponed-erasures history witnessed inbox-epoch branch-counts resumption`),
-    ...records(`informed-set index-change file-store file-sweep sms-budget stopped-task bot-cursor
+    ...records(`informed-set index-change file-store file-sweep sms-budget trunk-refusal stopped-task bot-cursor
       bot-delivery push-keys local-push-keys`)
   ],
   'Only the console and the control port return them, and no outsider has a role.': records(

@@ -17,7 +17,12 @@ const member = mediaState.extend({
 })
 export type StoredMember = z.output<typeof member>
 
-const end = z.object({ reason: z.enum(endReasons), atMs: z.number() })
+const end = z.object({
+  reason: z.enum(endReasons),
+  atMs: z.number(),
+  /** The status with which the trunk has refused a call to a telephone. */
+  sipStatus: z.number().optional()
+})
 
 const telephone = z.object({
   number: z.string(),
@@ -26,6 +31,8 @@ const telephone = z.object({
    */
   handles: z.object({ phone: z.number(), mixer: z.number() }).optional(),
   answeredAtMs: z.number().optional(),
+  /** How often the trunk has refused the session timer as too short. */
+  timerRefusals: z.number().optional(),
   /** The sound of the telephone has reached the mixer. */
   isMixed: z.boolean().optional(),
   end: end.optional()
@@ -99,6 +106,8 @@ export const callRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
+  /** By SIP status: when the trunk last refused a call with it. It expires after an hour. */
+  trunkRefusal: collection({ name: 'trunk-refusal', schema: z.number(), ...passing }),
   /**
    * A dial-out of the user, without its numbers. It is kept for a day, under the hash of its
    * `Idempotency-Key`.

@@ -58,6 +58,7 @@ it('the stored keys of the collections do not change', () => {
     s/local-call/
     s/call-piece/
     u/call-line/
+    s/trunk-refusal/
     u/dial-receipt/
     u/push-devices/
     u/push-subscription/

@@ -21,6 +21,12 @@ export const featureLevels = {
   accessRules: 8,
   /** The MQTT port accepts a PROXY header from `cluster.proxies`. */
   proxiedMqtt: 8,
+  /** `grey undo` stores the version of handlers that it rejects. */
+  rejectedVersions: 8,
+  /** The setting `handlers.endpoints` may have a `healthPath`. */
+  healthPaths: 8,
+  /** The recent refusals of the SIP trunk are stored for `doctor`. */
+  trunkRefusals: 8,
   /** The daily counts leave out probes, and names that have never connected. */
   realUsers: 8,
   /** Messages under a timer state their lifetime. */

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { file, id, line, listOf, milliseconds, webAddress, word, yesOrNo } from './fields.ts'
+import { numberPrefix } from './number-prefixes.ts'
 
 const hourMs = 3_600_000
 const keepPrivate = 'Only the user of the node should be able to read it.'
@@ -61,14 +62,14 @@ const phone = z.strictObject({
     about: 'File on each node with the password of that account, if it has one.',
     tradeOff: keepPrivate
   }),
-  allowedPrefixes: listOf(
-    z.string().regex(/^\+\d{0,15}$/, { error: 'must be + and digits, in quotes' }),
-    256,
-    {
-      about: 'The beginning of the numbers that may be called, such as `"+49"`.',
-      tradeOff: '`"+"` allows all, including expensive ones.'
-    }
-  ),
+  allowedPrefixes: listOf(numberPrefix, 256, {
+    about: 'The beginning of the numbers that may be called, such as `"+49"`.',
+    tradeOff: '`"+"` allows all, including expensive ones.'
+  }),
+  deniedPrefixes: listOf(numberPrefix, 256, {
+    about: 'An exception to `allowedPrefixes`, such as `"+49900"` for premium numbers.',
+    tradeOff: 'A denied prefix wins over every allowed one.'
+  }),
   users: listOf(uid, 1_000, {
     about: 'The uid of a user who may call telephones, and for whom back ends may dial them.',
     tradeOff: 'Each has one such call at a time.',

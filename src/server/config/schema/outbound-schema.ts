@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { count, file, line, listOf, networkText, webAddress, word, yesOrNo } from './fields.ts'
+import { numberPrefix } from './number-prefixes.ts'
 
 /** Requests to addresses that users supply. */
 export const outbound = z.strictObject({
@@ -69,15 +70,15 @@ export const sms = z.strictObject({
     about: 'The number or name of the sender.',
     tradeOff: 'Without it, the gateway chooses one.'
   }),
-  allowedPrefixes: listOf(
-    z.string().regex(/^\+\d{0,15}$/, { error: 'must be + and digits, in quotes' }),
-    256,
-    {
-      about:
-        'The beginning of the numbers that may get messages, such as `"+49"`. At least one is required.',
-      tradeOff: '`"+"` allows all, including expensive ones.'
-    }
-  ),
+  allowedPrefixes: listOf(numberPrefix, 256, {
+    about:
+      'The beginning of the numbers that may get messages, such as `"+49"`. At least one is required.',
+    tradeOff: '`"+"` allows all, including expensive ones.'
+  }),
+  deniedPrefixes: listOf(numberPrefix, 256, {
+    about: 'An exception to `allowedPrefixes`, such as `"+49900"` for premium numbers.',
+    tradeOff: 'A denied prefix wins over every allowed one.'
+  }),
   partsPerDay: count({
     range: { initial: 100, min: 0, max: 1_000_000 },
     about:

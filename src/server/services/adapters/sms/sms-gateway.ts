@@ -1,6 +1,7 @@
 import { RingsetError } from '@ringset/core/base'
 import { operatorRecords } from '@ringset/core/protocol/records'
 import { HttpClient } from '@ringset/net'
+import { isNumberAllowed } from '#config/schema/number-prefixes.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { addressOf } from '#config/secrets.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
@@ -43,12 +44,12 @@ export class SmsGateway {
 
   /** Throws BAD_REQUEST unless the cluster can send to this number. */
   checkRecipient(to: string): void {
-    const { url, urlFile, allowedPrefixes } = this.#config.sms
+    const { url, urlFile } = this.#config.sms
     if ((url ?? urlFile) === undefined) throw refused('`sms` is not configured')
     if (!/^\+[1-9]\d{6,14}$/.test(to))
       throw refused('a phone number is +, the country code, and digits')
-    if (!allowedPrefixes.some(prefix => to.startsWith(prefix)))
-      throw refused('the number is not in `sms.allowedPrefixes`')
+    if (!isNumberAllowed(this.#config.sms, to))
+      throw refused('the number is not in `sms.allowedPrefixes`, or is in `sms.deniedPrefixes`')
   }
 
   /**

@@ -3,6 +3,7 @@ import { callLimits } from '@ringset/core/protocol'
 import { dialScope } from '@ringset/core/protocol/table'
 import { callTargetOf } from '../../features/calls/call-access.ts'
 import { turnCredentials } from '../../features/calls/turn-credentials.ts'
+import { ignoreUnavailable } from '../../foundation/records/sets.ts'
 import { inRange, type Methods } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import { maskedNumber } from './sms-methods.ts'
@@ -54,7 +55,16 @@ export const callMethods = {
             .then(() => '', reasonOf)
         })
       )
-      return { turnUrls, username, credential, mediaServers, problems, mixerProblems }
+      const trunkRefusals = (await calls.refusals.recent().catch(ignoreUnavailable)) ?? []
+      return {
+        turnUrls,
+        username,
+        credential,
+        mediaServers,
+        problems,
+        mixerProblems,
+        trunkRefusals
+      }
     }
   },
   dialConference: {

@@ -7,6 +7,7 @@ import {
   roomPlacePrefix
 } from '@ringset/core/protocol'
 import { isProduction, sameTenant } from '@ringset/core/protocol/table'
+import { isNumberAllowed } from '#config/schema/number-prefixes.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 
 /** Where a call can be. */
@@ -96,8 +97,7 @@ export class CallAccess {
   async checkStart(uid: string, place: CallTarget, numbers: readonly string[]): Promise<boolean> {
     const { config } = this.#context
     if (!this.isOffered(uid, place)) throw new RingsetError('CALL_NOT_ALLOWED')
-    const isAllowed = (number: string) =>
-      config.calls.phone.allowedPrefixes.some(prefix => number.startsWith(prefix))
+    const isAllowed = (number: string) => isNumberAllowed(config.calls.phone, number)
     if (place.kind === 'phone' && !numbers.every(isAllowed))
       throw new RingsetError('CALL_NOT_ALLOWED', 'this number may not be called')
     await this.checkMember(uid, place)

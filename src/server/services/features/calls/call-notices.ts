@@ -45,9 +45,13 @@ function legNotices({ from, dialOut }: DialOut, notice: MakeNotice): Notice[] {
       const ofCall = one === second ? [notice('answered', from, 'Call answered')] : []
       return [ofLeg('Call answered'), ...ofCall]
     }
-    const { reason, atMs } = end!
+    const { reason, atMs, sipStatus } = end!
     const durationMs = Math.max(atMs - (answeredAtMs ?? atMs), 0)
-    return ofLeg(endText(reason, durationMs), { reason, durationMs })
+    return ofLeg(endText(reason, durationMs), {
+      reason,
+      durationMs,
+      ...(sipStatus && { sipStatus })
+    })
   })
 }
 
@@ -80,13 +84,17 @@ export function noticesOf(call: StoredCall): Notice[] {
   else if (callee && call.answeredAtMs !== undefined)
     notices.push(notice('answered', callee, 'Call answered'))
   if (end === undefined) return notices
-  const { reason } = end
+  const { reason, sipStatus } = end
   const { durationMs } = infoOf(call, 0)
   // The user who has started a conference may have left its group. A message of the callee would
   // make the caller a contact, so the caller also reports that the call was declined.
   const sender = callee === undefined ? '' : from
   const step = reason === 'missed' || reason === 'busy' ? 'missed' : 'ended'
-  const last = notice(step, sender, endText(reason, durationMs), { reason, durationMs })
+  const last = notice(step, sender, endText(reason, durationMs), {
+    reason,
+    durationMs,
+    ...(sipStatus && { sipStatus })
+  })
   return [...notices, { ...last, uncounted: notices.length > 0 }]
 }
 

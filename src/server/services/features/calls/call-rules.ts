@@ -54,7 +54,12 @@ export type CallEvent =
   | ({ readonly type: 'leave'; readonly id: string; readonly hasFailed: boolean } & Device)
   | ({ readonly type: 'report'; readonly id: string; readonly media: MediaState } & SignedInDevice)
   | { readonly type: 'remove'; readonly id: string; readonly uids: readonly string[] }
-  | { readonly type: 'end'; readonly id: string; readonly reason: EndReason }
+  | {
+      readonly type: 'end'
+      readonly id: string
+      readonly reason: EndReason
+      readonly sipStatus?: number | undefined
+    }
   /** `picked-up`: by a telephone. `check`: the task runs. */
   | { readonly type: 'picked-up' | 'check'; readonly id: string }
 
@@ -94,7 +99,7 @@ export function applyEvent(
     case 'remove':
       return removeOrEnd(call, ({ uid }) => event.uids.includes(uid), 'stopped', nowMs)
     case 'end':
-      return endCall(call, event.reason, nowMs)
+      return endCall(call, event.reason, nowMs, event.sipStatus)
     case 'picked-up':
       return { ...call, answeredAtMs: call.answeredAtMs ?? nowMs }
     case 'check':
@@ -241,9 +246,14 @@ function removeMembers(call: StoredCall, leaves: Filter): StoredCall {
   }
 }
 
-function endCall(call: StoredCall, reason: EndReason, atMs: number): StoredCall {
+function endCall(
+  call: StoredCall,
+  reason: EndReason,
+  atMs: number,
+  sipStatus?: number
+): StoredCall {
   if (isDialOut(call)) return endDialOut(call, reason, atMs)
-  return { ...removeMembers(call, () => true), end: { reason, atMs } }
+  return { ...removeMembers(call, () => true), end: { reason, atMs, sipStatus } }
 }
 
 /** What clients see of a call. */

@@ -12,6 +12,7 @@ import { applyEvent, applyTimeouts, type CallEvent, checkMs, infoOf } from './ca
 import { type DialOut, isDialOut, leaseMs } from './dial-out-rules.ts'
 import type { MediaLink } from './media-server.ts'
 import { MediaServers } from './media-servers.ts'
+import { TrunkRefusals } from './trunk-refusals.ts'
 
 /** Whether a sign-in has ended, or its user is banned. */
 type HasEnded = (caller: Caller) => Promise<boolean>
@@ -29,6 +30,7 @@ const isSettled = (call: StoredCall): boolean =>
 export class CallStore {
   readonly access: CallAccess
   readonly servers: MediaServers
+  readonly refusals: TrunkRefusals
   readonly #context: ServiceContext
   readonly #calls: Collection<StoredCall>
 
@@ -36,6 +38,7 @@ export class CallStore {
     this.#context = context
     this.#calls = context.records.collection(callRecords.call)
     this.access = new CallAccess(context)
+    this.refusals = new TrunkRefusals(context)
     this.servers = new MediaServers(context.config, context.clock.nowMs, context.log)
   }
 

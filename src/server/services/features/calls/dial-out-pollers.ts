@@ -8,9 +8,18 @@ import { callTargetOf } from './call-access.ts'
 import type { CallStore } from './call-store.ts'
 import { type DialOut, isDialOut, type LegReport, lastUseMs } from './dial-out-rules.ts'
 import type { Trunk } from './media-server.ts'
+import { trunkOf } from './media-servers.ts'
 
 /** A telephone that has answered hears nothing until the next poll. */
 const pollMs = { ringing: 250, answered: 1_000 } as const
+/**
+ * A session timer asks the trunk to probe the call, and so to end it after a crash of the media
+ * server (RFC 4028). The first interval is the shortest that the standard allows. Janus does not
+ * pass on the minimum of a trunk that refuses it, so the usual ones are tried in turn, and finally
+ * no timer. A telephone does not ring for a refused attempt.
+ */
+const sessionTimersSeconds = [90, 120, 600, 1_800]
+const sessionIntervalTooSmall = 422
 
 const isRinging = ({ answeredAtMs, end }: Telephone): boolean => answeredAtMs === undefined && !end
 
@@ -33,22 +42,15 @@ export class DialOutPollers {
 
   /** Dials and polls in the background. Call it only once, after the call is stored. */
   dial(call: DialOut, trunk: Trunk): void {
-    const { codec } = this.#config.calls.phone
-    const dialLeg = async ({ number }: Telephone, leg: number): Promise<LegReport> => {
-      if (this.#store.nowMs() >= call.dialOut.ringsUntilMs) return { leg, end: 'failed' }
-      const link = this.#linkOf(call, leg)
-      const handles = await this.#serverOf(call)
-        .dialIntoMixer(link, trunk, number, codec)
-        .catch(error => this.#warn(call, error))
-      return handles ? { leg, handles } : { leg, end: 'failed' }
-    }
     void uncharged(async () => {
-      const reports = await Promise.all(call.dialOut.telephones.map(dialLeg))
+      const reports = await Promise.all(
+        call.dialOut.telephones.map((_, leg) => this.#dialLeg(call, leg, trunk, 0))
+      )
       await this.#run(call, call.dialOut.poller, reports)
     }).catch(error => this.#warn(call, error))
   }
 
-  /** Takes the lease of a call, and polls in the background. It never dials. */
+  /** Takes the lease of a call, and polls in the background. No telephone rings again. */
   async takeOver(call: DialOut): Promise<void> {
     const poller = randomBytes(8).toString('hex')
     const event = { type: 'poll', id: call.id, poller, takesOver: true, reports: [] } as const
@@ -58,6 +60,22 @@ export class DialOutPollers {
 
   close(): void {
     this.#isClosed = true
+  }
+
+  async #dialLeg(
+    call: DialOut,
+    leg: number,
+    trunk: Trunk,
+    timerRefusals: number
+  ): Promise<LegReport> {
+    const { ringsUntilMs, telephones } = call.dialOut
+    if (this.#store.nowMs() >= ringsUntilMs) return { leg, end: 'failed' }
+    const { codec } = this.#config.calls.phone
+    const options = { codec, sessionSeconds: sessionTimersSeconds[timerRefusals] }
+    const handles = await this.#serverOf(call)
+      .dialIntoMixer(this.#linkOf(call, leg), trunk, telephones[leg]!.number, options)
+      .catch(error => this.#warn(call, error))
+    return handles ? { leg, handles, timerRefusals } : { leg, end: 'failed' }
   }
 
   /** Never rejects. */
@@ -120,13 +138,21 @@ export class DialOutPollers {
     leg: number,
     fail: (error: unknown) => undefined
   ): Promise<Omit<LegReport, 'leg'>> {
-    const { handles } = call.dialOut.telephones[leg]!
+    const telephone = call.dialOut.telephones[leg]!
+    const { handles, timerRefusals = 0 } = telephone
     if (handles === undefined || this.#store.nowMs() >= lastUseMs(call)) return {}
     const server = this.#serverOf(call)
     const link = this.#linkOf(call, leg)
-    const { sdp, isPickedUp, end } = (await server.progress(link, handles.phone).catch(fail)) ?? {}
+    const progress = (await server.progress(link, handles.phone).catch(fail)) ?? {}
+    const { sdp, isPickedUp, end, sipStatus } = progress
+    const needsLongerTimer =
+      sipStatus === sessionIntervalTooSmall && isRinging(telephone) && !isPickedUp
+    if (needsLongerTimer && timerRefusals < sessionTimersSeconds.length) {
+      return await this.#dialLeg(call, leg, trunkOf(this.#config), timerRefusals + 1)
+    }
+    this.#store.refusals.note(call.id, progress)
     if (sdp && !end) await server.mix(link, handles.mixer, sdp).catch(fail)
-    return { isPickedUp, ...(end && { end }) }
+    return { isPickedUp, ...(end && { end, sipStatus }) }
   }
 
   /**

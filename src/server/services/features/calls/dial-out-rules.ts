@@ -26,6 +26,8 @@ export interface LegReport {
   readonly isPickedUp?: boolean | undefined
   readonly isMixed?: boolean | undefined
   readonly end?: EndReason | undefined
+  readonly sipStatus?: number | undefined
+  readonly timerRefusals?: number
 }
 
 export interface PollEvent {
@@ -74,11 +76,16 @@ export function applyPoll(before: DialOut, event: PollEvent, nowMs: number): Dia
 }
 
 /** Ends the call. Its remaining legs are `stopped`, or `lost` with the call. */
-export function endDialOut(before: DialOut, reason: EndReason, atMs: number): DialOut {
+export function endDialOut(
+  before: DialOut,
+  reason: EndReason,
+  atMs: number,
+  sipStatus?: number
+): DialOut {
   let call = before
   for (const leg of call.dialOut.telephones.keys())
-    call = endLeg(call, leg, reason === 'lost' ? reason : 'stopped', atMs)
-  return { ...call, end: { reason, atMs } }
+    call = endLeg(call, leg, { reason: reason === 'lost' ? reason : 'stopped', atMs })
+  return { ...call, end: { reason, atMs, sipStatus } }
 }
 
 /** The call ends when fewer than two of its legs are connected or can still be. */
@@ -87,22 +94,27 @@ function applyReports(before: DialOut, reports: readonly LegReport[], atMs: numb
   for (const report of reports) call = applyReport(call, report, atMs)
   const { telephones, steps } = call.dialOut
   if (call.end || telephones.filter(({ end }) => !end).length >= 2) return call
-  const { reason } = telephones[steps.findLast(({ step }) => step === 'ended')!.leg]!.end!
+  const { reason, sipStatus } =
+    telephones[steps.findLast(({ step }) => step === 'ended')!.leg]!.end!
   if (call.answeredAtMs === undefined)
-    return endDialOut(call, reason === 'completed' ? 'missed' : reason, atMs)
+    return endDialOut(call, reason === 'completed' ? 'missed' : reason, atMs, sipStatus)
   return endDialOut(call, reason === 'lost' || reason === 'failed' ? reason : 'completed', atMs)
 }
 
 function applyReport(before: DialOut, report: LegReport, atMs: number): DialOut {
-  const { leg, handles, isPickedUp, isMixed } = report
+  const { leg, handles, isPickedUp, isMixed, sipStatus, timerRefusals } = report
   const telephone = before.dialOut.telephones[leg]!
   // A leg can end while it is being dialed, before there is a link to close.
   if (telephone.end)
     return handles ? { ...before, unrevoked: [...before.unrevoked, `${leg}`] } : before
-  let call = withLeg(before, leg, { ...(handles && { handles }), ...(isMixed && { isMixed }) })
+  let call = withLeg(before, leg, {
+    ...(handles && { handles }),
+    ...(timerRefusals && { timerRefusals }),
+    ...(isMixed && { isMixed })
+  })
   if (isPickedUp && telephone.answeredAtMs === undefined) call = answerLeg(call, leg, atMs)
   const reason = endOf(call.dialOut.telephones[leg]!, report, atMs)
-  return reason ? endLeg(call, leg, reason, atMs) : call
+  return reason ? endLeg(call, leg, { reason, atMs, sipStatus }) : call
 }
 
 function endOf(telephone: Telephone, report: LegReport, atMs: number): EndReason | undefined {
@@ -124,9 +136,9 @@ function answerLeg(call: DialOut, leg: number, atMs: number): DialOut {
   }
 }
 
-function endLeg(call: DialOut, leg: number, reason: EndReason, atMs: number): DialOut {
+function endLeg(call: DialOut, leg: number, end: Telephone['end']): DialOut {
   if (call.dialOut.telephones[leg]!.end) return call
-  const ended = withLeg(call, leg, { end: { reason, atMs } }, 'ended')
+  const ended = withLeg(call, leg, { end }, 'ended')
   return { ...ended, unrevoked: [...call.unrevoked, `${leg}`] }
 }
 

@@ -44,7 +44,12 @@ class World {
       return answer
     }
     const records = new Records({ wallMs: () => Date.now(), call: call as RecordPort['call'] })
-    const phone = { trunk: 'trunk', users: ['ann', longUid], allowedPrefixes: ['+49'] }
+    const phone = {
+      trunk: 'trunk',
+      users: ['ann', longUid],
+      allowedPrefixes: ['+49'],
+      deniedPrefixes: ['+49900']
+    }
     const context = {
       records,
       metrics: noMetrics,
@@ -124,6 +129,21 @@ beforeEach(() => {
   world = new World()
 })
 afterEach(() => void vi.useRealTimers())
+
+it('a refused session timer is retried a bounded number of times, and then reported', async () => {
+  await world.dial([a, b])
+  for (let i = 0; i < 6; i++) {
+    await world.pass(1_000)
+    if (world.mixer.connected().includes(a)) world.mixer.hangUp(a, 'failed', 422)
+  }
+  expect(world.mixer.dialed).toEqual([a, b, a, a, a, a])
+  expect([...world.notices.values()].at(-1)!.fields).toMatchObject({ sipStatus: 422 })
+  expect(await world.entry.store.refusals.recent()).toMatchObject([{ sipStatus: 422 }])
+})
+
+it('a denied prefix wins over an allowed one', async () => {
+  await expect(world.dial([a, '+49900123456'])).rejects.toMatchObject({ code: 'CALL_NOT_ALLOWED' })
+})
 
 it('three telephones talk until fewer than two remain', async () => {
   const { mixer } = world

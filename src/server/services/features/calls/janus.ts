@@ -3,6 +3,7 @@ import { RingsetError } from '@ringset/core/base'
 import { callLimits, type EndReason } from '@ringset/core/protocol'
 import type { HttpClient } from '@ringset/net'
 import type {
+  DialOptions,
   MediaLink,
   MediaServer,
   OpenLink,
@@ -45,11 +46,10 @@ const codes = {
 const requestLimits = { timeoutMs: 4_000, answerBytes: 1024 * 1024 }
 const pollsMax = 20
 const sessionTimeoutSecondsMax = 60
-/**
- * Asks the trunk to probe the call, and so to end it after a crash of Janus (RFC 4028). The
- * interval is the shortest that the standard allows.
- */
-const sessionTimer = { 'Session-Expires': '90;refresher=uas' }
+/** The static RTP payload types of G.711 (RFC 3551). */
+const payloadTypes = { pcmu: 0, pcma: 8 } as const
+/** The SIP stack of Janus reports this code if the trunk does not accept the password. */
+const authenticationFailed = 904
 /** Janus asks each publisher to stay below it. */
 const bitsPerSecond = 1_500_000
 /** By the status of SIP. Other failures are `failed`. */
@@ -173,7 +173,7 @@ export class Janus implements MediaServer {
     link: MediaLink,
     trunk: Trunk,
     number: string,
-    codec: 'pcma' | 'pcmu'
+    { codec, sessionSeconds }: DialOptions
   ): Promise<PhoneHandles> {
     const mixer = await this.#open(link, 'audiobridge')
     const room = this.#idOf(link.room)
@@ -185,7 +185,10 @@ export class Janus implements MediaServer {
     const { jsep: offer } = await this.#message(link, mixer, join)
     if (offer === undefined) throw failure('the mixer of Janus has made no offer')
     const phone = await this.#attach(link, 'sip')
-    await this.#invite(link, phone, trunk, number, { jsep: offer, headers: sessionTimer })
+    await this.#invite(link, phone, trunk, number, {
+      jsep: { ...offer, sdp: withPayloadType(offer.sdp, payloadTypes[codec]) },
+      ...(sessionSeconds && { headers: { 'Session-Expires': `${sessionSeconds};refresher=uas` } })
+    })
     return { phone, mixer }
   }
 
@@ -242,7 +245,7 @@ export class Janus implements MediaServer {
       const { result, error_code } = event.plugindata?.data ?? {}
       if (event.jsep?.type === 'answer') progress.sdp = event.jsep.sdp
       if (result?.event === 'accepted') progress.isPickedUp = true
-      if (result?.event === 'hangup') progress.end ??= phoneEnds[result.code!] ?? 'failed'
+      if (result?.event === 'hangup' && !progress.end) Object.assign(progress, endOf(result.code))
       if (error_code && event.transaction?.startsWith('call ')) progress.end ??= 'failed'
     }
     return progress
@@ -352,6 +355,23 @@ export class Janus implements MediaServer {
       throw failure(`Janus has answered with code ${answer.error.code}`, answer.error.code)
     return answer
   }
+}
+
+function endOf(code = 0): PhoneProgress {
+  const sipStatus = code === authenticationFailed ? 407 : code
+  const isRefusal = sipStatus >= 300 && sipStatus < 700
+  return { end: phoneEnds[code] ?? 'failed', ...(isRefusal && { sipStatus }) }
+}
+
+/**
+ * Renumbers the only codec of the mixer's offer. Janus 1.1 offers G.711 under a dynamic payload
+ * type, although its mixer sends only the static one, and drops all packets with another.
+ */
+function withPayloadType(sdp: string, type: number): string {
+  return sdp.replace(
+    /^(m=audio \S+ \S+ |a=(?:rtpmap|fmtp|rtcp-fb):)\d+/gm,
+    (_, start) => start + type
+  )
 }
 
 /**

@@ -108,11 +108,13 @@ export class MediaRequests {
       return await server.dial(link, trunkOf(this.#config), call.number!, sdp)
     }
     if (action !== 'progress') throw unsuitable()
-    const { isPickedUp, end, sdp: answer } = await server.progress(link, handle)
+    const progress = await server.progress(link, handle)
+    const { isPickedUp, end, sipStatus, sdp: answer } = progress
+    store.refusals.note(call.id, progress)
     const place = callTargetOf(call.place)
     const { id } = call
     if (isPickedUp) await store.apply(place, { type: 'picked-up', id })
-    if (end) await store.apply(place, { type: 'end', id, reason: end })
+    if (end) await store.apply(place, { type: 'end', id, reason: end, sipStatus })
     return { sdp: answer }
   }
 }

@@ -31,6 +31,15 @@ export interface PhoneProgress {
   sdp?: string | undefined
   isPickedUp?: boolean
   end?: EndReason
+  /** With `end`: the final SIP status, if the call was refused. */
+  sipStatus?: number
+}
+
+/** What the INVITE of a telephone in a conference asks for. */
+export interface DialOptions {
+  readonly codec: 'pcma' | 'pcmu'
+  /** The interval of the session timer (RFC 4028); undefined for none. */
+  readonly sessionSeconds: number | undefined
 }
 
 /**
@@ -60,7 +69,7 @@ export interface MediaServer {
     link: MediaLink,
     trunk: Trunk,
     number: string,
-    codec: 'pcma' | 'pcmu'
+    options: DialOptions
   ): Promise<PhoneHandles>
   /** Completes `dialIntoMixer`. */
   mix(link: MediaLink, handle: number, answer: string): Promise<void>
