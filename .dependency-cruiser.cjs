@@ -421,6 +421,7 @@ const layers = {
     'core/protocol',
     'server/config',
     'server/services/control',
+    'operations/doctor',
     'operations/operators',
     'operations/zones',
     'sdk/client',

@@ -1,6 +1,6 @@
 name: handlers
 topic: clients
-proves: While instances of handlers and gateways are killed and frozen, no request without a key runs twice, and the service recovers.
+proves: With a dead endpoint, a crash loop, and frozen instances and gateways, no request without a key runs twice, and the service recovers.
 seconds: 25
 leastSeconds: 16
 workload: { handlerRequestsPerSecond: 20 }

@@ -647,6 +647,47 @@ tests:
         exp_samples:
           - { value: 1, labels: '{cluster="c",handler="a",severity="warning"}' }
 
+  - name: HandlerDegraded
+    interval: 1m
+    input_series:
+      - series: ringset_handler_service_desired_instances{cluster="c",service="a"}
+        values: 2 2 2 2
+      - series: ringset_handler_service_healthy_instances{cluster="c",service="a"}
+        values: 2 1 1 1
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetHandlerDegraded",alertstate="firing"}
+        eval_time: 1m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetHandlerDegraded",alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",service="a",severity="warning"}' }
+
+  - name: HandlerRestarting
+    interval: 1m
+    input_series:
+      - series: ringset_handler_service_recent_restarts{cluster="c",service="a"}
+        values: 1 2 3 3
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetHandlerRestarting",alertstate="firing"}
+        eval_time: 1m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetHandlerRestarting",alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",service="a",severity="warning"}' }
+
+  - name: HandlerRejectedVersion
+    interval: 1m
+    input_series:
+      - series: ringset_handler_serves_rejected{cluster="c",handler="a"}
+        values: 0 1 1 1
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetHandlerRejectedVersion",alertstate="firing"}
+        eval_time: 1m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetHandlerRejectedVersion",alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",handler="a",severity="critical"}' }
+
   - name: NodeNotScraped
     interval: 1m
     input_series:

@@ -281,6 +281,29 @@ groups:
           summary: Over 5 % of the requests to {{ $labels.handler }} find no room.
           description: Start more instances, or find what makes them slow.
 
+      - alert: RingsetHandlerDegraded
+        expr: max by (cluster, tenant, service) (ringset_handler_service_desired_instances - ringset_handler_service_healthy_instances) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Instances of {{ $labels.service }} are missing or unhealthy.
+          description: Run `ringset doctor`, which names them.
+
+      - alert: RingsetHandlerRestarting
+        expr: max by (cluster, tenant, service) (ringset_handler_service_recent_restarts) >= 3
+        labels: { severity: warning }
+        annotations:
+          summary: An instance of {{ $labels.service }} has restarted {{ $value }} times in 5 minutes.
+          description: Run `ringset doctor`, which names it, and read its log.
+
+      - alert: RingsetHandlerRejectedVersion
+        expr: max by (cluster, tenant, handler, version) (ringset_handler_serves_rejected) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The rejected version {{ $labels.version }} serves {{ $labels.handler }}, because no other one runs.
+          description: Start the stable version, and stop the rejected one.
+
       - alert: RingsetArchiveLostRows
         expr: |
           max by (cluster) (ringset_archive_missing_messages) > 0

@@ -42,6 +42,9 @@ function parts(table: RoutingTable): Map<string, Fields> {
   for (const { tenant, name, version } of table.stableVersions ?? []) {
     found.set(`handler ${name}${tenant && ` of ${tenant}`}`, { stable: version })
   }
+  for (const { service, version } of table.rejectedVersions ?? []) {
+    found.set(`version ${version} of ${service || 'all services'}`, { state: 'rejected' })
+  }
   for (const { version, ...rule } of table.grey) found.set(`rule for ${version}`, rule)
   for (const { match, value, setId } of table.pins) found.set(`pin ${match} ${value}`, { setId })
   for (const { id, prefix } of table.tenants) found.set(`tenant ${id}`, { prefix })

@@ -3,6 +3,7 @@ import { Resolver } from 'node:dns/promises'
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { isIP, isIPv6, type LookupFunction } from 'node:net'
 import { finished } from 'node:stream'
+import { TLSSocket } from 'node:tls'
 import { RingsetError, reasonOf } from '@ringset/core/base'
 import { NetworkBlock } from './clients/network-block.ts'
 import { HttpConnections, proxyFor } from './http-proxy.ts'
@@ -15,6 +16,8 @@ export interface HttpRequest {
   readonly body?: Uint8Array
   /** For everything from the lookup of the name to the last byte of the last answer. */
   readonly timeoutMs: number
+  /** For opening the connection, including a tunnel and the TLS handshake. Default: `timeoutMs`. */
+  readonly connectTimeoutMs?: number
   /** A longer answer fails. Answers are not decompressed. `ignored`: the body is empty. */
   readonly answerBytes: number | 'ignored'
   /** A longer answer is cut after about `answerBytes` instead. */
@@ -23,6 +26,9 @@ export interface HttpRequest {
   readonly redirects?: number
   readonly signal?: AbortSignal
 }
+
+/** A request in progress. From the call of `onConnected` on, the server may have received it. */
+type Attempt = HttpRequest & { onConnected(): void }
 
 export interface HttpAnswer {
   readonly status: number
@@ -45,20 +51,29 @@ export class HttpClient {
    * which has the fact `isUnsent` if no connection was opened.
    */
   async request(address: string | URL, request: HttpRequest): Promise<HttpAnswer> {
-    const { timeoutMs, signal } = request
+    const { timeoutMs, connectTimeoutMs, signal } = request
     const ended = new AbortController()
     const timer = setTimeout(() => ended.abort(`no answer within ${timeoutMs} ms`), timeoutMs)
+    const connectTimer =
+      connectTimeoutMs &&
+      setTimeout(() => ended.abort(`no connection within ${connectTimeoutMs} ms`), connectTimeoutMs)
+    let isUnsent = true
+    const onConnected = (): void => {
+      isUnsent = false
+      clearTimeout(connectTimer)
+    }
     const cancel = (): void => ended.abort('the request was cancelled')
     signal?.addEventListener('abort', cancel)
     if (signal?.aborted) cancel()
     try {
-      return await this.#follow(new URL(address), { ...request, signal: ended.signal })
+      return await this.#follow(new URL(address), { ...request, signal: ended.signal, onConnected })
     } catch (cause) {
       if (cause instanceof RingsetError) throw cause
-      const facts = isUnsent(cause) ? { isUnsent: true } : {}
+      const facts = isUnsent ? { isUnsent } : {}
       throw new RingsetError('HTTP_FAILED', ended.signal.reason ?? reasonOf(cause), facts)
     } finally {
       clearTimeout(timer)
+      clearTimeout(connectTimer)
       signal?.removeEventListener('abort', cancel)
     }
   }
@@ -78,7 +93,7 @@ export class HttpClient {
     return undefined
   }
 
-  async #follow(url: URL, request: HttpRequest): Promise<HttpAnswer> {
+  async #follow(url: URL, request: Attempt): Promise<HttpAnswer> {
     const answer = await this.#exchange(url, request)
     const { method = 'GET', redirects = 0 } = request
     const { location } = answer.headers
@@ -93,7 +108,7 @@ export class HttpClient {
     return await this.#follow(new URL(location, url), next)
   }
 
-  async #exchange(url: URL, request: HttpRequest): Promise<HttpAnswer> {
+  async #exchange(url: URL, request: Attempt): Promise<HttpAnswer> {
     const { method, headers, signal, answerBytes } = request
     const isProxied = proxyFor(url) !== undefined
     const lookup = isProxied ? undefined : this.lookupFor(url)
@@ -105,6 +120,12 @@ export class HttpClient {
       signal!.addEventListener('abort', () => reject(new Error('aborted')))
       const sent = this.#connections.request(url, { method, headers, signal, lookup }, address)
       sent
+        .on('socket', socket => {
+          const isTls = socket instanceof TLSSocket
+          if (sent.reusedSocket || (isTls ? socket.authorized : !socket.connecting))
+            request.onConnected()
+          else socket.once(isTls ? 'secureConnect' : 'connect', request.onConnected)
+        })
         .on('information', () => {
           if (budget.take(0)) return
           // The answer may be in the same read, and would precede an error of `destroy`.
@@ -130,15 +151,6 @@ export class HttpClient {
       .finally(() => clearTimeout(timer))
     return { ...head, body: Buffer.alloc(0) }
   }
-}
-
-/** Errors of the verification of a server, which precedes the request. */
-const untrusted = /^(CERT_|UNABLE_TO_|ERR_TLS_CERT_)|SELF_SIGNED/
-
-function isUnsent(error: unknown): boolean {
-  if (error instanceof AggregateError) return error.errors.every(isUnsent)
-  const { syscall, code = '' } = (error ?? {}) as NodeJS.ErrnoException
-  return syscall === 'connect' || syscall === 'getaddrinfo' || untrusted.test(code)
 }
 
 const fragmented = (): Error => new Error('the answer has too many small pieces')

@@ -32,6 +32,7 @@ const tableFields: Record<keyof RoutingTable, boolean> = {
   drainedZones: false,
   recovery: false,
   resumptions: false,
+  rejectedVersions: false,
   stableVersions: false
 }
 
@@ -66,7 +67,7 @@ const withoutGrant = {
       import-conversation import-progress import-member import-index import-root import-write
       file-usage file-store local-call call-piece call-line dial-receipt push-keys local-push-keys
       saved-message quiet-hours local-entry index-change audit audit-api local-audit audit-head
-      open-alert sms-budget past-alert stopped-task local-day local-day-users counted-files
+      open-alert sms-budget trunk-refusal past-alert stopped-task local-day local-day-users counted-files
       file-census`)
   ]
 }

@@ -799,7 +799,8 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'resume', order: [{ setId: 's1', replicaId: 2, bootId: 77, index: 2e9, slots: [] }] },
   { type: 'access', order: { type: 'close', sets: ['s1'], sinceMs: 2_000 }, atMs: 4_000 },
   { type: 'access', order: { type: 'open', epoch: 1_000_038, voidsSignIns: true }, atMs: 5_000 },
-  { type: 'access', order: { type: 'signOut', tenant: undefined }, atMs: 6_000 }
+  { type: 'access', order: { type: 'signOut', tenant: undefined }, atMs: 6_000 },
+  { type: 'reject', version: '2.0', services: ['orders'] }
 ]
 
 /**

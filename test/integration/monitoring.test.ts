@@ -1,14 +1,12 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { freePorts } from '@ringset/operations/launch'
 import { packagePath } from '@ringset/server/config'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { parse, stringify } from 'yaml'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { eventually } from '../support/eventually.ts'
 import { programPath } from '../support/programs.ts'
+import { startPrometheus } from '../support/prometheus.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const shipped = (name: string) => packagePath('cluster-configs', 'monitoring', name)
@@ -27,42 +25,27 @@ it('the alert rules pass their tests, and each rule has one', () => {
 describe('Prometheus and a cluster of three machines', () => {
   const connectionsPerTransfer = 3
   let cluster: TestCluster
-  let prometheus: ChildProcess | undefined
+  let prometheus: Awaited<ReturnType<typeof startPrometheus>>
   let targets: string[]
-  let api: string
 
   beforeAll(async () => {
     const config = await layoutConfig({ layout: 'three-machines' })
-    const [webPort, ...ports] = await freePorts(4)
+    const ports = await freePorts(3)
     const nodes = config.nodes.map((node, i) => ({ ...node, monitorPort: ports[i]! }))
     const limits = { connectionsPerTransfer }
     cluster = await TestCluster.start({ ...config, nodes, limits, entry: {} })
     targets = ports.map(port => `127.0.0.1:${port}`)
-    api = `http://127.0.0.1:${webPort}/api/v1`
-
-    // Only intervals and addresses differ from the shipped files. `promtool` tests the delays.
-    const settings = parse(read('prometheus.yml'))
-    settings.global = { scrape_interval: '1s', evaluation_interval: '500ms' }
-    settings.scrape_configs[0].static_configs = [{ targets }]
-    const file = (name: string) => join(cluster.directory, name)
-    writeFileSync(file('prometheus.yml'), stringify(settings))
-    writeFileSync(file('alerts.yml'), read('alerts.yml').replaceAll(/^ +for: .*\n/gm, ''))
-    const flags = [
-      `--config.file=${file('prometheus.yml')}`,
-      `--storage.tsdb.path=${file('tsdb')}`,
-      `--web.listen-address=127.0.0.1:${webPort}`
-    ]
-    prometheus = spawn(programPath('Prometheus'), flags, { stdio: 'ignore' })
+    prometheus = await startPrometheus(cluster.directory, targets)
   })
 
   afterAll(async () => {
-    if (prometheus?.kill('SIGKILL')) await once(prometheus, 'exit')
+    await prometheus?.close()
     await cluster?.close()
   })
 
   /** Rejects if the expression is invalid. */
   async function query(expression: string): Promise<number[]> {
-    const response = await fetch(`${api}/query?query=${encodeURIComponent(expression)}`)
+    const response = await fetch(`${prometheus.api}/query?query=${encodeURIComponent(expression)}`)
     const body = (await response.json()) as { data: { result: { value: [number, string] }[] } }
     expect(response.status, JSON.stringify(body)).toBe(200)
     return body.data.result.map(({ value }) => Number(value[1]))

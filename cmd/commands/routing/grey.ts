@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/core/base'
-import { tenantNamed } from '@ringset/core/protocol/table'
+import { serviceOfHandler, tableLimits, tenantNamed } from '@ringset/core/protocol/table'
 import {
   type GreyLogic,
   GreyOperator,
@@ -31,7 +31,7 @@ export function configureGrey(command: Command): void {
     command,
     'ringset grey set 1.2.0 --percent 5',
     'ringset grey promote 1.2.0',
-    'ringset grey undo'
+    'ringset grey undo 1.2.0'
   )
   const set = command
     .command('set')
@@ -50,9 +50,9 @@ export function configureGrey(command: Command): void {
   list.action((options: ClusterOptions) => runList(options))
   const undo = command
     .command('undo')
-    .argument('[version]', 'version of the rule (default: all rules)')
-    .description('remove a rule, with immediate effect for all users')
-  withCluster(undo, 'ringset grey undo', 'ringset grey undo 1.2.0')
+    .argument('[version]', 'version of the rule (default: that of the only rule)')
+    .description('remove a rule at once, and reject its version of handlers')
+  withCluster(undo, 'ringset grey undo 1.2.0')
   undo.action((version: string | undefined, options: ClusterOptions) => runUndo(version, options))
   const promote = command
     .command('promote')
@@ -197,14 +197,55 @@ function servedText(
   return others.some(ruleOf) ? 'all other users' : 'all users'
 }
 
-async function runUndo(version: string | undefined, options: ClusterOptions): Promise<void> {
-  const report = await withControl(options, control =>
-    new GreyOperator(control).undo(version ?? '')
+async function runUndo(given: string | undefined, options: ClusterOptions): Promise<void> {
+  const { version, figures, report } = await withControl(options, async control => {
+    const operator = new GreyOperator(control)
+    const before = await operator.list()
+    const version = given || onlyVersionOf(before.rules)
+    if (version === undefined) return { figures: [], report: { ...before, changed: false } }
+    const read = async () =>
+      handlerFigureViews(await control.sample()).filter(row => row.version === version)
+    const rows = await read()
+    const rule = before.rules.find(rule => rule.version === version)
+    // The instances of a canary that keeps crashing may all be down, so its service is unknown.
+    const isUnknown = rows.length === 0 && rule?.logics.length === 0
+    const services = servicesOf(rows.filter(({ isStable }) => !isStable))
+    const report = await operator.undo(
+      version,
+      isUnknown || services.length > tableLimits.rejectedVersions ? [''] : services
+    )
+    return { version, report, figures: await read() }
+  })
+  const rejected = servicesOf(figures.filter(({ isRejected }) => isRejected))
+  if (options.json) return printJson({ ...report, version, rejected })
+  if (version === undefined) return print('there was no rule')
+  print(
+    report.changed
+      ? `removed the rule for ${version}, effective from epoch ${report.epoch}`
+      : `there was no rule for ${version}`
   )
-  if (options.json) return printJson(report)
-  const what = version === undefined ? 'all rules' : `the rule for ${version}`
-  const none = version === undefined ? 'there was no rule' : `there was no rule for ${version}`
-  print(report.changed ? `removed ${what}, effective from epoch ${report.epoch}` : none)
+  if (rejected.length > 0) {
+    print(
+      `${version} of ${briefly(rejected)} is rejected. Stop its instances: they still serve users while no other version runs`
+    )
+  }
+  const stable = servicesOf(figures.filter(({ isStable }) => isStable))
+  if (stable.length > 0) {
+    note(
+      `${version} is the stable version of ${briefly(stable)}. To roll back, run \`ringset grey promote\` with the earlier version`
+    )
+  }
+}
+
+const servicesOf = (rows: readonly HandlerFigureView[]): string[] => [
+  ...new Set(rows.map(({ name }) => serviceOfHandler(name)))
+]
+
+/** Throws USAGE if there are several rules, which may belong to different teams. */
+function onlyVersionOf(rules: readonly RuleView[]): string | undefined {
+  if (rules.length <= 1) return rules[0]?.version
+  const versions = rules.map(({ version }) => version).join(', ')
+  throw new RingsetError('USAGE', `there are rules for ${versions}: name the version to undo`)
 }
 
 async function handlersOf(control: ClusterControl): Promise<HandlerView[]> {

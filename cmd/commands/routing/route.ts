@@ -26,10 +26,10 @@ async function route(uid: string, options: ClusterOptions): Promise<void> {
 
 function describeHandlers(routes: readonly HandlerRoute[]): void {
   if (routes.length === 0) return
-  const rows = routes.map(({ name, version, instance, rule }) => [
+  const rows = routes.map(({ name, version, instance, rule, avoided }) => [
     name,
     clean(version),
-    clean(instance || 'any'),
+    clean((instance || 'any') + avoided.map(one => `; ${one.instance} is ${one.state}`).join('')),
     rule === '' ? 'no rule' : `the rule for ${rule}`
   ])
   for (const line of ['', ...tableLines(['handler', 'version', 'instance', 'by'], rows)])

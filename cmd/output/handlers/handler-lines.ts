@@ -21,7 +21,7 @@ export function figureLines(
     const { name, tenant, version, isStable, instances, perSecond, p50Ms, p99Ms } = row
     return [
       (name || '(unknown names)') + (tenant && ` of ${tenant}`),
-      clean(version || '-') + (isStable ? ' (stable)' : ''),
+      clean(version || '-') + (isStable ? ' (stable)' : row.isRejected ? ' (rejected)' : ''),
       ...(whomOf ? [version === '' ? '-' : whomOf(row)] : []),
       version === '' ? '-' : instances,
       perSecond.toFixed(1),

@@ -80,6 +80,7 @@ export { type GuestScope, scopeQuestion, scopeRefusal, withinScope } from './gue
 export { handlerLimits, isHandlerReason } from './handlers/handler-kinds.ts'
 export { type HandlerOutcome, handlerOutcomes } from './handlers/handler-outcomes.ts'
 export {
+  type EndpointFacts,
   type Handle,
   HandlerRuns,
   offerMs,

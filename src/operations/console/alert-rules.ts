@@ -249,6 +249,19 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   HandlerGone: rule('critical', 1, 'Start its instances.', handlerCases('gone')),
   HandlerFailing: rule('critical', 2, 'Read the logs of its instances.', handlerCases('failing')),
   HandlerSaturated: rule('warning', 2, 'Start more instances.', handlerCases('saturated')),
+  HandlerDegraded: rule('warning', 2, 'Start or repair its instances.', handlerCases('degraded')),
+  HandlerRestarting: rule(
+    'warning',
+    0,
+    'Read the log of the instance.',
+    handlerCases('restarting')
+  ),
+  HandlerRejectedVersion: rule(
+    'critical',
+    1,
+    'Start the stable version.',
+    handlerCases('rejected')
+  ),
   ArchiveLostRows: rule(
     'critical',
     0,

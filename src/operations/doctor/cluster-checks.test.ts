@@ -150,7 +150,8 @@ describe('the checks of a cluster', () => {
         connections: 0,
         relays: [],
         handlers: [],
-        handlerFigures: []
+        handlerFigures: [],
+        handlerServices: []
       },
       {
         id: 't2',
@@ -160,7 +161,8 @@ describe('the checks of a cluster', () => {
         connections: 0,
         relays: [],
         handlers: [],
-        handlerFigures: []
+        handlerFigures: [],
+        handlerServices: []
       }
     ] as unknown as NodeStatus['transfers']
     expect(wrong({ say: onNode(2, { transfers }) })).toMatchObject([

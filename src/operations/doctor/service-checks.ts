@@ -44,7 +44,8 @@ export function serviceOf(sample: ClusterSample): Service {
   if (problems.some(({ hasErrors }) => hasErrors)) {
     return { level: 'impaired', text: 'Messages are served, but requests to handlers fail' }
   }
-  if (problems.length === 0) return { level: 'served', text: 'Users are served' }
+  if (!problems.some(({ kind }) => kind === 'gone'))
+    return { level: 'served', text: 'Users are served' }
   return { level: 'served', text: 'Messages are served, but handlers have no instance' }
 }
 

@@ -54,9 +54,15 @@ export class GreyOperator {
     return reportOf(await this.#arbiters.table(epoch), changed)
   }
 
-  /** @param version empty for all rules. */
-  async undo(version: string): Promise<GreyReport> {
-    const { epoch, changed } = await this.#arbiters.ask(({ calls }) => calls.undoGrey({ version }))
+  /**
+   * Removes the rule of a version, or all rules for an empty one.
+   * @param rejectedServices the services of handlers in which the version must never become stable
+   * automatically. An empty name stands for all services.
+   */
+  async undo(version: string, rejectedServices: string[] = []): Promise<GreyReport> {
+    const { epoch, changed } = await this.#arbiters.ask(({ calls }) =>
+      calls.undoGrey({ version, rejectedServices })
+    )
     return reportOf(await this.#arbiters.table(epoch), changed)
   }
 

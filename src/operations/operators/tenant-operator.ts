@@ -32,7 +32,7 @@ import {
 } from './slot-operator.ts'
 
 /** The settings whose entries can name a tenant, and would apply to a later one of that name. */
-const tenantSettings = ['entry.rules', 'handlers.endpoints']
+const tenantSettings = ['entry.rules', 'handlers.endpoints', 'handlers.services']
 
 type TenantNode = Callable<
   'changeTenant' | 'visitTenant' | 'getSettings' | 'moveSlots' | 'abortMoves' | 'measureSlots'

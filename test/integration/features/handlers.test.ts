@@ -72,7 +72,7 @@ it('a new version gets no user until it is promoted, and a service that is gone 
   await cli.json('grey', 'set', '2b7d004', '--users', 'user1')
   await expect.poll(() => users[1]!.request('shop.get'), soon).toBe('new')
   expect(await cli.json('route', 'user1')).toMatchObject({ handlers: [{ instance: 'new' }] })
-  await cli.json('grey', 'undo')
+  expect(await cli.json('grey', 'undo')).toMatchObject({ version: '2b7d004', rejected: ['shop'] })
   await expect.poll(() => answersTo('shop.get'), soon).toEqual(['old'])
   await cli.json('grey', 'promote', '2b7d004')
   expect(await answersTo('shop.get')).toEqual(['new'])
@@ -142,4 +142,8 @@ it('an HTTP endpoint gets signed requests, and its answers become results and er
     'HANDLER_CRASHED'
   ])
   expect(ran).toEqual(['refuse', 'round', 'proxy', 'later', 'later', 'crash', 'crash'])
+  expect(await ask('proxy', users[1])).toBe('HANDLER_FAILED')
+  answers.proxy = answers.ok!
+  expect(await ask('proxy', users[1])).toBe('user1')
+  expect(attentionOf(await sample()).warnings.join()).toContain('e1 fails its health check')
 })

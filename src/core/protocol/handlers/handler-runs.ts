@@ -10,6 +10,13 @@ export type RunResult = PayloadOf<'HANDLE_OK'>
 export type InstanceReport = NonNullable<PayloadOf<'OFFER'>['report']>
 type Reply = (result: RunResult) => void
 
+/** What a gateway knows about an HTTP endpoint besides its offer. */
+export interface EndpointFacts {
+  readonly tenant: string
+  /** Why its health check fails; empty if it passes. */
+  readonly problem: string
+}
+
 /** An instance repeats its offer at this interval. */
 export const offerMs = 500
 

@@ -41,6 +41,7 @@ export {
 } from './feature-level.ts'
 export { InstanceChoice } from './handlers/instance-choice.ts'
 export { outlineOf } from './handlers/outline.ts'
+export { isRejected, serviceOfHandler } from './handlers/rejected-versions.ts'
 export { stableChangesMax } from './handlers/stable-changes.ts'
 export {
   ancestorsOf,

@@ -213,6 +213,13 @@ export const drainedZoneField = struct({
 
 const recoveryField = optional(struct({ era: uint(), epoch: uint() }))
 
+const rejectedVersionsField = optional(
+  list(
+    struct({ service: text(tableLimits.idBytes), version: text(tableLimits.versionBytes) }),
+    tableLimits.rejectedVersions
+  )
+) as Field<RoutingTable['rejectedVersions']>
+
 function stableVersionsFieldOf(pool: StringPool) {
   const id = pool.text(tableLimits.idBytes)
   const entry = struct({ tenant: id, name: id, version: pool.text(tableLimits.versionBytes) })
@@ -356,6 +363,9 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   if (table.replacedAtMs !== undefined || table.level > tableLevels['2.2.0']) {
     replacedAtField.write(writer, table.replacedAtMs as number[] | undefined)
   }
+  if (table.level >= featureLevels.rejectedVersions) {
+    rejectedVersionsField.write(writer, table.rejectedVersions)
+  }
   if (table.level >= featureLevels.lineage) {
     resumptionsField.write(writer, table.resumptions && [...table.resumptions])
   }
@@ -386,6 +396,8 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const stableVersions = stableVersionsFieldOf(pool).read(reader)
   const further = furtherMovesOf(pool).read(reader)
   const replacedAtMs = reader.remaining > 0 ? replacedAtField.read(reader) : undefined
+  const rejectedVersions =
+    level >= featureLevels.rejectedVersions ? rejectedVersionsField.read(reader) : undefined
   const resumptions = level >= featureLevels.lineage ? resumptionsField.read(reader) : undefined
   const closure = level >= featureLevels.accessRules ? closureField.read(reader) : undefined
   const cutoffs = level >= featureLevels.accessRules ? cutoffsField.read(reader) : undefined
@@ -394,6 +406,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
     ...table,
     moves,
     ...(recovery && { recovery }),
+    ...(rejectedVersions && { rejectedVersions }),
     ...(stableVersions && { stableVersions }),
     ...(replacedAtMs && { replacedAtMs }),
     ...(closure && { closure }),

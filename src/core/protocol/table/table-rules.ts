@@ -6,6 +6,7 @@ import { declaredTenants, slotTotal } from './slot-of.ts'
 import type {
   GreyRule,
   ProcessEntry,
+  RejectedVersion,
   ReplicaEntry,
   RoutingTable,
   SetEntry,
@@ -49,6 +50,7 @@ export const tableLimits = {
   greyNames: 256,
   /** Handlers whose stable version is stored. */
   stableVersions: 4_096,
+  rejectedVersions: 256,
   /** Names and values of all cluster-wide settings together. */
   settingsBytes: 32 * 1024,
   arbiters: 255,
@@ -114,6 +116,7 @@ export function tableFault(table: RoutingTable, valid?: RoutingTable): string | 
     replacementsFault(table) ??
     drainedZonesFault(table) ??
     stableVersionsFault(table) ??
+    rejectedVersionsFault(table) ??
     greyFault(table)
   )
 }
@@ -309,6 +312,19 @@ function stableVersionsFault({ stableVersions }: RoutingTable): string | undefin
     ascending(stableVersions, poolIdOf) &&
     stableVersions.every(validStableVersion)
   return isValid ? undefined : 'a stable version is malformed'
+}
+
+function rejectedVersionsFault({ rejectedVersions }: RoutingTable): string | undefined {
+  if (rejectedVersions === undefined) return undefined
+  const isValid =
+    whole(rejectedVersions.length, 1, tableLimits.rejectedVersions) &&
+    rejectedVersions.every(validRejectedVersion)
+  return isValid ? undefined : 'a rejected version is malformed'
+}
+
+/** Whether each field of a rejected version is within its bounds. */
+export function validRejectedVersion({ service, version }: RejectedVersion): boolean {
+  return validStableVersion({ tenant: '', name: service || 'any', version })
 }
 
 /** Identifies the instances that offer one handler to one tenant, or to all users. */

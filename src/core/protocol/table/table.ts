@@ -59,6 +59,8 @@ export interface RoutingTable {
   readonly closure?: Closure | undefined
   /** The times before which the sign-ins of many users do not count; missing if there are none. */
   readonly cutoffs?: readonly Cutoff[] | undefined
+  /** The rejected versions of handlers, the oldest one first; missing if there are none. */
+  readonly rejectedVersions?: readonly RejectedVersion[] | undefined
   /** The stable versions of handlers, sorted by tenant and name; missing if there are none. */
   readonly stableVersions?: readonly StableVersion[] | undefined
 }
@@ -68,6 +70,13 @@ export interface StableVersion {
   /** The tenant of the instances; empty for those that serve all users. */
   readonly tenant: string
   readonly name: string
+  readonly version: string
+}
+
+/** A version that an operator has rolled back. It never becomes stable automatically. */
+export interface RejectedVersion {
+  /** The first word of the handlers' names; empty for all services. */
+  readonly service: string
   readonly version: string
 }
 

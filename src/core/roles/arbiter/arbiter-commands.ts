@@ -106,6 +106,11 @@ const layouts = {
   /** A set has committed an entry of its own log. The table does not change. */
   mark: struct({ setId: text(idBytes), mark: setMark }),
   stable: struct({ changes: stableChanges }),
+  /** Ends a canary release, and stores that its version is rejected. */
+  reject: struct({
+    version: text(versionBytes),
+    services: list(text(idBytes), tableLimits.rejectedVersions)
+  }),
   /** Like `move`, for all of these slots or for none. */
   moves: struct({ slots: list(uint()), to: text(idBytes) }),
   /** Like `endMove`, for each of these moves. */
@@ -128,6 +133,7 @@ const numbers = {
   moves: 81,
   endMoves: 82,
   takeOverAt: 83,
+  reject: 84,
   resume: 90,
   access: 99
 }
@@ -137,6 +143,7 @@ export type ArbiterCommand = ValueOf<typeof commands>[number]
 
 /** The feature levels of the commands that version 2.2.0 does not know. */
 export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
+  reject: featureLevels.rejectedVersions,
   resume: featureLevels.lineage,
   access: featureLevels.accessRules
 }

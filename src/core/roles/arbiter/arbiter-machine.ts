@@ -1,6 +1,7 @@
 import { assert } from '#base/errors.ts'
 import { id48, list, u8 } from '#base/fields.ts'
 import { highestLevel, levelFault, tableLevels } from '#protocol/table/feature-level.ts'
+import { withRejection } from '#protocol/table/handlers/rejected-versions.ts'
 import { withStableChanges } from '#protocol/table/handlers/stable-versions.ts'
 import { withAncestorsReplaced, withReplacement, withTakeover } from '#protocol/table/lineage.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
@@ -175,6 +176,7 @@ function applyCommand(
   if (command.type === 'keyScopes') return withScopes(table, command)
   if (command.type === 'zone') return withZoneChange(table, command.change)
   if (command.type === 'stable') return withStableChanges(table, command.changes)
+  if (command.type === 'reject') return withRejection(table, command)
   if (command.type === 'takeOver') return withTakeover(table, epoch)
   if (command.type === 'takeOverAt') {
     return withAncestorsReplaced(withTakeover(closedForTakeover(table, epoch), epoch), command.atMs)

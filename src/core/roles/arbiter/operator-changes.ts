@@ -3,6 +3,7 @@ import type { EndpointId } from '#protocol/endpoint.ts'
 import { isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import type { ApiKey } from '#protocol/table/api-keys.ts'
+import { type Rejection, withRejection } from '#protocol/table/handlers/rejected-versions.ts'
 import type { StableChange } from '#protocol/table/handlers/stable-changes.ts'
 import { withStableChanges } from '#protocol/table/handlers/stable-versions.ts'
 import { withReplacement } from '#protocol/table/lineage.ts'
@@ -96,6 +97,13 @@ export class OperatorChanges {
     const command: Change['command'] = { type: 'stable', changes: [...changes] }
     const change = { endpoint: `stable/${origin}`, command, caller: done }
     this.#apply(change, table => withStableChanges(table, changes))
+  }
+
+  /** Ends the canary release of a version of handlers, and stores that it is rejected. */
+  reject({ version, services }: Rejection, done: Done): void {
+    const command = { type: 'reject' as const, version, services: [...services] }
+    const change = { endpoint: `order/grey/${version}`, command, caller: done }
+    this.#apply(change, table => withRejection(table, command))
   }
 
   /** Adds the next version of the cluster-wide settings. */

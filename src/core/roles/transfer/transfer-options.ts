@@ -63,9 +63,19 @@ export interface HandlerSettings {
   readonly silenceMs: number
   /** How often a request with a key may run again after the loss of its instance. */
   readonly retries: number
+  /** The number of instances that each of these services should have. */
+  readonly services: readonly {
+    readonly name: string
+    readonly tenant?: string | undefined
+    readonly instances: number
+  }[]
 }
 
-export const defaultHandlerSettings: HandlerSettings = { silenceMs: 5_000, retries: 1 }
+export const defaultHandlerSettings: HandlerSettings = {
+  silenceMs: 5_000,
+  retries: 1,
+  services: []
+}
 
 export interface TransferOptions {
   readonly id: string

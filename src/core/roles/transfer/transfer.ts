@@ -152,7 +152,7 @@ export class Transfer implements TransferRole {
       options
     )
     this.#rooms = new Rooms(env, links, this.#route, this.#caller, fanOut)
-    this.handlers = new HandlerRequests(env, links, options)
+    this.handlers = new HandlerRequests(env, links, options, one => this.departure.isLeaving(one))
     const ports = { links, caller: this.#caller, requests: this.#requests, options }
     this.#guests = new GuestGate({ ...ports, serve: (...request) => this.#serve(...request) })
     const { pushes, repeats, watches } = this.#requests
@@ -178,6 +178,7 @@ export class Transfer implements TransferRole {
       nodeId,
       standbys: options.standbys,
       stopMs: times.drainMs,
+      openRequests: this.handlers.atEndpoints,
       watch: (connection, atMs) => this.#watch(connection, atMs),
       announce: () => this.#announcer.announceNow(),
       // Without the arbiters, the table cannot show that a gateway has failed.
@@ -185,12 +186,8 @@ export class Transfer implements TransferRole {
         !this.#announcer.heard && this.#cutOff.missesOnly(other, this.#instance.silentMs)
     })
     this.#cutOff = new CutOff(env, this.departure, { setId, nodeId, renewMs: times.renewMs })
-    this.#ticks = new TickList([
-      ...this.#requests.ticking(),
-      this.#rooms,
-      this.handlers,
-      { tick: () => this.#maintain() }
-    ])
+    const upkeep = { tick: () => this.#maintain() }
+    this.#ticks = new TickList([...this.#requests.ticking(), this.#rooms, this.handlers, upkeep])
   }
 
   /** Identifies this run of the gateway in routes and leases. */

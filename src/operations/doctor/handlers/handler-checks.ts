@@ -1,5 +1,6 @@
 import { counted, getOrInsert, Tally } from '@ringset/core/base'
 import type { HandlerOutcome } from '@ringset/core/protocol'
+import { serviceOfHandler } from '@ringset/core/protocol/table'
 import {
   type ClusterSample,
   type HandlerFigureView,
@@ -13,11 +14,13 @@ const check = 'handlers'
 const errorsMin = { count: 5, share: 0.05 } as const
 /** One key can create thousands of handlers, and each problem becomes a stored alert. */
 const problemsMax = 100
+/** An instance is in a crash loop from this number of restarts within five minutes. */
+const restartsMin = 3
 const failures: readonly HandlerOutcome[] = ['failed', 'timeout', 'lost']
 
 export interface HandlerProblem {
-  readonly kind: 'gone' | 'failing' | 'saturated'
-  /** The handler, with its tenant and version if they matter. */
+  readonly kind: 'gone' | 'failing' | 'saturated' | 'rejected' | 'degraded' | 'restarting'
+  /** The handler or the service, with its tenant and version if they matter. */
   readonly subject: string
   readonly text: string
   /**
@@ -30,10 +33,18 @@ export interface HandlerProblem {
 export const handlerRemedies = {
   gone: 'start its instances. If the handler is retired: ringset grey forget NAME',
   failing:
-    'read the logs of its instances. If a new version fails: ringset grey undo. The gateways log `handler_user_paused` for a user who crashes instances',
+    'read the logs of its instances. If a new version fails: ringset grey undo VERSION. The gateways log `handler_user_paused` for a user who crashes instances',
   saturated:
-    'start more instances, raise their `concurrency`, or find what makes them slow. Restart instances whose handlers hang'
+    'start more instances, raise their `concurrency`, or find what makes them slow. Restart instances whose handlers hang',
+  rejected:
+    'start the stable version, and stop the rejected one. To accept it after all: ringset grey promote VERSION',
+  degraded:
+    'start or repair the instances. If fewer are intended, state their number in `handlers.services`',
+  restarting: 'read the log of the instance, and that of its supervisor'
 } as const
+
+const subjectOf = ({ name, tenant }: { name: string; tenant: string }): string =>
+  name + (tenant && ` of ${tenant}`)
 
 const sum = (rows: readonly HandlerFigureView[], outcomes?: readonly string[]): number =>
   rows
@@ -41,14 +52,13 @@ const sum = (rows: readonly HandlerFigureView[], outcomes?: readonly string[]): 
     .reduce((total, [name, count]) => total + (outcomes?.includes(name) === false ? 0 : count), 0)
 
 /**
- * The handlers that are gone, failing or saturated, by what the gateways have seen in 30 s. Those
- * with errors come first.
+ * The handlers that are gone, failing or saturated, by what the gateways have seen in 30 s, and the
+ * services that differ from their desired state. Those with errors come first.
  */
 export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
   const all = handlerFigureViews(sample).filter(({ name }) => name !== '')
-  const serviceOf = ({ name, tenant }: HandlerFigureView) => `${tenant} ${name.split('.')[0]}`
+  const serviceOf = ({ name, tenant }: HandlerFigureView) => `${tenant} ${serviceOfHandler(name)}`
   const running = new Set(all.filter(({ instances }) => instances > 0).map(serviceOf))
-  const subjectOf = ({ name, tenant }: HandlerFigureView) => name + (tenant && ` of ${tenant}`)
   const bySubject = new Map<string, HandlerFigureView[]>()
   for (const row of all) getOrInsert(bySubject, subjectOf(row), () => []).push(row)
   const problemsOf = (subject: string, rows: HandlerFigureView[]): HandlerProblem[] => {
@@ -65,6 +75,12 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
     return [
       ...impairment('gone', subject, rows, ['unavailable'], 'found no instance in their set'),
       ...impairment('saturated', subject, rows, ['overloaded'], 'found no room'),
+      ...rows
+        .filter(row => row.isUsual && row.isRejected)
+        .map(({ version }): HandlerProblem => {
+          const text = `handler ${subject} is served by the rejected version ${version}, because no other one runs`
+          return { kind: 'rejected', subject, text, hasErrors: false }
+        }),
       ...rows.flatMap(row => {
         const what = 'failed, were lost or missed their deadline'
         return impairment('failing', `${subject} ${row.version}`.trim(), [row], failures, what)
@@ -76,11 +92,36 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
   )
   // The tenants take turns, so that the problems of one do not hide those of another.
   const counts = new Tally()
-  const ranked = problems
+  const ranked = [...problems, ...serviceProblems(sample)]
     .sort((a, b) => +b.hasErrors - +a.hasErrors)
     .map(({ tenant, ...problem }) => ({ problem, turn: counts.add(tenant, 1) }))
   const shown = new Set(ranked.toSorted((a, b) => a.turn - b.turn).slice(0, problemsMax))
   return ranked.flatMap(one => (shown.has(one) ? one.problem : []))
+}
+
+/** The services that lack instances or are in a crash loop, each as its worst gateway sees it. */
+function serviceProblems({ nodes }: ClusterSample): (HandlerProblem & { tenant: string })[] {
+  const reports = nodes
+    .flatMap(({ status }) => status?.transfers ?? [])
+    .flatMap(({ handlerServices }) => handlerServices)
+  const byService = new Map<string, typeof reports>()
+  for (const report of reports) getOrInsert(byService, subjectOf(report), () => []).push(report)
+  return [...byService].flatMap(([subject, own]) => {
+    const { tenant, desired, healthy, missing } = own.reduce((a, b) =>
+      b.desired - b.healthy > a.desired - a.healthy ? b : a
+    )
+    const { restarts, restarted } = own.reduce((a, b) => (b.restarts > a.restarts ? b : a))
+    const problem = (kind: HandlerProblem['kind'], text: string) => {
+      return { kind, subject, tenant, text: `service ${subject}: ${text}`, hasErrors: false }
+    }
+    const lost = missing.length > 0 ? `; missing: ${missing.slice(0, 5).join(', ')}` : ''
+    const lack = `${healthy} of ${counted(desired, 'instance')} healthy${lost}`
+    const loop = `instance ${restarted} has restarted ${restarts} times in 5 minutes`
+    return [
+      ...(healthy < desired ? [problem('degraded', lack)] : []),
+      ...(restarts >= restartsMin ? [problem('restarting', loop)] : [])
+    ]
+  })
 }
 
 function impairment(
@@ -101,6 +142,7 @@ function impairment(
 const instanceTexts = {
   full: ['runs as many handlers as it may', 'look for handlers that hang, and restart it'],
   ejected: ['is ejected, because its requests fail', 'read its log'],
+  down: ['fails its health check', 'repair it, or remove it from `handlers.endpoints`'],
   silent: ['does not respond', 'look for a handler that blocks it, and for a frozen machine']
 } as const
 
@@ -111,10 +153,16 @@ export function handlerChecks(sample: ClusterSample): Finding[] {
     ...handlerProblems(sample).map(({ kind, text, hasErrors }) =>
       (hasErrors ? fail : warn)(check, text, handlerRemedies[kind])
     ),
-    ...instances.flatMap(({ instance, state }) => {
+    ...instances.flatMap(({ instance, state, problem }) => {
       if (state === 'up' || state === 'draining') return []
       const [text, remedy] = instanceTexts[state]
-      return [warn(check, `instance ${instance} ${text}; others get its users`, remedy)]
+      return [
+        warn(
+          check,
+          `instance ${instance} ${text}${problem ? `: ${problem}` : '; others get its users'}`,
+          remedy
+        )
+      ]
     })
   ]
   if (instances.length === 0) return found

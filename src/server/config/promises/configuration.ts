@@ -185,6 +185,15 @@ const dependencies: readonly Dependency[] = [
       )
   },
   {
+    field: 'handlers.services',
+    missing: ({ handlers }, tenants) =>
+      unknown(
+        'tenant',
+        handlers.services.map(({ tenant }) => tenant),
+        tenants
+      )
+  },
+  {
     field: 'entry.oidc.',
     among: fieldNames,
     missing: ({ entry }) => entry.signIn !== 'oidc' && `\`entry.signIn\` is ${entry.signIn}`

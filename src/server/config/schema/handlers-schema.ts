@@ -4,6 +4,7 @@ import {
   file,
   id,
   label,
+  line,
   listOf,
   milliseconds,
   settable,
@@ -26,6 +27,11 @@ const endpoint = z.strictObject({
     about: 'Address that gets each request as a signed POST.',
     tradeOff:
       'As a setting, it needs a host of an endpoint in the file, a public HTTPS address, or `outbound.allowedNetworks`.'
+  }),
+  healthPath: line(200, {
+    about:
+      'Path at the host of `url`, such as `/healthz`, that answers GET with 2xx while the service is healthy.',
+    tradeOff: 'Without it, the health check notices only a service that does not respond.'
   }),
   secretFile: file({
     about: 'File on each node with one `whsec_` secret per line. Each signs the requests to `url`.',
@@ -55,6 +61,28 @@ const endpoint = z.strictObject({
 })
 export type HandlerEndpoint = z.output<typeof endpoint>
 
+const service = z
+  .strictObject({
+    name: text('', 64, {
+      about: 'The first word of the names of its handlers, such as `orders`. Required.',
+      tradeOff: 'None.'
+    }),
+    tenant: label(63, {
+      about: 'The tenant of its instances.',
+      tradeOff: 'Without it, the instances for all users count.'
+    }),
+    instances: count({
+      range: { initial: 1, min: 0, max: 256 },
+      about:
+        'The [desired number](../build/handlers.md#monitoring) of healthy instances at each gateway.',
+      tradeOff: 'Fewer raise an alert. For a service that scales automatically, state its minimum.'
+    })
+  })
+  .refine(({ name }) => /^[\w-]+$/.test(name), {
+    path: ['name'],
+    error: 'must be one word of letters, digits, _ and -'
+  })
+
 /** Requests of clients to the operator's handlers. */
 export const handlers = z.strictObject({
   silenceMs: milliseconds({
@@ -70,5 +98,6 @@ export const handlers = z.strictObject({
     tradeOff: 'A request that crashes its handler ends one instance more than this number.',
     isSettable: true
   }),
+  services: settable(z.array(service).max(64).default([])),
   endpoints: settable(z.array(endpoint).max(64).default([]))
 })

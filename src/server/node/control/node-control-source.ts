@@ -107,7 +107,7 @@ export function nodeControlSource(
     },
     setGrey: order => changes.pins.setGrey(order),
     setStableVersions: request => changes.setStableVersions(request),
-    undoGrey: ({ version }) => changes.pins.undoGrey(version),
+    undoGrey: request => changes.undoGrey(request),
     getSettings: async () => changes.settings.get(),
     getSettingsHistory: async () => changes.settings.history(),
     changeSettings: request => changes.settings.change(request),

@@ -3,6 +3,8 @@ import {
   type ApiKey,
   decodeTable,
   encodeTable,
+  featureLevels,
+  hasLevel,
   type RoutingTable,
   slotTotal,
   stableChangesMax,
@@ -71,6 +73,25 @@ export class TableHandler {
       (one, done) => changes.place(one, done),
       refusal => placeText(refusal, router)
     )
+  }
+
+  /** Until an upgrade from 2.2 is finalized, it only removes the rule. */
+  async undoGrey({
+    version,
+    rejectedServices: services
+  }: RequestOf<'undoGrey'>): Promise<{ epoch: number; changed: boolean }> {
+    const { table } = this.#parts.keeper.view()
+    if (services.length === 0 || !hasLevel(table, featureLevels.rejectedVersions)) {
+      return await this.pins.undoGrey(version)
+    }
+    const { changes } = this.#leading()
+    await this.#changed(
+      { version, services },
+      (one, done) => changes.reject(one, done),
+      () => undefined
+    )
+    const changed = table!.grey.some(rule => rule.version === version)
+    return { epoch: this.#parts.keeper.view().epoch, changed }
   }
 
   async setStableVersions({

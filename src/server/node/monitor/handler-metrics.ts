@@ -10,7 +10,7 @@ type GatewayStatus = NodeStatus['transfers'][number]
 export function handlerStatus(
   { instances, figures }: HandlerRequests,
   nowMs: number
-): Pick<GatewayStatus, 'handlers' | 'handlerFigures'> {
+): Pick<GatewayStatus, 'handlers' | 'handlerFigures' | 'handlerServices'> {
   const handlers = instances.all().map(one => {
     const { instanceId: id, instance, version, tenant, report, running: pending } = one
     const { requests, failures } = report ?? one
@@ -28,6 +28,7 @@ export function handlerStatus(
       requests,
       failures,
       state: one.stateAt(nowMs),
+      problem: one.problem,
       concurrency: report?.concurrency ?? 0,
       hasOwnCounts: report !== undefined && !isHttpEndpoint(one.endpoint),
       hasNoAffinity: report?.hasAffinity === false,
@@ -42,7 +43,10 @@ export function handlerStatus(
     const figure = { forMs: Math.ceil(forMs), outcomes: Object.fromEntries(outcomes), latencies }
     return [{ ...series.labels, ...figure }]
   })
-  return { handlers, handlerFigures }
+  const handlerServices = instances
+    .services()
+    .filter(({ desired, healthy, restarts }) => healthy < desired || restarts > 0)
+  return { handlers, handlerFigures, handlerServices }
 }
 
 /** Adds the series of each handler and version at one gateway. */
@@ -65,7 +69,16 @@ export function addHandlers(
   for (const [id, stored] of stable.stored) {
     if (!pools.get(id)?.isServing) out.gauge('handler_instances', 0, labelsOf(stored))
   }
-  for (const { members } of pools.values()) {
+  for (const { tenant, name: service, desired, healthy, restarts } of instances.services()) {
+    const labels = { ...gateway, tenant, service }
+    out.gauge('handler_service_desired_instances', desired, labels)
+    out.gauge('handler_service_healthy_instances', healthy, labels)
+    out.gauge('handler_service_recent_restarts', restarts, labels)
+  }
+  for (const pool of pools.values()) {
+    const { members } = pool
+    if (pool.isServing)
+      out.gauge('handler_serves_rejected', Number(stable.servesRejected(pool)), labelsOf(members))
     for (const version of new Set(members.serving.map(one => one.version))) {
       const own = members.serving.filter(one => one.version === version)
       const labels = labelsOf({ ...members, version })

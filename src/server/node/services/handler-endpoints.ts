@@ -46,7 +46,7 @@ export class HandlerEndpoints {
     const { handlers } = gateway
     const input = (event: () => unknown): void => runner.run(gateway, event)
     const ports: ConstructorParameters<typeof HttpEndpoints>[2] = {
-      offer: (from, offer, tenant) => input(() => handlers.offer(from, offer, tenant)),
+      offer: (from, offer, facts) => input(() => handlers.offer(from, offer, facts)),
       deliver: (from, sent) => input(() => gateway.onPacket(from, sent)),
       remove: (from: EndpointId) => input(() => handlers.instances.remove(from)),
       isProduction: () => isProduction(keeper.view().table)

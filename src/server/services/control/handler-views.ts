@@ -1,11 +1,18 @@
 import { Buckets, getOrInsert } from '@ringset/core/base'
-import { InstanceChoice, poolIdOf, type StableVersion } from '@ringset/core/protocol/table'
+import {
+  type GreyRule,
+  InstanceChoice,
+  isRejected,
+  poolIdOf,
+  type StableVersion
+} from '@ringset/core/protocol/table'
 import type { ClusterSample } from './cluster-control.ts'
 import type { NodeStatus } from './control-source.ts'
 import type { HandlerFigureView, HandlerView } from './service-views.ts'
 
 type Sample = Pick<ClusterSample, 'nodes' | 'table'>
 type Gateway = NodeStatus['transfers'][number]
+type Use = Gateway['handlers'][number]
 
 const gatewaysOf = ({ nodes }: Pick<Sample, 'nodes'>): Gateway[] =>
   nodes.flatMap(({ status }) => status?.transfers ?? [])
@@ -14,7 +21,10 @@ const gatewaysOf = ({ nodes }: Pick<Sample, 'nodes'>): Gateway[] =>
  * The bad states of an instance, the worst first. An instance has the worst state that a gateway
  * sees.
  */
-const badStates = ['silent', 'full', 'ejected'] as const
+const badStates = ['down', 'silent', 'ejected', 'full'] as const
+const severities: readonly unknown[] = badStates.toReversed()
+
+const isServing = ({ stopping, state }: Use): boolean => !stopping && state !== 'down'
 
 /** The instances that run handlers, sorted by their names. */
 export function handlerViews(sample: Pick<Sample, 'nodes'>): HandlerView[] {
@@ -45,6 +55,7 @@ export function handlerViews(sample: Pick<Sample, 'nodes'>): HandlerView[] {
       sets,
       linked,
       state: own.some(({ stopping }) => stopping) ? 'draining' : state,
+      problem: own.find(({ problem }) => problem)?.problem ?? '',
       unlinked: others.map(({ id }) => id),
       pending: count('pending'),
       concurrency: count('concurrency'),
@@ -77,7 +88,7 @@ export function handlerFigureViews(sample: Sample): HandlerFigureView[] {
     })
   const stored = new Set((sample.table?.stableVersions ?? []).map(sumsOf))
   for (const { handlers, handlerFigures } of gatewaysOf(sample)) {
-    for (const use of handlers.filter(({ stopping }) => !stopping)) {
+    for (const use of handlers.filter(isServing)) {
       for (const name of use.names) sumsOf({ ...use, name }).instances.add(use.id)
       for (const name of use.usualNames) sumsOf({ ...use, name }).isUsual = true
     }
@@ -94,16 +105,20 @@ export function handlerFigureViews(sample: Sample): HandlerFigureView[] {
     const sums = all.get(id)!
     const { instances, latencyMs, ...rest } = sums
     const { p50: p50Ms, p99: p99Ms } = latencyMs.summary()
-    return { ...rest, instances: instances.size, isStable: stored.has(sums), p50Ms, p99Ms }
+    const isStable = stored.has(sums)
+    const status = { isStable, isRejected: !isStable && isRejected(sample.table, sums) }
+    return { ...rest, ...status, instances: instances.size, p50Ms, p99Ms }
   })
 }
 
-/** Which instance gets the requests of a user to one handler while all instances are healthy. */
+/** Which instance gets the requests of a user to one handler. */
 export interface HandlerRoute {
   readonly name: string
   readonly version: string
-  /** The name of the instance. Empty for a service without affinity. */
+  /** The name of the instance. Empty for a service without affinity; `none` if all are down. */
   readonly instance: string
+  /** The instances that would get the requests if they were healthy. */
+  readonly avoided: readonly { readonly instance: string; readonly state: string }[]
   /** The part of the grey rule that selects the user; empty if none does. */
   readonly rule: string
 }
@@ -119,19 +134,38 @@ export function handlerRoutes(
   const [gateway] = gatewaysOf(sample)
     .filter(one => one.set === set)
     .sort((a, b) => b.handlers.length - a.handlers.length)
-  const pools = new Map<string, Gateway['handlers'][number][]>()
+  const pools = new Map<string, Use[]>()
   for (const use of gateway?.handlers.filter(({ stopping }) => !stopping) ?? []) {
     for (const name of use.names) getOrInsert(pools, poolIdOf({ ...use, name }), () => []).push(use)
   }
   const names = [...new Set(gateway?.handlers.flatMap(use => use.names))].sort()
   return names.flatMap(name => {
-    const pool = pools.get(poolIdOf({ tenant, name })) ?? pools.get(poolIdOf({ tenant: '', name }))
-    const usual = pool?.find(({ usualNames }) => usualNames.includes(name))
-    if (pool === undefined || usual === undefined) return []
-    const candidates = pool.map(use => ({ ...use, instanceId: use.id, startedAtMs: 0 }))
-    const choice = new InstanceChoice(candidates, sample.table?.grey ?? [], usual.version)
-    const { version, instance } = choice.ranked(uid)[0]!
-    const isAny = pool.every(({ hasNoAffinity }) => hasNoAffinity)
-    return [{ name, version, instance: isAny ? '' : instance, rule: choice.ruleOf(uid)?.by ?? '' }]
+    const own = [tenant, ''].map(one => pools.get(poolIdOf({ tenant: one, name })) ?? [])
+    const pool = own.find(uses => uses.some(isServing)) ?? own.flat()
+    return pool.length === 0 ? [] : [routeIn(pool, name, uid, sample.table?.grey ?? [])]
   })
+}
+
+function routeIn(pool: Use[], name: string, uid: string, grey: readonly GreyRule[]): HandlerRoute {
+  const statesOf = (uses: Use[]) => uses.map(({ instance, state = 'up' }) => ({ instance, state }))
+  const serving = pool.filter(isServing)
+  const usual = serving.find(({ usualNames }) => usualNames.includes(name)) ?? serving[0]
+  if (usual === undefined)
+    return { name, version: '', instance: 'none', rule: '', avoided: statesOf(pool) }
+  const candidates = pool
+    .filter(use => serving.some(({ version }) => version === use.version))
+    .map(use => ({ ...use, instanceId: use.id, startedAtMs: 0 }))
+  const choice = new InstanceChoice(candidates, grey, usual.version)
+  const ranked = choice.ranked(uid)
+  const severityOf = (use: Use): number => severities.indexOf(use.state)
+  const chosen = ranked.toSorted((a, b) => severityOf(a) - severityOf(b))[0]!
+  const isAny = serving.every(({ hasNoAffinity }) => hasNoAffinity)
+  const preferred = isAny ? ranked : ranked.slice(0, ranked.indexOf(chosen))
+  return {
+    name,
+    version: chosen.version,
+    instance: isAny ? '' : chosen.instance,
+    rule: choice.ruleOf(uid)?.by ?? '',
+    avoided: statesOf(preferred.filter(use => severityOf(use) > severityOf(chosen)))
+  }
 }

@@ -19,9 +19,11 @@ export interface HandlerView {
   readonly names: readonly string[]
   /**
    * The state of the instance. If it is `full`, `ejected` or `silent`, a gateway prefers the other
-   * instances.
+   * instances. An HTTP endpoint that fails its health check is `down`, and gets no requests.
    */
-  readonly state: 'up' | 'draining' | 'full' | 'ejected' | 'silent'
+  readonly state: 'up' | 'draining' | 'full' | 'ejected' | 'silent' | 'down'
+  /** Why the instance is `down`; otherwise empty. */
+  readonly problem: string
   /** The name of the instance's API key, and the tenant of that key. Each may be empty. */
   readonly key: string
   readonly tenant: string
@@ -46,6 +48,8 @@ export interface HandlerFigureView {
   readonly version: string
   /** Whether the routing table has this version as the stable one. */
   readonly isStable: boolean
+  /** Whether `grey undo` has rejected this version. */
+  readonly isRejected: boolean
   /** Whether this version gets the users whom no rule selects. */
   readonly isUsual: boolean
   readonly instances: number

@@ -3,6 +3,7 @@ import type { ClusterConfig } from '@ringset/server/config'
 import type { ClusterControl, ControlClient } from '@ringset/server/services/control'
 import type { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { NodeDisks } from './node-disks.ts'
+import type { SampleEndpoints } from './sample-endpoints.ts'
 
 /** The part of a cluster that a drill needs. */
 export interface DrillCluster {
@@ -28,6 +29,8 @@ export interface Arena {
   readonly credential: string
   /** Of the sink of a temporary cluster. */
   readonly receiver?: EventReceiver | undefined
+  /** Only for a temporary cluster whose scenario has requests to handlers. */
+  readonly endpoints?: SampleEndpoints | undefined
   /** Only for scenarios with power losses. */
   readonly disks?: NodeDisks | undefined
   /** Prefix of the names of users, backends and sequences. */

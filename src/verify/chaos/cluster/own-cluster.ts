@@ -19,6 +19,7 @@ import { copyOf, fittedTo } from './config-copy.ts'
 import { drillFolder, sweepFolders } from './dead-drills.ts'
 import { LogKeeper } from './log-keeper.ts'
 import { detachDisks, NodeDisks } from './node-disks.ts'
+import { SampleEndpoints } from './sample-endpoints.ts'
 
 type OwnClusterOptions = Pick<
   ChaosOptions,
@@ -55,7 +56,9 @@ export async function withOwnCluster<T>(
   let isKept = false
   let cluster: RunningCluster | undefined
   const receiver = scenario.workload.sink ? new EventReceiver() : undefined
+  const endpoints = scenario.workload.handlerRequestsPerSecond ? new SampleEndpoints() : undefined
   try {
+    const handlers = endpoints && { ...plan.handlers, endpoints: await endpoints.listen(directory) }
     const sinks = receiver === undefined ? [] : [await receiver.listen(directory)]
     const disks = scenario.faults.some(fault => fault.do === 'powerLoss')
       ? await NodeDisks.create(
@@ -64,7 +67,7 @@ export async function withOwnCluster<T>(
         )
       : undefined
     cluster = await startCluster({
-      config: { ...plan, events: { ...plan.events, sinks } },
+      config: { ...plan, events: { ...plan.events, sinks }, ...(handlers && { handlers }) },
       dataDirectory: directory,
       signal,
       ...(busyShare <= othersBusyShare && { niceness: nodeNiceness }),
@@ -74,7 +77,7 @@ export async function withOwnCluster<T>(
       }
     })
     isKept = onKept !== undefined
-    return await work({ ...arenaOf(cluster, directory), disks, receiver }, scenario)
+    return await work({ ...arenaOf(cluster, directory), disks, receiver, endpoints }, scenario)
   } finally {
     if (cluster !== undefined) {
       // Without a timeout, because paused processes cannot react to SIGTERM.
@@ -83,6 +86,7 @@ export async function withOwnCluster<T>(
       if (reportDirectory !== undefined) new LogKeeper(directory).keep(reportDirectory)
     }
     receiver?.close()
+    endpoints?.close()
     await detachDisks(directory)
     if (isKept) onKept?.(directory)
     else rmSync(directory, { recursive: true, force: true })

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { counted, grouped, parseJson, RingsetError, silentLog } from '@ringset/core/base'
 import { pause, waitUntil } from '@ringset/core/base/wait.ts'
 import { compileTable } from '@ringset/core/protocol/table'
+import { handlerProblems } from '@ringset/operations/doctor'
 import { GreyOperator } from '@ringset/operations/operators'
 import { createClient } from '@ringset/sdk/client'
 import type { BasicClient } from '@ringset/sdk/client/core'
@@ -46,6 +47,11 @@ const plan = [
   ['freeze', 2_500],
   ['freeze', 7_000]
 ] as const
+/**
+ * The first kill is a crash loop: the instance is killed this often, each time soon after its
+ * start.
+ */
+const crashLoop = { kills: 3, lifeMs: 300 } as const
 const endMs = 20_000
 
 /** The total is the sum of the outcomes, so each retry counts as a request. */
@@ -96,6 +102,10 @@ export class HandlerDrill {
       throw new RingsetError('USAGE', `an instance of the handlers does not start: ${reason}`)
     }
     if (signal.aborted) return
+    if (arena.endpoints) {
+      arena.endpoints.onRun = id =>
+        this.#options.history.add('drill-http', 'ok', 'handler.run', id, { hasKey: false })
+    }
     this.#driver.pace(perSecond, () => this.#requestTwice())
     this.#faults = this.#injectFaults()
   }
@@ -115,7 +125,16 @@ export class HandlerDrill {
     const { kill, freeze } = this.#counts
     const outcomes = outcomesText(this.#outcomes)
     // A user may be paused for a minute after the loss of two instances.
-    const last = await Promise.all(this.#clients.map((one, i) => this.#request(one, `k-last${i}`)))
+    const { endpoints, cluster } = this.#options.arena
+    const last = await Promise.all(
+      this.#clients.flatMap((one, i) => [
+        this.#request(one, `k-last${i}`),
+        ...(endpoints ? [this.#request(one, `n-last${i}`, endpoints.handler)] : [])
+      ])
+    )
+    const findings = handlerProblems(await cluster.control.sample())
+      .filter(({ kind }) => kind === 'degraded' || kind === 'restarting')
+      .map(({ text }) => `doctor reports ${text}`)
     const unserved = last.filter(code => code !== 'ok' && code !== 'RATE_LIMITED')
     const faults = `the instances had ${counted(kill, 'kill')} and ${counted(freeze, 'freeze')}`
     const exits = this.#instances.flatMap(({ process: { exit, uncaught = '' } }) =>
@@ -127,7 +146,7 @@ export class HandlerDrill {
       {
         name: 'program-handlers',
         ok: wrong.length + late.length === 0,
-        detail: `${outcomes}; ${faults}`,
+        detail: [outcomes, faults, ...findings].join('; '),
         examples: [...wrong, ...late].slice(0, examplesMax),
         timeLimit: wrong.length === 0 && late.length > 0
       }
@@ -182,26 +201,43 @@ export class HandlerDrill {
 
   /** One instance at a time has a fault, so the faults of the cluster meet a running service. */
   async #injectFaults(): Promise<void> {
-    const { faults, onEvent } = this.#options
+    const { faults, onEvent, arena } = this.#options
     const { signal } = this.#driver
     const chosen = plan.filter(([fault]) => faults.includes(fault))
     for (let turn = 0; chosen.length > 0; turn++) {
       await waitUntil(() => this.#isReady, { intervalMs: 100, signal })
       await pause(calmMs, signal)
       const [fault, forMs] = chosen[turn % chosen.length]!
-      const index = turn % instanceCount
-      const { process } = this.#instances[index]!
-      if (signal.aborted || process.exit !== undefined) return
-      this.#counts[fault]++
-      if (fault === 'kill') await process.crash()
-      else process.freeze(true)
-      const instance = `the handler instance drill-${index + 1}`
-      onEvent(`${fault === 'kill' ? 'killed' : 'paused'} ${instance}`)
-      await pause(forMs, signal)
-      if (fault === 'kill') this.#spawn(index)
-      else process.freeze(false)
-      onEvent(`${fault === 'kill' ? 'restarted' : 'resumed'} ${instance}`)
+      const isFirstKill = turn === 0 && fault === 'kill' && !signal.aborted
+      if (isFirstKill && arena.endpoints) {
+        arena.endpoints.killFirst()
+        onEvent('killed the handler endpoint drill-http-1')
+      }
+      for (let kills = 1; isFirstKill && kills < crashLoop.kills; kills++) {
+        if (!(await this.#inject(fault, 0, 0))) return
+        await waitUntil(() => this.#isReady, { intervalMs: 100, signal })
+        await pause(crashLoop.lifeMs, signal)
+      }
+      if (!(await this.#inject(fault, turn % instanceCount, forMs))) return
     }
+  }
+
+  /** Injects a fault and repairs it. Returns false if the drill or the instance has ended. */
+  async #inject(fault: 'kill' | 'freeze', index: number, forMs: number): Promise<boolean> {
+    const { onEvent } = this.#options
+    const { signal } = this.#driver
+    const { process } = this.#instances[index]!
+    if (signal.aborted || process.exit !== undefined) return false
+    this.#counts[fault]++
+    if (fault === 'kill') await process.crash()
+    else process.freeze(true)
+    const instance = `the handler instance drill-${index + 1}`
+    onEvent(`${fault === 'kill' ? 'killed' : 'paused'} ${instance}`)
+    await pause(forMs, signal)
+    if (fault === 'kill') this.#spawn(index)
+    else process.freeze(false)
+    onEvent(`${fault === 'kill' ? 'restarted' : 'resumed'} ${instance}`)
+    return true
   }
 
   /** Every second request has a key, which is sent again as after a crash of the application. */
@@ -209,14 +245,17 @@ export class HandlerDrill {
     const number = ++this.#counts.requests
     const client = this.#clients[(number >> 1) % this.#clients.length]!
     const id = `${number % 2 === 0 ? 'k' : 'n'}${number}`
+    const { endpoints } = this.#options.arena
+    if (endpoints && number % 10 === 1)
+      return void (await this.#request(client, id, endpoints.handler))
     if ((await this.#request(client, id)) !== 'ok' || id[0] !== 'k') return
     await pause(calmMs, this.#driver.signal)
     await this.#request(client, id)
   }
 
   /** Resolves with `ok`, or the code of the error. A refusal is an answer of the service. */
-  async #request(client: BasicClient, id: string): Promise<string> {
-    const { name, data } = this.#handler!
+  async #request(client: BasicClient, id: string, name = this.#handler!.name): Promise<string> {
+    const { data } = this.#handler!
     const code = await client.request(name, { ...data, id }, id[0] === 'k' ? { key: id } : {}).then(
       () => 'ok',
       ({ code }: RingsetError) => (code === 'HANDLER_REFUSED' ? 'ok' : code)

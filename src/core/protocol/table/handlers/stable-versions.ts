@@ -1,5 +1,6 @@
-import type { RoutingTable } from '../table.ts'
+import type { RoutingTable, StableVersion } from '../table.ts'
 import { poolIdOf, tableLimits, validStableVersion } from '../table-rules.ts'
+import { isRejected, withoutRejections } from './rejected-versions.ts'
 import type { StableChange } from './stable-changes.ts'
 
 /** The table after these changes; the same object if none has an effect. */
@@ -8,18 +9,23 @@ export function withStableChanges(
   changes: readonly StableChange[]
 ): RoutingTable | 'malformed' | 'full' {
   const entries = new Map(table.stableVersions?.map(entry => [poolIdOf(entry), entry]))
-  let isChanged = false
+  const changed: StableVersion[] = []
   for (const { tenant, name, from, to } of changes) {
     const entry = { tenant, name, version: to }
     const present = entries.get(poolIdOf(entry))?.version ?? ''
     if (present === to || (from ?? present) !== present) continue
+    // Only an operator, whose changes have no `from`, can promote a rejected version.
+    if (from !== undefined && isRejected(table, entry)) continue
     if (to === '') entries.delete(poolIdOf(entry))
     else if (validStableVersion(entry)) entries.set(poolIdOf(entry), entry)
     else return 'malformed'
-    isChanged = true
+    changed.push(entry)
   }
-  if (!isChanged) return table
+  if (changed.length === 0) return table
   if (entries.size > tableLimits.stableVersions) return 'full'
   const sorted = [...entries].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, entry]) => entry)
-  return { ...table, stableVersions: sorted.length === 0 ? undefined : sorted }
+  return {
+    ...withoutRejections(table, changed),
+    stableVersions: sorted.length === 0 ? undefined : sorted
+  }
 }

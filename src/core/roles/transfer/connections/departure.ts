@@ -13,6 +13,8 @@ import { Drain, reconnectWindowMs } from './drain.ts'
 const withinMs = 200
 /** A client that was asked to leave and stays gets this time for its last packets. */
 const graceMs = 3_000
+/** A process that stops waits this long for `openRequests`. Its roles have 8 s to leave. */
+const openRequestsMs = 7_000
 /** Window in which the clients of an isolated gateway leave. */
 const cutOffWindowMs = 500
 /** The clients of a drained zone leave within this window, whatever their number. */
@@ -25,6 +27,8 @@ export interface DepartureOptions {
   readonly standbys: readonly string[] | undefined
   /** Clients leave within this window when the process stops. */
   readonly stopMs: number
+  /** The connections with requests whose results would be lost if their clients left now. */
+  readonly openRequests: ReadonlyMap<Connection | undefined, number>
   /** Wakes the connection at `atMs` at the latest. */
   watch(connection: Connection, atMs: number): void
   /** Announces to the arbiters whether the gateway is leaving. */
@@ -57,6 +61,9 @@ export class Departure {
   #cause: 'operator' | 'cutOff' | undefined
   #isZoneDrained = false
   #stopAtMs: number | undefined
+  #waitsUntilMs = 0
+  /** The clients whose turn has come, and who are asked to leave when their requests have ended. */
+  readonly #finishing = new Set<Connection>()
 
   constructor(
     env: RoleEnv,
@@ -90,6 +97,11 @@ export class Departure {
 
   get stopping(): boolean {
     return this.#stopAtMs !== undefined
+  }
+
+  /** Whether a client has been asked to leave, or will be when its open requests have ended. */
+  isLeaving(connection: Connection): boolean {
+    return this.stopping || connection.leaveByMs > 0 || this.#finishing.has(connection)
   }
 
   /** Connections that have left because of the drain; undefined while there is no drain. */
@@ -146,6 +158,7 @@ export class Departure {
   #endIfNoCause(): void {
     if (this.#cause !== undefined || this.#isZoneDrained) return
     this.#drains = undefined
+    if (!this.stopping) this.#finishing.clear()
     for (const connection of this.#connections.all()) connection.leaveByMs = 0
   }
 
@@ -184,6 +197,7 @@ export class Departure {
   }
 
   closed(connection: Connection): void {
+    this.#finishing.delete(connection)
     if (this.#drains === undefined) return
     if (connection.leaveByMs > 0) this.#moved++
     else this.#drains.get(connection.scheme)?.remove(connection)
@@ -191,6 +205,11 @@ export class Departure {
 
   tick(): void {
     this.#followZone()
+    for (const connection of this.#finishing) {
+      if (this.#mustFinish(connection)) continue
+      this.#finishing.delete(connection)
+      this.#askToLeave([connection], this.#otherGateways(connection.scheme))
+    }
     if (this.#drains === undefined) return
     for (const [scheme, drain] of this.#drains) this.#send(scheme, drain)
   }
@@ -199,7 +218,22 @@ export class Departure {
     const now = this.#env.nowMs()
     const addresses = this.#otherGateways(scheme)
     const due = drain.due(now, addresses.length === 0 && !this.#forced)
-    if (due.length === 0) return
+    if (due.length > 0) this.#askToLeave(this.#holdBack(due), addresses)
+  }
+
+  /** A gateway that is cut off delivers no messages, so its clients leave at once. */
+  #mustFinish(connection: Connection): boolean {
+    return !this.cutOff && this.#options.openRequests.has(connection)
+  }
+
+  /** Postpones the turn of the clients with open requests, and returns the others. */
+  #holdBack(due: readonly Connection[]): Connection[] {
+    for (const connection of due) if (this.#mustFinish(connection)) this.#finishing.add(connection)
+    return due.filter(connection => !this.#finishing.has(connection))
+  }
+
+  #askToLeave(due: readonly Connection[], addresses: string[]): void {
+    const now = this.#env.nowMs()
     const leave = packet('RECONNECT', { withinMs, addresses })
     for (const connection of due) {
       connection.leaveByMs = now + withinMs + graceMs
@@ -217,8 +251,12 @@ export class Departure {
     const now = this.#env.nowMs()
     if (this.#stopAtMs === undefined) {
       this.#stopAtMs = now + stopMs
-      this.reconnect(this.#connections.all(), stopMs)
+      this.#waitsUntilMs = now + openRequestsMs
+      this.reconnect(this.#holdBack(this.#connections.all()), stopMs)
       this.#options.announce()
+    }
+    if (this.#options.openRequests.size > 0 && now < this.#waitsUntilMs) {
+      this.#stopAtMs = Math.max(this.#stopAtMs, now + withinMs)
     }
     if (now < this.#stopAtMs) return 'asked'
     return now < this.#stopAtMs + graceMs ? 'over' : 'late'

@@ -1,8 +1,9 @@
 import { RingsetError } from '#base/errors.ts'
+import { isHttpEndpoint } from '#protocol/endpoint.ts'
 import { handlerLimits } from '#protocol/handlers/handler-kinds.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import type { HandlerSettings } from '../transfer-options.ts'
-import type { SentRequest } from './handler-instance.ts'
+import { type HandlerInstance, lateCrash, type SentRequest } from './handler-instance.ts'
 
 /** The loss of an instance counts against the users whose requests it ran for this time. */
 const suspicionMs = 60_000
@@ -13,6 +14,8 @@ const doubtfulWeight = 0.5
 
 interface Loss {
   readonly atMs: number
+  /** Identifies the lost instance across its restarts. */
+  readonly firstId: number
   /**
    * How much the loss counts against a user: 1 if the instance ran the requests of only one user,
    * and has not returned.
@@ -33,6 +36,8 @@ export class CrashGuard {
   readonly #settings: HandlerSettings
   readonly #ofRequests = new Map<string, Loss[]>()
   readonly #ofUsers = new Map<string, Loss[]>()
+  /** When each user of `#ofUsers` first got an answer after that user's last loss. */
+  readonly #servedAtMs = new Map<string, number>()
   /** When the pause of each paused user ends. */
   readonly #pausedUntilMs = new Map<string, number>()
   readonly #ofInstances = new Map<number, Loss>()
@@ -63,35 +68,57 @@ export class CrashGuard {
     return new RingsetError('RATE_LIMITED', text, { retryAfterMs })
   }
 
+  /** A handler has answered a request, which is evidence in favour of a suspected user. */
+  served(request: Suspect): void {
+    if (this.#ofUsers.size === 0) return
+    const id = userIdOf(request)
+    if (this.#ofUsers.has(id) && !this.#servedAtMs.has(id))
+      remember(this.#servedAtMs, id, this.#env.nowMs())
+  }
+
   /**
    * An instance, or one connection to an HTTP endpoint, was lost.
    * @param requests those that it may have begun, or has just answered.
    * @param running the number of its handlers that are known to have run, also for other gateways.
-   * @param instanceId of an instance that can return.
    */
-  lost(requests: readonly SentRequest[], running: number, instanceId?: number): void {
+  lost(instance: HandlerInstance, requests: readonly SentRequest[], running: number): void {
     if (requests.length === 0) return
     const { log } = this.#env
     const isAlone = running <= requests.length && requests.every(r => r.uid === requests[0]!.uid)
     const loss = {
       atMs: this.#env.nowMs(),
+      firstId: instance.firstId,
       weight: isAlone ? 1 : doubtfulWeight,
       hasReturned: false
     }
-    if (instanceId !== undefined) remember(this.#ofInstances, instanceId, loss)
+    // An endpoint is offered all the time, so an offer does not show that it has survived.
+    if (!isHttpEndpoint(instance.endpoint)) remember(this.#ofInstances, instance.instanceId, loss)
     for (const request of requests) {
-      const { uid, name, key, sentAtMs } = request
+      const { uid, name, key } = request
       const ofRequest = this.#recent(this.#ofRequests, requestIdOf(request), handlerLimits.keepMs)
       if (key !== undefined && !ofRequest.includes(loss)) {
         remember(this.#ofRequests, requestIdOf(request), [...ofRequest, loss])
         if (this.stopOf(request)) log.warn('handler_request_stopped', { name, uid })
       }
-      // The losses of one outage count once: a user must have sent a request after the last one.
-      const ofUser = this.#lossesOf(request)
-      if (ofUser.some(({ atMs }) => atMs >= sentAtMs)) continue
-      remember(this.#ofUsers, userIdOf(request), [...ofUser, loss])
+      this.#blame(request, loss)
     }
     this.#pauseOne(requests)
+  }
+
+  /**
+   * Adds a loss to those of a user, if the crashes follow that user: to another instance, or from
+   * one request to the next. An instance that crashes by itself keeps hitting its busiest users,
+   * but their requests succeed in between, and the other instances survive them.
+   */
+  #blame(request: SentRequest, loss: Loss): void {
+    const id = userIdOf(request)
+    const earlier = this.#lossesOf(request)
+    // The losses of one outage count once: a user must have sent a request after the last one.
+    if (earlier.some(({ atMs }) => atMs >= request.sentAtMs)) return
+    const wasServed = loss.atMs - (this.#servedAtMs.get(id) ?? loss.atMs) >= lateCrash.withinMs
+    while (wasServed && earlier.at(-1)?.firstId === loss.firstId) earlier.pop()
+    this.#servedAtMs.delete(id)
+    remember(this.#ofUsers, id, [...earlier, loss])
   }
 
   /** The same start of an instance has connected again. A request may still have blocked it. */

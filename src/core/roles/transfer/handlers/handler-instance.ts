@@ -11,16 +11,21 @@ const quietMs = 2_000
  * further ejection without a success in between lasts twice as long (Envoy's outlier detection).
  */
 const ejection = { failures: 5, users: 3, firstMs: 10_000, longestMs: 80_000 } as const
+/**
+ * For this time after an ejection, or until its first success, a single failure ejects an instance
+ * again. This is the half-open state of a circuit breaker.
+ */
+const probationMs = 60_000
 /** The limit of the requests of one instance that are remembered after their deadlines. */
 const overdueMax = 64
 /** A handler can crash its instance soon after its answer, for example by a forgotten `await`. */
-const lateCrash = { withinMs: 250, requestsMax: 32 } as const
+export const lateCrash = { withinMs: 250, requestsMax: 32 } as const
 
 /**
  * The states of an instance, from the best to the worst. An instance gets a request only if no
- * better one has room.
+ * better one has room, and never while it is `down`.
  */
-export const instanceStates = ['up', 'full', 'ejected', 'silent'] as const
+export const instanceStates = ['up', 'full', 'ejected', 'silent', 'down'] as const
 
 /** A request that an instance has got. */
 export interface SentRequest {
@@ -59,6 +64,14 @@ export class HandlerInstance {
    */
   readonly peers: number
   isStopping: boolean
+  /**
+   * Why the health check of an HTTP endpoint fails. Empty if it passes, and for other instances.
+   */
+  problem = ''
+  /** The `instanceId` of the first start, which identifies an instance across its restarts. */
+  firstId: number
+  /** The times of its recent restarts. `Roster` maintains both fields. */
+  restartsAtMs: readonly number[] = []
   /** The report in the last offer of the instance; undefined for an instance of version 2.1. */
   report: InstanceReport | undefined
   /**
@@ -95,6 +108,7 @@ export class HandlerInstance {
     this.tenant = tenant
     this.instance = offer.instance
     this.instanceId = offer.instanceId
+    this.firstId = offer.instanceId
     this.startedAtMs = offer.startedAtMs
     this.version = offer.version
     this.names = [...new Set(offer.names)]
@@ -110,7 +124,18 @@ export class HandlerInstance {
     return this.report?.running ?? this.pending
   }
 
+  /** Whether the instance may get new requests. */
+  get isServing(): boolean {
+    return !this.isStopping && this.problem === ''
+  }
+
+  /** Whether the instance works. A full one does; one that was ejected must first succeed again. */
+  isHealthyAt(nowMs: number): boolean {
+    return ['up', 'full'].includes(this.stateAt(nowMs)) && !this.#isOnProbation(nowMs)
+  }
+
   stateAt(nowMs: number): (typeof instanceStates)[number] {
+    if (this.problem !== '') return 'down'
     if (nowMs - this.heardAtMs > quietMs) return 'silent'
     if (nowMs < this.#ejectedUntilMs) return 'ejected'
     return this.report !== undefined && this.running >= this.report.concurrency ? 'full' : 'up'
@@ -171,13 +196,17 @@ export class HandlerInstance {
     if (nowMs < this.#ejectedUntilMs) return false
     if (this.#failedUsers.size < ejection.users) this.#failedUsers.add(uid)
     this.#failuresInRow++
-    if (this.#failuresInRow < ejection.failures || this.#failedUsers.size < ejection.users) {
-      return false
-    }
+    const isOutlier =
+      this.#failuresInRow >= ejection.failures && this.#failedUsers.size >= ejection.users
+    if (!isOutlier && !this.#isOnProbation(nowMs)) return false
     const forMs = Math.min(ejection.firstMs * 2 ** this.#ejections++, ejection.longestMs)
     this.#ejectedUntilMs = nowMs + forMs
     this.#endRow()
     return true
+  }
+
+  #isOnProbation(nowMs: number): boolean {
+    return this.#ejections > 0 && nowMs < this.#ejectedUntilMs + probationMs
   }
 
   #endRow(): void {

@@ -5,6 +5,9 @@ import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { answer, packet } from '#protocol/packets/packet.ts'
 import type { ApiKey } from '#protocol/table/api-keys.ts'
 import { compileTable } from '#protocol/table/compile-table.ts'
+import { highestLevel } from '#protocol/table/feature-level.ts'
+import { withStableChanges } from '#protocol/table/handlers/stable-versions.ts'
+import type { RoutingTable } from '#protocol/table/table.ts'
 
 const done = { outcome: 'done', reason: '', data: Buffer.from('"result"') } as const
 
@@ -22,6 +25,23 @@ class Harness extends TransferHarness {
       apiKeys: keys.length > 0 ? apiKeys : undefined
     })
     this.transfer.onTable()
+  }
+
+  change(fields: Partial<RoutingTable>): void {
+    const table = this.view.table!
+    this.view = compileTable({ ...table, ...fields, epoch: table.epoch + 1 })
+    this.transfer.onTable()
+  }
+
+  /** Offers an HTTP endpoint. */
+  endpoint(id: number, problem = '', version = '1'): void {
+    const identity = { instance: `e${id}`, instanceId: id, startedAtMs: id, version, key: '' }
+    const offer = { ...identity, names: ['orders.get'], isStopping: false, report }
+    this.transfer.handlers.offer(`endpoint/${id}`, offer, { tenant: '', problem })
+  }
+
+  get service() {
+    return this.transfer.handlers.instances.services()[0]
   }
 
   /** Returns `ok`, or the code of the refusal. */
@@ -388,4 +408,127 @@ it('data with too many values reaches no instance', () => {
   const { h, connId } = withInstances()
   h.request(connId, { data: Buffer.from(JSON.stringify(Array(20_000).fill([]))) })
   expect(h.errors(connId)).toEqual(['REQUEST_TOO_LARGE'])
+})
+
+const stable = { tenant: '', name: 'orders.get', version: '1' }
+
+function withStable(fields: Partial<RoutingTable> = {}): Harness {
+  const h = new Harness()
+  h.change({ level: highestLevel, stableVersions: [stable], ...fields })
+  return h
+}
+
+/** Whether the gateway asks for another stable version within 70 s of these offers. */
+function promotes(h: Harness, offer: () => void): boolean {
+  for (let i = 0; i < 70; i++) {
+    offer()
+    h.pass(1_000)
+  }
+  return h.take('STABLE_REPORT').length > 0
+}
+
+it.for([
+  ['orders', false],
+  ['', false],
+  ['bank', true]
+] as const)(
+  'a version that is rejected for "%s" replaces a stable one: %s',
+  ([service, isPromoted]) => {
+    const h = withStable({ rejectedVersions: [{ service, version: '2' }] })
+    expect(promotes(h, () => h.offer(2, { version: '2' }))).toBe(isPromoted)
+    const table = h.view.table!
+    // A report may have left before the rejection.
+    expect(withStableChanges(table, [{ ...stable, from: '1', to: '2' }]) !== table).toBe(isPromoted)
+    expect(withStableChanges(table, [{ ...stable, to: '2' }])).toMatchObject({
+      stableVersions: [{ version: '2' }],
+      rejectedVersions: isPromoted ? [{ service }] : undefined
+    })
+    h.offer(3, { version: '3' })
+    expect(h.transfer.handlers.instances.poolsOf('orders.get', '')[0]!.members.version).toBe(
+      isPromoted ? '2' : '3'
+    )
+  }
+)
+
+it('an endpoint that is down gets no request, and its version stays the stable one', () => {
+  const h = withStable()
+  const offer = () => {
+    h.endpoint(1, 'status 502')
+    h.endpoint(2, '', '2')
+  }
+  offer()
+  h.request(h.online())
+  expect(asked(h, 'done')).toBe('endpoint/2 any')
+  expect(promotes(h, offer)).toBe(false)
+  expect(h.service).toMatchObject({ desired: 2, healthy: 1 })
+})
+
+it('a lost instance is missing until it is replaced, and a drained one is not', () => {
+  const h = withStable()
+  for (const id of [1, 2, 3]) h.offer(id)
+  h.offer(3, { isStopping: true })
+  for (const id of [2, 3]) h.transfer.onPeer(`client/${id}`, false)
+  expect(h.service).toMatchObject({ desired: 2, healthy: 1, missing: ['i2'] })
+  h.offer(2)
+  expect(h.service).toMatchObject({ desired: 2, healthy: 2, missing: [], restarts: 0 })
+  for (const [id, next] of [
+    [2, 4],
+    [4, 5],
+    [1, 6]
+  ] as const) {
+    h.transfer.onPeer(`client/${id}`, false)
+    h.offer(next)
+  }
+  expect(h.service).toMatchObject({ desired: 2, healthy: 2, restarts: 2, restarted: 'i5' })
+})
+
+it('a user whose other requests succeed is not blamed for an instance in a crash loop', () => {
+  const h = new Harness()
+  const connId = h.online()
+  for (let id = 1; id <= 8; id++) {
+    h.offer(id, { report })
+    h.request(connId)
+    expect(h.errors(connId)).toEqual([])
+    asked(h, 'done')
+    h.pass(500)
+    h.request(connId)
+    h.transfer.onPeer(placed(h).to, false)
+    expect(h.errors(connId)).toEqual(['HANDLER_LOST'])
+    h.pass(100)
+  }
+})
+
+it('harmless requests do not excuse a user whom the crashes follow to another instance', () => {
+  const { h, connId } = withInstances()
+  for (let i = 0; i < 2; i++) {
+    h.request(connId)
+    asked(h, 'done')
+    h.pass(500)
+    h.request(connId)
+    h.transfer.onPeer(placed(h).to, false)
+    h.pass(100)
+  }
+  h.request(connId)
+  expect(h.errors(connId).at(-1)).toBe('RATE_LIMITED')
+})
+
+it.for(['drain', 'stop'])('a %s of the gateway lets a request at an endpoint finish', kind => {
+  const h = new Harness()
+  const connId = h.online()
+  h.endpoint(1)
+  h.request(connId, { timeoutMs: 10_000 })
+  const open = placed(h)
+  for (let i = 0; i < 6; i++) {
+    if (kind === 'stop') expect(h.transfer.stopping()).toBe(false)
+    else h.transfer.departure.drain(10, true)
+    h.endpoint(1)
+    h.pass(1_000)
+  }
+  expect(h.links.take(connId, 'RECONNECT')).toEqual([])
+  h.request(connId)
+  expect(h.errors(connId)).toEqual(['OVERLOADED'])
+  h.reply(open, 'HANDLE_OK', done)
+  expect(h.links.take(connId, 'REQUEST_OK')).toHaveLength(1)
+  h.pass(100)
+  expect(h.links.take(connId, 'RECONNECT')).toHaveLength(1)
 })

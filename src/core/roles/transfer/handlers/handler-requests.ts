@@ -4,9 +4,10 @@ import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
 import { TimerWheel, type WheelEntry } from '#base/timer-wheel.ts'
 import type { ClientLinks } from '#protocol/client-links.ts'
-import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
+import { type EndpointId, isFrom, isHttpEndpoint } from '#protocol/endpoint.ts'
 import { handlerLimits, isHandlerName, isHandlerReason } from '#protocol/handlers/handler-kinds.ts'
 import type { HandlerOutcome } from '#protocol/handlers/handler-outcomes.ts'
+import type { EndpointFacts } from '#protocol/handlers/handler-runs.ts'
 import { dataShape } from '#protocol/handlers/handler-values.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { answer, errorPayload, type Packet, packet } from '#protocol/packets/packet.ts'
@@ -66,6 +67,8 @@ const outcomesOfErrors: Partial<Record<ErrorCode, HandlerOutcome>> = {
 interface Asker {
   readonly uid: string
   readonly deviceId: string
+  /** Undefined for a request from a server of the API. */
+  readonly connection?: Connection
   reply(sent: Packet): void
 }
 
@@ -117,15 +120,28 @@ export class HandlerRequests implements Ticking {
   /** The requests for which there is no instance yet. */
   readonly #unplaced = new Set<Pending>()
   readonly #ofUsers = new Tally()
+  /**
+   * The number of open requests at HTTP endpoints, by connection. Only this gateway gets their
+   * results, so their clients must not move to another one yet.
+   */
+  readonly atEndpoints = new Map<Connection | undefined, number>()
+  readonly #isLeaving: (connection: Connection) => boolean
   readonly #wheel: TimerWheel<Pending>
   #pendingBytes = 0
   #sequence = 0
   #tickAtMs: number
 
-  constructor(env: RoleEnv, links: ClientLinks, options: TransferOptions) {
+  /** @param isLeaving whether a drain is moving this client to another gateway. */
+  constructor(
+    env: RoleEnv,
+    links: ClientLinks,
+    options: TransferOptions,
+    isLeaving: (connection: Connection) => boolean
+  ) {
     const { handlers: settings = defaultHandlerSettings } = options
     this.#env = env
     this.#links = links
+    this.#isLeaving = isLeaving
     this.#options = options
     this.#tickAtMs = env.nowMs()
     this.#wheel = new TimerWheel(env.nowMs())
@@ -151,7 +167,7 @@ export class HandlerRequests implements Ticking {
     const reply = (sent: Packet): void => {
       if (connection.phase === 'open') this.#links.send(connId, sent)
     }
-    this.#accept({ uid, deviceId: connection.route!.deviceId, reply }, request)
+    this.#accept({ uid, deviceId: connection.route!.deviceId, connection, reply }, request)
   }
 
   /**
@@ -179,10 +195,10 @@ export class HandlerRequests implements Ticking {
 
   /**
    * Adds or renews an instance. Returns `peers` of OFFER_OK, or the reason of a refusal.
-   * @param tenant of an HTTP endpoint. That of another instance comes from its key.
+   * @param facts of an HTTP endpoint. The tenant of another instance comes from its key.
    */
-  offer(from: EndpointId, offer: PayloadOf<'OFFER'>, tenant = ''): number | RingsetError {
-    const instance = this.instances.offer(from, offer, tenant)
+  offer(from: EndpointId, offer: PayloadOf<'OFFER'>, facts?: EndpointFacts): number | RingsetError {
+    const instance = this.instances.offer(from, offer, facts)
     if (instance instanceof RingsetError) return instance
     this.#guard.returned(instance.instanceId)
     for (const pending of [...this.#unplaced]) {
@@ -299,7 +315,13 @@ export class HandlerRequests implements Ticking {
     else if (pool === undefined) this.#wait(pending)
     else if (isRecovery) this.#end(pending, new RingsetError('HANDLER_LOST'))
     else if (target === undefined || pending.full.length >= overflowsMax) this.#end(pending, busy())
+    else if (this.#wouldLoseResult(pending, target)) this.#end(pending, busy({ isOfUser: true }))
     else this.#send(pending, target, 'any', pending.key !== undefined && target !== ranked[0])
+  }
+
+  /** A client that is about to leave retries its request at its next gateway instead. */
+  #wouldLoseResult({ asker: { connection } }: Pending, { endpoint }: HandlerInstance): boolean {
+    return connection !== undefined && isHttpEndpoint(endpoint) && this.#isLeaving(connection)
   }
 
   /** No instance reports the requests without a key that it has run, so all are asked for one. */
@@ -307,7 +329,10 @@ export class HandlerRequests implements Ticking {
     const { mode } = pending.request.payload
     if (mode === 'once') return []
     if (mode === 'keyed') return [...ranked.slice(0, 1), ...this.instances.holders(pools, pending)]
-    return [...ranked, ...pools.flatMap(({ members }) => [...members.stopping, ...members.serving])]
+    return [
+      ...ranked,
+      ...pools.flatMap(({ members }) => [...members.withdrawn, ...members.serving])
+    ]
   }
 
   #wait(pending: Pending): void {
@@ -319,7 +344,7 @@ export class HandlerRequests implements Ticking {
     this.#wheel.schedule(pending, nowMs + waitMs)
   }
 
-  /** Ends the request if the link has no room, or the deadline has passed. */
+  /** If the link has no room, another instance gets the request, unless this one may know it. */
   #send(
     pending: Pending,
     instance: HandlerInstance,
@@ -334,7 +359,9 @@ export class HandlerRequests implements Ticking {
     const handle = { uid, deviceId, tenant, accepts, name, id, mode, timeoutMs, data, isGuest }
     const sent = packet('HANDLE', handle, { bootId: this.#env.bootId, sequence })
     if (timeoutMs <= 0 || !this.#env.send(instance.endpoint, sent)) {
-      this.#end(pending, busy())
+      pending.full.push(instance)
+      if (timeoutMs > 0 && accepts === 'any') this.#place(pending)
+      else this.#end(pending, busy())
       return
     }
     if (this.#unplaced.delete(pending)) this.#wheel.schedule(pending, deadlineAtMs)
@@ -345,11 +372,15 @@ export class HandlerRequests implements Ticking {
     this.#count(pending, 1)
   }
 
-  #count({ instance, uid, request }: Pending, sign: 1 | -1): void {
+  #count({ instance, uid, request, asker }: Pending, sign: 1 | -1): void {
     if (instance === undefined) return
     instance.pending += sign
     instance.pendingBytes += sign * request.payload.data.length
     instance.pendingOfUsers.add(uid, sign)
+    if (!isHttpEndpoint(instance.endpoint)) return
+    const open = (this.atEndpoints.get(asker.connection) ?? 0) + sign
+    if (open > 0) this.atEndpoints.set(asker.connection, open)
+    else this.atEndpoints.delete(asker.connection)
   }
 
   /** Only the instance that has a request can answer it. */
@@ -361,7 +392,7 @@ export class HandlerRequests implements Ticking {
     const { outcome, detail } = payload
     const { uid, name, tenant, isLookUp } = pending
     if (detail?.cause === 'lost') {
-      this.#guard.lost([pending], instance.pending)
+      this.#guard.lost(instance, [pending], instance.pending)
       this.#judge(pending, false)
       this.#endLost(pending)
     } else if (isLookUp && (outcome === 'stranger' || outcome === 'forgotten')) {
@@ -380,10 +411,13 @@ export class HandlerRequests implements Ticking {
   }
 
   /** Counts a result for the health of its instance. A look-up finds only an older one. */
-  #judge({ instance, uid, isLookUp }: Pending, isSuccess: boolean): void {
+  #judge(pending: Pending, isSuccess: boolean): void {
+    const { instance, uid, isLookUp } = pending
     if (instance === undefined || isLookUp) return
-    if (isSuccess) instance.succeeded()
-    else if (instance.failed(uid, this.#env.nowMs())) {
+    if (isSuccess) {
+      instance.succeeded()
+      this.#guard.served(pending)
+    } else if (instance.failed(uid, this.#env.nowMs())) {
       this.#env.log.warn('handler_instance_ejected', { instance: instance.instance })
     }
   }
@@ -403,7 +437,7 @@ export class HandlerRequests implements Ticking {
     )
     // The last answers of a drain precede the end of each instance that stops.
     const answered = instance.isStopping ? [] : instance.answeredBefore(this.#env.nowMs())
-    this.#guard.lost([...begun, ...answered], instance.report?.running ?? 0, instance.instanceId)
+    this.#guard.lost(instance, [...begun, ...answered], instance.report?.running ?? 0)
     for (const pending of own) {
       if (pending.isLookUp) this.#passOn(pending, instance)
       else this.#endLost(pending)

@@ -3,6 +3,7 @@ import { RingsetError } from '#base/errors.ts'
 import { Limiter } from '#limits/limiter.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { isHandlerName } from '#protocol/handlers/handler-kinds.ts'
+import type { EndpointFacts } from '#protocol/handlers/handler-runs.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import { type ApiKey, mayHandle } from '#protocol/table/api-keys.ts'
@@ -10,6 +11,7 @@ import { poolIdOf } from '#protocol/table/table-rules.ts'
 import type { HandlerSettings } from '../transfer-options.ts'
 import { HandlerInstance } from './handler-instance.ts'
 import { Pool, type Routed } from './pool.ts'
+import { Roster, type ServiceState } from './roster.ts'
 import { StableWatch } from './stable-watch.ts'
 
 /** The limit of the instances with the same API key at one gateway. */
@@ -48,6 +50,7 @@ export class Instances {
   readonly stable: StableWatch
   readonly #env: RoleEnv
   readonly #ports: InstancePorts
+  readonly #roster: Roster
   readonly #starts: Limiter
   readonly #byEndpoint = new Map<EndpointId, HandlerInstance>()
   #pools = new Map<string, Pool>()
@@ -62,6 +65,12 @@ export class Instances {
     this.#ports = ports
     this.#starts = new Limiter('handlerStarts', env, startsPerSecond)
     this.stable = new StableWatch(env)
+    this.#roster = new Roster(env, ports.settings, this.stable)
+  }
+
+  /** The desired and the actual state of each service. */
+  services(): ServiceState[] {
+    return this.#roster.services(this.all())
   }
 
   all(): HandlerInstance[] {
@@ -78,21 +87,19 @@ export class Instances {
     return this.#pools
   }
 
-  /**
-   * Adds an instance, or renews it. Returns it, or the reason why it is refused.
-   * @param tenant of an instance without a key.
-   */
+  /** Adds an instance, or renews it. Returns it, or the reason why it is refused. */
   offer(
     endpoint: EndpointId,
     offer: PayloadOf<'OFFER'>,
-    tenant: string
+    { tenant, problem }: EndpointFacts = { tenant: '', problem: '' }
   ): HandlerInstance | RingsetError {
     const nowMs = this.#env.nowMs()
     const known = this.#byEndpoint.get(endpoint)
     if (known?.instanceId === offer.instanceId) {
-      const isLeaving = offer.isStopping && !known.isStopping
+      const wasServing = known.isServing
       known.renew(offer, nowMs)
-      if (isLeaving) this.#changed()
+      known.problem = problem
+      if (known.isServing !== wasServing) this.#changed()
       return known
     }
     // A client whose start has failed can begin again on the same link.
@@ -107,10 +114,12 @@ export class Instances {
     if (refusal !== undefined) return refusal
     const admission = { endpoint, key, tenant: key?.tenant ?? tenant, nowMs }
     const instance = new HandlerInstance(offer, admission)
+    instance.problem = problem
     this.#byEndpoint.set(endpoint, instance)
     this.#changed()
     this.#ports.onAdmitted(instance)
-    if (earlier !== undefined) this.remove(earlier.endpoint)
+    if (earlier === undefined) this.#roster.joined(instance)
+    else this.remove(earlier.endpoint)
     return instance
   }
 
@@ -168,6 +177,7 @@ export class Instances {
     if (instance === undefined) return
     this.#byEndpoint.delete(endpoint)
     this.#changed()
+    this.#roster.left(instance, this.all())
     this.#ports.onRemoved(instance)
   }
 
@@ -185,6 +195,7 @@ export class Instances {
       if (nowMs - heardAtMs > silenceMs || (key && this.#isExpired(key))) this.remove(endpoint)
     }
     this.#checkAtMs = nowMs + checkMs
+    this.#roster.expire(nowMs)
     this.stable.check(this.pools)
   }
 
@@ -246,16 +257,16 @@ export class Instances {
     this.#pools = new Map()
     for (const [id, { name, all }] of lists) {
       const known = before.get(id)
-      const serving = all.filter(({ isStopping }) => !isStopping)
+      const serving = all.filter(({ isServing }) => isServing)
       // The first instance that returns to a gateway says nothing about the version in service.
       const present = known?.isLearning(this.#env.nowMs()) ? '' : known?.members.version
       const members = {
         tenant: all[0]!.tenant,
         name,
         serving,
-        stopping: all.filter(({ isStopping }) => isStopping),
+        withdrawn: all.filter(({ isServing }) => !isServing),
         grey: rules.filter(rule => serving.some(({ version }) => version === rule.version)),
-        version: this.stable.versionOf(id, serving, present)
+        version: this.stable.versionOf(id, name, serving, present)
       }
       const isSame = known?.equals(members) === true
       this.#pools.set(id, isSame ? known! : new Pool(members, ++this.#serial, this.#env.nowMs()))

@@ -11,7 +11,8 @@ export interface PoolMembers {
   readonly tenant: string
   readonly name: string
   readonly serving: readonly HandlerInstance[]
-  readonly stopping: readonly HandlerInstance[]
+  /** The instances that drain or are down. They get no new requests, but may have results. */
+  readonly withdrawn: readonly HandlerInstance[]
   /** The rules for the versions of `serving`. */
   readonly grey: readonly GreyRule[]
   /** The version for the users whom no rule selects; empty if no instance serves. */
@@ -36,13 +37,13 @@ export class Pool {
   readonly #learnsUntilMs: number
 
   constructor(members: PoolMembers, serial: number, nowMs: number) {
-    const { serving, stopping, grey, version } = members
+    const { serving, withdrawn, grey, version } = members
     this.members = members
     this.serial = serial
     this.#choice = serving.length > 0 ? new InstanceChoice(serving, grey, version) : undefined
     this.#hasAffinity = serving.some(({ report }) => report?.hasAffinity !== false)
     this.#changedAtMs = nowMs
-    const all = [...serving, ...stopping]
+    const all = [...serving, ...withdrawn]
     const isComplete = all.every(({ peers }) => peers <= all.length)
     const firstAtMs = Math.min(...all.map(({ admittedAtMs }) => admittedAtMs))
     this.#learnsUntilMs = isComplete ? Number.NEGATIVE_INFINITY : firstAtMs + learningMs
@@ -52,14 +53,20 @@ export class Pool {
     return this.#choice !== undefined
   }
 
+  /** Whether a version is still deployed. An endpoint is, even while it is down. */
+  hasVersion(version: string): boolean {
+    const { serving, withdrawn } = this.members
+    return [...serving, ...withdrawn].some(one => one.version === version && !one.isStopping)
+  }
+
   /** Whether these members would give each request the same instance. */
-  equals({ serving, stopping, grey, version }: PoolMembers): boolean {
+  equals({ serving, withdrawn, grey, version }: PoolMembers): boolean {
     const own = this.members
     const isSame = (a: readonly unknown[], b: readonly unknown[]): boolean =>
       a.length === b.length && a.every((one, i) => one === b[i])
     return (
       isSame(own.serving, serving) &&
-      isSame(own.stopping, stopping) &&
+      isSame(own.withdrawn, withdrawn) &&
       own.version === version &&
       JSON.stringify(own.grey) === JSON.stringify(grey)
     )
@@ -104,10 +111,10 @@ export class Pool {
    * @param hasMoved whether the home may have changed recently.
    */
   holders(request: Routed, hasMoved: boolean): HandlerInstance[] {
-    const { serving, stopping } = this.members
+    const { serving, withdrawn } = this.members
     const formerHomes = hasMoved ? this.#choice?.formerHomes(this.#keyOf(request)) : undefined
     const hosts = serving.filter(({ hasGuests }) => hasGuests)
-    return [...stopping, ...(formerHomes ?? []), ...hosts]
+    return [...withdrawn, ...(formerHomes ?? []), ...hosts]
   }
 
   #keyOf({ uid, key }: Routed): string {

@@ -2,6 +2,7 @@ import { arbitersOf } from '#protocol/announcer.ts'
 import { packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import { byAge } from '#protocol/table/handlers/instance-choice.ts'
+import { isRejected } from '#protocol/table/handlers/rejected-versions.ts'
 import { type StableChange, stableChangesMax } from '#protocol/table/handlers/stable-changes.ts'
 import type { StableVersion } from '#protocol/table/table.ts'
 import { poolIdOf, validStableVersion } from '#protocol/table/table-rules.ts'
@@ -39,15 +40,27 @@ export class StableWatch {
 
   /**
    * The stored version if it runs. Otherwise the users stay at their version, or go to the oldest
-   * instance, but to the version of a rule only if no other runs. Empty without instances.
+   * instance, but to the version of a rule only if no other runs. A rejected version is the last
+   * resort. Empty without instances.
    * @param present the last result for this pool.
    */
-  versionOf(id: string, serving: readonly HandlerInstance[], present = ''): string {
+  versionOf(id: string, name: string, serving: readonly HandlerInstance[], present = ''): string {
     const versions = serving.toSorted(byAge).map(({ version }) => version)
     const stored = this.#stored.get(id)?.version ?? ''
     if (versions.includes(stored)) return stored
     if (versions.includes(present)) versions.unshift(present)
-    return versions.find(version => !this.#hasRule(version)) ?? versions[0] ?? ''
+    const allowed = versions.filter(version => !this.#isRejected({ name, version }))
+    return allowed.find(version => !this.#hasRule(version)) ?? allowed[0] ?? versions[0] ?? ''
+  }
+
+  /** Whether users are meant to get this version: it is the stable one, or has a rule. */
+  isWanted(handler: StableVersion): boolean {
+    return this.#isStable(handler) || this.#hasRule(handler.version)
+  }
+
+  /** Whether the users of a pool get a rejected version, because no other one runs. */
+  servesRejected({ isServing, members }: Pool): boolean {
+    return isServing && !this.#isStable(members) && this.#isRejected(members)
   }
 
   /** Whether this gateway agrees that the version `from` is replaced. */
@@ -55,7 +68,7 @@ export class StableWatch {
     const id = poolIdOf(change)
     const absence = this.#absences.get(id)
     if (absence === undefined || absence.version !== change.from) return false
-    if (pools.get(id)?.members.version === change.from) return false
+    if (pools.get(id)?.hasVersion(change.from)) return false
     return this.#env.nowMs() - absence.sinceMs >= returnMs
   }
 
@@ -72,7 +85,7 @@ export class StableWatch {
     for (const [id, pool] of pools) {
       const { tenant, name, version } = pool.members
       const from = this.#stored.get(id)?.version ?? ''
-      if (from === version || pool.isLearning(nowMs)) continue
+      if (from === version || pool.isLearning(nowMs) || this.servesRejected(pool)) continue
       const change = { tenant, name, from, to: version }
       const isDue = from === '' ? !this.#hasRule(version) : this.hasEnded(change, pools)
       if (!isDue || !validStableVersion(pool.members)) continue
@@ -90,10 +103,18 @@ export class StableWatch {
     const before = this.#absences
     this.#absences = new Map()
     for (const [id, { version }] of this.#stored) {
-      if (pools.get(id)?.members.version === version) continue
+      if (pools.get(id)?.hasVersion(version)) continue
       const known = before.get(id)
       this.#absences.set(id, known?.version === version ? known : { version, sinceMs: nowMs })
     }
+  }
+
+  #isStable(handler: StableVersion): boolean {
+    return this.#stored.get(poolIdOf(handler))?.version === handler.version
+  }
+
+  #isRejected(handler: Pick<StableVersion, 'name' | 'version'>): boolean {
+    return isRejected(this.#env.table().table, handler)
   }
 
   #hasRule(version: string): boolean {

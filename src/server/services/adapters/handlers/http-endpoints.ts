@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Log } from '@ringset/core/base'
 import {
   answer,
+  type EndpointFacts,
   type EndpointId,
   type HandlerRuns,
   offerMs,
@@ -16,7 +17,7 @@ import { HttpHandler } from './http-handler.ts'
 
 /** What the endpoints need of their gateway. Each call that changes it is an input of that role. */
 export interface GatewayPorts {
-  offer(from: EndpointId, offer: PayloadOf<'OFFER'>, tenant: string): void
+  offer(from: EndpointId, offer: PayloadOf<'OFFER'>, facts: EndpointFacts): void
   deliver(from: EndpointId, sent: Packet): void
   remove(from: EndpointId): void
   /** Whether the cluster may change other systems, which a trial restore may not. */
@@ -72,7 +73,7 @@ export class HttpEndpoints {
     for (const { handler } of this.#served.values()) handler.close()
   }
 
-  /** An endpoint that is down, changed or removed stays an instance until its requests end. */
+  /** Offers all endpoints, also those that are down. A changed or removed one drains first. */
   #offer(): void {
     const endpoints = this.#gateway.isProduction() ? this.#config.handlers.endpoints : []
     const listed = endpoints.map((config, i) => this.#servedOf(config, i))
@@ -80,15 +81,16 @@ export class HttpEndpoints {
       const { config, instanceId, position, handler, runs } = served
       const wasStopping = served.isStopping
       served.isStopping = !listed.includes(served)
-      if (!served.isStopping) handler.check()
+      if (!served.isStopping) handler.health.tick()
       const isOver = wasStopping && served.isStopping && runs.running === 0
       const isBack = wasStopping && !served.isStopping
-      if (isOver || isBack || (!handler.isUp && runs.running === 0)) this.#gateway.remove(from)
+      if (isOver || isBack) this.#gateway.remove(from)
       else {
         const { id: instance, version, names, affinity: hasAffinity, tenant = '' } = config
         const report = { ...runs.report(), hasAffinity, peers: 0 }
         const identity = { instance, instanceId, startedAtMs: position, version, names, key: '' }
-        this.#gateway.offer(from, { ...identity, isStopping: served.isStopping, report }, tenant)
+        const facts = { tenant, problem: handler.health.problem }
+        this.#gateway.offer(from, { ...identity, isStopping: served.isStopping, report }, facts)
       }
       if (!isOver) continue
       handler.close()

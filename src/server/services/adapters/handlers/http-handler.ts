@@ -17,46 +17,35 @@ import {
   retryAfterMsOf,
   textOfBody
 } from '@ringset/net'
-import { ownBytes } from '@ringset/sdk/backend'
+import { ownBytes, refusalResult } from '@ringset/sdk/backend'
 import type { HandlerEndpoint } from '#config/schema/handlers-schema.ts'
 import { parseWebhookSecrets, webhookHeaders } from '#config/secrets.ts'
+import { HealthCheck } from './health-check.ts'
 
-/** The intervals of the health checks, and their timeout. */
-const checkMs = { up: 5_000, down: 1_000, timeout: 2_000 } as const
+/** The timeout of a health check, and of opening a connection for a request. */
+const reachTimeoutMs = 2_000
+/** The statuses with which a proxy reports that the service behind it is down. */
+const proxyFailures = [502, 503, 504]
 
 /** Runs requests by signed POSTs to one HTTP endpoint (ADR 335). It follows no redirect. */
 export class HttpHandler {
-  /**
-   * Whether the endpoint can get requests. False while no connection can be opened, or the secrets
-   * cannot be read.
-   */
-  isUp = false
+  readonly health = new HealthCheck(() =>
+    this.#probe().catch(error => {
+      this.#warn(error)
+      throw error
+    })
+  )
   readonly #endpoint: HandlerEndpoint
   readonly #client: HttpClient
   readonly #log: Log
   readonly #failures: FailureLog
   #secrets: Reloaded<Buffer[]> | undefined
-  #checkAtMs = 0
 
   constructor(endpoint: HandlerEndpoint, client: HttpClient, log: Log) {
     this.#endpoint = endpoint
     this.#client = client
     this.#log = log
     this.#failures = new FailureLog(log, 'handler_endpoint_failed')
-    this.isUp = this.#readSecrets()
-  }
-
-  /** Starts a health check if one is due. Any answer shows that the endpoint runs. */
-  check(): void {
-    if (performance.now() < this.#checkAtMs || !this.#readSecrets()) return
-    this.#checkAtMs = performance.now() + (this.isUp ? checkMs.up : checkMs.down)
-    const request = { method: 'HEAD', timeoutMs: checkMs.timeout, answerBytes: 'ignored' } as const
-    this.#client.request(this.#endpoint.url!, request).then(
-      () => {
-        this.isUp = true
-      },
-      error => wasNotSent(error) && this.#unreachable(error)
-    )
   }
 
   /**
@@ -64,26 +53,42 @@ export class HttpHandler {
    * beyond the deadline of its request.
    */
   async run(request: Handle): Promise<RunResult> {
-    if (!this.isUp) return plainResult('busy', 'full')
+    if (!(await this.health.isUp())) return plainResult('busy', 'full')
     const body = bodyOf(request)
     const headers = webhookHeaders(this.#secrets!.value, idOf(request), body)
     const limits = { timeoutMs: handlerLimits.timeoutMs, answerBytes: handlerLimits.resultBytes }
-    const post = { method: 'POST', headers, body, truncates: true, ...limits }
+    const post = {
+      method: 'POST',
+      headers,
+      body,
+      truncates: true,
+      connectTimeoutMs: reachTimeoutMs,
+      ...limits
+    }
     let answer: HttpAnswer
     try {
       answer = await this.#client.request(this.#endpoint.url!, post)
     } catch (error) {
+      this.#warn(error)
       if (wasNotSent(error)) {
-        this.#unreachable(error)
+        this.health.fail(error)
         return plainResult('busy', 'full')
       }
-      this.#warn(error)
+      this.health.doubt()
       return plainResult('forgotten', 'lost')
     }
-    return await resultOf(answer).catch(error => {
+    try {
+      const result = await resultOf(answer)
+      // With a health path, a service can take itself out of rotation while it still answers.
+      if (result.outcome !== 'busy' && !this.#endpoint.healthPath) this.health.confirm()
+      return result
+    } catch (error) {
       this.#warn(error)
-      return plainResult('failed')
-    })
+      if (!proxyFailures.includes(answer.status)) return plainResult('failed')
+      this.health.doubt()
+      // This is not the handler's result, so a retry of the key after the repair must not get it.
+      return plainResult('failed', 'later')
+    }
   }
 
   close(): void {
@@ -91,26 +96,27 @@ export class HttpHandler {
     this.#client.close()
   }
 
-  #readSecrets(): boolean {
-    const path = this.#endpoint.secretFile!
-    const parse = ([text = '']: readonly string[]) => parseWebhookSecrets(text, path)
-    try {
-      this.#secrets ??= new Reloaded({
-        name: 'handler_secret',
-        paths: [path],
-        parse,
-        log: this.#log
-      })
-    } catch (error) {
-      this.#warn(error)
-    }
-    return this.#secrets !== undefined
-  }
-
-  #unreachable(error: unknown): void {
-    this.isUp = false
-    this.#checkAtMs = performance.now() + checkMs.down
-    this.#warn(error)
+  /** Rejects if the endpoint is unhealthy, or if its secrets cannot be read. */
+  async #probe(): Promise<void> {
+    const { url, healthPath, secretFile } = this.#endpoint
+    const parse = ([text = '']: readonly string[]) => parseWebhookSecrets(text, secretFile!)
+    this.#secrets ??= new Reloaded({
+      name: 'handler_secret',
+      paths: [secretFile!],
+      parse,
+      log: this.#log
+    })
+    const address = new URL(url!)
+    if (healthPath) Object.assign(address, { pathname: healthPath, search: '' })
+    const method = healthPath ? 'GET' : 'HEAD'
+    const { status } = await this.#client.request(address, {
+      method,
+      timeoutMs: reachTimeoutMs,
+      answerBytes: 'ignored'
+    })
+    // A service that expects only signed POSTs may answer HEAD with any error of its own.
+    const isHealthy = healthPath ? status >= 200 && status < 300 : !proxyFailures.includes(status)
+    if (!isHealthy) throw new Error(`status ${status}`)
   }
 
   #warn(error: unknown): void {
@@ -158,14 +164,11 @@ async function resultOf({ status, headers, body }: HttpAnswer): Promise<RunResul
 }
 
 function refusalOf(json: string): RunResult {
-  const { reason, text = reason } = parseJson<Record<string, unknown> | null>(json) ?? {}
-  const isValid =
-    typeof reason === 'string' &&
-    isHandlerReason(reason) &&
-    typeof text === 'string' &&
-    Buffer.byteLength(text) <= handlerLimits.textBytes
-  if (!isValid) throw new Error('status 409 without a valid `reason` and `text`')
-  return { outcome: 'refused', reason, data: ownBytes(text) }
+  const { reason, text } = parseJson<Record<string, unknown> | null>(json) ?? {}
+  if (typeof reason !== 'string' || !isHandlerReason(reason)) {
+    throw new Error('status 409 without a valid `reason`')
+  }
+  return refusalResult(reason, typeof text === 'string' ? text : '')
 }
 
 /** Whether the request has failed before a connection could carry it. */

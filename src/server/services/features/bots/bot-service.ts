@@ -2,7 +2,6 @@ import { RingsetError } from '@ringset/core/base'
 import { Limiter, limiterEnv } from '@ringset/core/limits'
 import { hardLimits, isBotUid, isUid, parseSession, readSession } from '@ringset/core/protocol'
 import { botCommand, botRecords } from '@ringset/core/protocol/records'
-import type { FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { ParserThread } from '../../foundation/parsing/parser-thread.ts'
@@ -153,46 +152,41 @@ function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
   // Like Slack, this route ignores the media type: `curl -d` sends JSON as a form.
   routes.app.removeAllContentTypeParsers()
   routes.app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
+  const addresses: {
+    path: `/${string}`
+    summary: string
+    params: z.ZodType<{ group?: string; secret: string }>
+  }[] = [
+    {
+      path: '/hooks/:group/:secret',
+      summary: "Post a message in Slack's format, as JSON or in the form field `payload`",
+      params: z.object({ group: z.string(), secret: z.string() })
+    },
+    {
+      path: '/hooks/:secret',
+      summary: 'Post a message with the single token `GROUP.SECRET`, as senders for Mattermost do',
+      params: z.object({ secret: z.string() })
+    }
+  ]
   const shared = {
     method: 'POST',
     access: 'public',
     statuses: { 200: 'The message is stored. The answer is `ok`.' },
     options: { bodyLimit: webhookLimits.requestBytes }
   } as const
-  const post = async (
-    group: string,
-    secret: string,
-    request: FastifyRequest,
-    reply: FastifyReply
-  ) => {
-    const body = (request.body as Buffer | undefined) ?? Buffer.alloc(0)
-    const unreached = await webhooks.post(group, secret, body, request.headers['content-type'])
-    // Programs compare the body with `ok`.
-    if (unreached.length > 0) {
-      const names = unreached.map(name => encodeURIComponent(name.slice(0, 64).toWellFormed()))
-      reply.header('ringset-not-notified', names.join(', '))
-    }
-    return reply.type('text/plain').send('ok')
+  for (const address of addresses) {
+    routes.add({ ...shared, ...address }, async ({ params, request, reply }) => {
+      const [group = '', secret = ''] = params.group
+        ? [params.group, params.secret]
+        : params.secret.split('.')
+      const body = (request.body as Buffer | undefined) ?? Buffer.alloc(0)
+      const unreached = await webhooks.post(group, secret, body, request.headers['content-type'])
+      // Programs compare the body with `ok`.
+      if (unreached.length > 0) {
+        const names = unreached.map(name => encodeURIComponent(name.slice(0, 64).toWellFormed()))
+        reply.header('ringset-not-notified', names.join(', '))
+      }
+      return reply.type('text/plain').send('ok')
+    })
   }
-  routes.add(
-    {
-      ...shared,
-      path: '/hooks/:group/:secret',
-      summary: "Post a message in Slack's format, as JSON or in the form field `payload`",
-      params: z.object({ group: z.string(), secret: z.string() })
-    },
-    ({ params, request, reply }) => post(params.group, params.secret, request, reply)
-  )
-  routes.add(
-    {
-      ...shared,
-      path: '/hooks/:token',
-      summary: 'Post a message with the single token `GROUP.SECRET`, as senders for Mattermost do',
-      params: z.object({ token: z.string() })
-    },
-    ({ params, request, reply }) => {
-      const [, group = '', secret = ''] = /^([^.]*)\.(.*)$/.exec(params.token) ?? []
-      return post(group, secret, request, reply)
-    }
-  )
 }

@@ -1,0 +1,169 @@
+import { getOrInsert } from '#base/collections/lookup.ts'
+import { isHttpEndpoint } from '#protocol/endpoint.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import { serviceOfHandler } from '#protocol/table/handlers/rejected-versions.ts'
+import { poolIdOf } from '#protocol/table/table-rules.ts'
+import type { HandlerSettings } from '../transfer-options.ts'
+import type { HandlerInstance } from './handler-instance.ts'
+import type { StableWatch } from './stable-watch.ts'
+
+/*
+ * The instances that are connected now do not show that one is missing, or that one keeps crashing
+ * and restarting. So a gateway also remembers the instances that have left, and matches each new
+ * one with its predecessor: by name, or else by service, because platforms such as Kubernetes give
+ * each start a new name. A lost instance without a successor is missing. The roster is only in
+ * memory; `handlers.services` states a desired number that outlasts the gateway.
+ */
+
+/** A lost instance counts as missing for this time. */
+const missingMs = 3_600_000
+/** A restart counts for this time. */
+const restartWindowMs = 300_000
+const restartsMax = 100
+/** The former instances that a gateway remembers for each API key. */
+const formerPerKey = 64
+
+type Identity = Pick<
+  HandlerInstance,
+  'tenant' | 'instance' | 'instanceId' | 'firstId' | 'version' | 'names' | 'restartsAtMs'
+>
+
+interface FormerInstance extends Identity {
+  readonly leftAtMs: number
+  /** It has left without a drain. */
+  readonly isLost: boolean
+}
+
+/** The desired and the actual state of one service. */
+export interface ServiceState {
+  readonly tenant: string
+  readonly name: string
+  desired: number
+  healthy: number
+  /** The names of the lost instances that have no successor. */
+  readonly missing: string[]
+  /** The most recent restarts that one instance has had, and the name of that instance. */
+  restarts: number
+  restarted: string
+}
+
+const servicesOf = ({ names }: Identity): Set<string> => new Set(names.map(serviceOfHandler))
+const keyOf = ({ key }: HandlerInstance): string => key?.name ?? ''
+
+/** Compares the instances of each service with those that it should have. */
+export class Roster {
+  readonly #env: RoleEnv
+  readonly #settings: HandlerSettings
+  readonly #stable: StableWatch
+  /** By the name of the API key, so that one key cannot displace the entries of others. */
+  readonly #former = new Map<string, FormerInstance[]>()
+
+  constructor(env: RoleEnv, settings: HandlerSettings, stable: StableWatch) {
+    this.#env = env
+    this.#settings = settings
+    this.#stable = stable
+  }
+
+  /** Lets a new instance continue the history of its predecessor, if it has one. */
+  joined(instance: HandlerInstance): void {
+    if (isHttpEndpoint(instance.endpoint)) return
+    const former = this.#former.get(keyOf(instance)) ?? []
+    const related = former.filter(sharesServiceWith(instance))
+    const lost = related.filter(({ isLost }) => isLost)
+    const predecessor =
+      related.find(({ instanceId }) => instanceId === instance.instanceId) ??
+      lost.findLast(one => one.instance === instance.instance) ??
+      related.findLast(one => one.instance === instance.instance) ??
+      lost.findLast(({ version }) => version === instance.version)
+    if (predecessor === undefined) return
+    former.splice(former.indexOf(predecessor), 1)
+    this.#succeed(predecessor, instance)
+  }
+
+  /**
+   * Remembers an instance that has drained, or was lost.
+   * @param present the other instances. A successor can arrive before the loss is noticed.
+   */
+  left(gone: HandlerInstance, present: readonly HandlerInstance[]): void {
+    if (isHttpEndpoint(gone.endpoint)) return
+    const { tenant, instance, instanceId, firstId, version, names, restartsAtMs } = gone
+    const successor = present
+      .filter(one => one.instance === instance && keyOf(one) === keyOf(gone))
+      .filter(one => one.instanceId === instanceId || one.admittedAtMs > gone.heardAtMs)
+      .find(sharesServiceWith(gone))
+    if (successor !== undefined) {
+      this.#succeed(gone, successor)
+      return
+    }
+    const isLost = !gone.isStopping
+    if (isLost) this.#env.log.warn('handler_instance_lost', { instance, version })
+    const identity = { tenant, instance, instanceId, firstId, version, names, restartsAtMs }
+    const former = getOrInsert(this.#former, keyOf(gone), () => [])
+    former.push({ ...identity, isLost, leftAtMs: this.#env.nowMs() })
+    if (former.length > formerPerKey) former.shift()
+  }
+
+  /** Forgets the instances that left long ago. */
+  expire(nowMs: number): void {
+    for (const [key, former] of this.#former) {
+      while (former.length > 0 && nowMs - former[0]!.leftAtMs >= missingMs) former.shift()
+      if (former.length === 0) this.#former.delete(key)
+    }
+  }
+
+  /** The state of each service that has instances, has lost some, or is declared. */
+  services(present: readonly HandlerInstance[]): ServiceState[] {
+    const nowMs = this.#env.nowMs()
+    const states = new Map<string, ServiceState>()
+    const stateOf = (tenant: string, name: string): ServiceState =>
+      getOrInsert(states, poolIdOf({ tenant, name }), () => {
+        return { tenant, name, desired: 0, healthy: 0, missing: [], restarts: 0, restarted: '' }
+      })
+    const statesOf = (one: Identity): ServiceState[] => {
+      const restarts = one.restartsAtMs.filter(atMs => nowMs - atMs < restartWindowMs).length
+      const own = [...servicesOf(one)].map(name => stateOf(one.tenant, name))
+      for (const state of own) {
+        if (restarts > state.restarts) Object.assign(state, { restarts, restarted: one.instance })
+      }
+      return own
+    }
+    for (const one of present) {
+      for (const state of statesOf(one)) {
+        if (one.isStopping) continue
+        state.desired++
+        if (one.isHealthyAt(nowMs)) state.healthy++
+      }
+    }
+    for (const one of [...this.#former.values()].flat()) {
+      const { tenant, version, names } = one
+      if (!names.some(name => this.#stable.isWanted({ tenant, name, version }))) continue
+      for (const state of statesOf(one)) if (one.isLost) state.missing.push(one.instance)
+    }
+    const declared = new Map(
+      this.#settings.services.map(({ tenant = '', name, instances }) => [
+        stateOf(tenant, name),
+        instances
+      ])
+    )
+    for (const state of states.values()) {
+      const running = state.desired
+      state.desired = Math.max(running, declared.get(state) ?? running + state.missing.length)
+      state.missing.splice(0, state.missing.length - (state.desired - running))
+    }
+    return [...states.values()]
+  }
+
+  #succeed(predecessor: Identity, instance: HandlerInstance): void {
+    // A new version is a deployment, and starts without a history.
+    if (predecessor.version !== instance.version) return
+    const restart = predecessor.instanceId === instance.instanceId ? [] : [this.#env.nowMs()]
+    instance.firstId = predecessor.firstId
+    instance.restartsAtMs = [...predecessor.restartsAtMs, ...restart].slice(-restartsMax)
+  }
+}
+
+function sharesServiceWith(instance: Identity): (other: Identity) => boolean {
+  const services = servicesOf(instance)
+  return ({ tenant, names }) =>
+    tenant === instance.tenant && names.some(name => services.has(serviceOfHandler(name)))
+}

@@ -1,0 +1,80 @@
+import { reasonOf } from '@ringset/core/base'
+
+/** The pause between two checks, while the endpoint is up and after a failure. */
+const intervalMs = { passing: 2_000, failing: 500 } as const
+/** The number of checks in a row that change the state, in either direction. */
+const threshold = 2
+
+/**
+ * The active health check of one HTTP endpoint, modelled on Envoy's. Only checks bring an endpoint
+ * back, so no user's request is spent on finding out whether it has recovered.
+ */
+export class HealthCheck {
+  /** Why the endpoint is down; empty while it is up. */
+  problem = ''
+  readonly #probe: () => Promise<void>
+  #running: Promise<void> | undefined
+  #dueAtMs = 0
+  /** The checks in a row that have contradicted the present state. */
+  #contradictions = 0
+  /** Before the first check and after a failed request, a single check decides. */
+  #isInDoubt = true
+
+  /** @param probe rejects if the endpoint is unhealthy. It must have a timeout. */
+  constructor(probe: () => Promise<void>) {
+    this.#probe = probe
+  }
+
+  /** Starts a check if one is due. */
+  tick(): void {
+    if (performance.now() >= this.#dueAtMs) void this.#check()
+  }
+
+  /** Whether a request may be sent. If that is in doubt, it waits for a check. */
+  async isUp(): Promise<boolean> {
+    if (this.#isInDoubt && this.problem === '') await this.#check()
+    return this.problem === ''
+  }
+
+  /** A request has got a result, so an endpoint that is slow to answer checks is only busy. */
+  confirm(): void {
+    if (this.problem === '') this.#contradictions = 0
+  }
+
+  /** A request has failed in a way that may be the fault of the request, or of the endpoint. */
+  doubt(): void {
+    this.#isInDoubt = true
+  }
+
+  /** Marks the endpoint as down at once. */
+  fail(error: unknown): void {
+    this.problem = reasonOf(error) || 'no connection'
+    this.#contradictions = 0
+  }
+
+  #check(): Promise<void> {
+    this.#running ??= this.#probe()
+      .then(
+        () => this.#passed(),
+        error => this.#failed(error)
+      )
+      .then(() => {
+        const isPassing = this.problem === '' && this.#contradictions === 0
+        this.#dueAtMs = performance.now() + intervalMs[isPassing ? 'passing' : 'failing']
+        this.#isInDoubt = false
+        this.#running = undefined
+      })
+    return this.#running
+  }
+
+  #passed(): void {
+    if (this.problem !== '' && ++this.#contradictions < threshold) return
+    this.problem = ''
+    this.#contradictions = 0
+  }
+
+  #failed(error: unknown): void {
+    if (this.problem !== '' || this.#isInDoubt || ++this.#contradictions >= threshold)
+      this.fail(error)
+  }
+}

@@ -1,0 +1,196 @@
+import { spawn } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { attentionOf } from '@ringset/operations/doctor'
+import { freePorts } from '@ringset/operations/launch'
+import type { BasicClient } from '@ringset/sdk/client/core'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
+import { CommandLine } from '../support/command-line.ts'
+import { programPath } from '../support/programs.ts'
+import { startPrometheus } from '../support/prometheus.ts'
+import { TestCluster } from '../support/test-cluster.ts'
+
+const soon = { timeout: 40_000, interval: 500 }
+let cluster: TestCluster
+let cli: CommandLine
+let prometheus: Awaited<ReturnType<typeof startPrometheus>>
+let users: BasicClient[]
+
+beforeAll(async () => {
+  const config = await layoutConfig({ layout: 'three-machines' })
+  const ports = await freePorts(3)
+  const nodes = config.nodes.map((node, i) => ({ ...node, monitorPort: ports[i]! }))
+  cluster = await TestCluster.start({
+    ...config,
+    nodes,
+    outbound: { allowedNetworks: ['127.0.0.1'] }
+  })
+  cli = new CommandLine(cluster.directory, cluster.directory, 170_000)
+  prometheus = await startPrometheus(
+    cluster.directory,
+    ports.map(port => `127.0.0.1:${port}`)
+  )
+  users = Array.from({ length: 24 }, (_, i) => cluster.client(`user${i}`))
+  await Promise.all(users.map(user => user.connect()))
+})
+afterAll(async () => {
+  await prometheus?.close()
+  await cli?.close()
+  await cluster?.close()
+})
+
+const problems = async () => attentionOf(await cluster.cluster.control.sample()).warnings.join()
+const answersTo = async (name: string, data: unknown = 0) => {
+  const all = users.map(user => user.request(name, data).catch(({ code }) => code))
+  return [...new Set(await Promise.all(all))].sort()
+}
+
+async function expectAlert(name: string, label: string, isFiring = true): Promise<void> {
+  const query = new URLSearchParams({
+    query: `ALERTS{alertname="RingsetHandler${name}",alertstate="firing",${label}}`
+  })
+  const read = async () => Object(await (await fetch(`${prometheus.api}/query?${query}`)).json())
+  await expect.poll(async () => (await read()).data.result.length > 0, soon).toBe(isFiring)
+}
+
+function start(program: string, ...words: string[]) {
+  const child = spawn(program, words, { stdio: ['ignore', 'pipe', 'ignore'] })
+  onTestFinished(() => void child.kill('SIGKILL'))
+  return child
+}
+
+/**
+ * Python's own HTTP server. It answers HEAD with 501, and works for as many seconds as it is told.
+ */
+const service = `
+import http.server, json, sys, time
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        time.sleep(json.loads(self.rfile.read(int(self.headers["content-length"])))["data"]["data"])
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(json.dumps(sys.argv[1]).encode())
+http.server.ThreadingHTTPServer.request_queue_size = 128
+http.server.ThreadingHTTPServer(("127.0.0.1", int(sys.argv[2])), Handler).serve_forever()`
+const startService = (name: string, port: number) =>
+  start(programPath('Python'), '-c', service, name, `${port}`)
+
+function startNginx(port: number, upstream: number) {
+  const file = join(cluster.directory, 'nginx.conf')
+  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+    kind => `${kind}_temp_path ${kind};`
+  )
+  writeFileSync(
+    file,
+    `daemon off; master_process off; pid nginx.pid; events {}
+    http { access_log off; ${paths.join(' ')}
+      server { listen 127.0.0.1:${port}; location / { proxy_pass http://127.0.0.1:${upstream}; } } }`
+  )
+  return start(programPath('nginx'), '-p', cluster.directory, '-e', 'stderr', '-c', file)
+}
+
+function setEndpoints(ports: Record<string, number>, fields = {}) {
+  const secretFile = join(cluster.directory, 'endpoint.secret')
+  writeFileSync(secretFile, `whsec_${randomBytes(32).toString('base64')}`)
+  const endpoints = Object.entries(ports).map(([id, port]) => {
+    return { id, url: `http://127.0.0.1:${port}/`, secretFile, names: ['web'], ...fields }
+  })
+  return cli.json('config', 'set', 'handlers.endpoints', JSON.stringify(endpoints))
+}
+
+it('an endpoint that is frozen, answers 502 or is killed is found without requests', async () => {
+  const [a = 0, b = 0, upstream = 0] = await freePorts(3)
+  startService('a', a)
+  const behindProxy = startService('b', upstream)
+  const proxy = startNginx(b, upstream)
+  await setEndpoints({ a, b })
+  const faults = [
+    ['no answer', () => behindProxy.kill('SIGSTOP'), () => behindProxy.kill('SIGCONT')],
+    ['status 502', () => behindProxy.kill('SIGKILL'), () => startService('b', upstream)],
+    ['ECONNREFUSED', () => proxy.kill('SIGKILL'), () => startNginx(b, upstream)]
+  ] as const
+  const statesOfB = async () =>
+    (await cluster.cluster.control.sample()).nodes
+      .flatMap(({ status }) => status!.transfers.flatMap(({ handlers }) => handlers))
+      .flatMap(({ instance, state }) => (instance === 'b' ? state : []))
+  for (const [reason, inject, repair] of faults) {
+    await expect.poll(() => answersTo('web'), soon).toEqual(['a', 'b'])
+    await expectAlert('Degraded', 'service="web"', false)
+    const homes = await Promise.all(users.map(user => user.request('web', 0)))
+    inject()
+    await expect.poll(statesOfB, soon).not.toContain('up')
+    await expect.poll(problems, soon).toMatch(new RegExp(`b fails its health check: .*${reason}`))
+    await expectAlert('Degraded', 'service="web"')
+    expect(await answersTo('web')).toEqual(['a'])
+    expect((await cli.run('route', `user${homes.indexOf('b')}`)).stdout).toContain('a; b is down')
+    repair()
+  }
+  await setEndpoints({ a }, { healthPath: '/healthz' })
+  await expect.poll(problems, soon).toContain('a fails its health check: status 501')
+})
+
+async function startInstance(name: string, handler: string, version: string) {
+  const options = { addresses: [cluster.peerAddress('m1')], credential: cluster.credential, name }
+  const script = `import { LogicClient } from 'ringset'
+    const logic = new LogicClient(${JSON.stringify(options)})
+    await logic.serve({ ${handler}: () => '${version}' }, { version: '${version}' })
+    console.log('ready')`
+  const child = start(process.execPath, '--input-type=module', '-e', script)
+  await once(child.stdout, 'data')
+  return child
+}
+
+it('a missing instance and a crash loop raise alerts', async () => {
+  await startInstance('steady', 'shop', '1')
+  for (let i = 0; i < 4; i++) (await startInstance(`pod-${i}`, 'shop', '1')).kill('SIGKILL')
+  await expectAlert('Restarting', 'service="shop"')
+  await expectAlert('Degraded', 'service="shop"')
+  await expect.poll(problems, soon).toContain('1 of 2 instances healthy; missing: pod-3')
+  expect(await problems()).toContain('pod-3 has restarted 3 times')
+  await cli.json(
+    'config',
+    'set',
+    'handlers.services',
+    '[{"name": "shop", "instances": 1}, {"name": "absent"}]'
+  )
+  await expectAlert('Degraded', 'service="shop"', false)
+  await expectAlert('Degraded', 'service="absent"')
+})
+
+it('a rejected version serves only while the stable one is down, and raises an alert', async () => {
+  const stable = await startInstance('old', 'orders', 'good')
+  await startInstance('new', 'orders', 'bad')
+  for (const version of ['bad', 'other']) await cli.json('grey', 'set', version, '--percent', '50')
+  expect((await cli.run('grey', 'undo')).stderr).toContain('there are rules for bad, other')
+  expect((await cli.run('grey', 'undo', 'bad')).stdout).toContain('bad of orders is rejected')
+  stable.kill('SIGKILL')
+  const returnAtMs = Date.now() + 70_000
+  await expectAlert('RejectedVersion', 'handler="orders"')
+  await expect.poll(Date.now, { timeout: 80_000 }).toBeGreaterThan(returnAtMs)
+  expect(await problems()).toContain('served by the rejected version bad')
+  await startInstance('old', 'orders', 'good')
+  expect(await answersTo('orders')).toEqual(['good'])
+})
+
+it('a graceful shutdown of a node lets the requests at an endpoint finish', async () => {
+  const [c = 0] = await freePorts(1)
+  startService('c', c)
+  await setEndpoints({ c })
+  await expect.poll(() => answersTo('web'), soon).toEqual(['c'])
+  const answers = answersTo('web', 5)
+  const endpoint = async () => (await cluster.status()).handlers?.find(one => one.instance === 'c')
+  await expect.poll(endpoint, soon).toMatchObject({ pending: users.length })
+  await cluster.cluster.stopNode('m1')
+  expect(await answers).toEqual(['c'])
+})
+
+it('the drill `handlers` has a dead endpoint and a crash loop', async () => {
+  await cluster.stop()
+  const { stdout, code } = await cli.run('chaos', 'run', 'handlers', '--json')
+  expect(stdout).toContain('ringset-drill-http: 1 of 2 instances healthy')
+  expect(stdout).toMatch(/drill-1 has restarted \d times/)
+  expect(code).toBe(0)
+})
