@@ -253,6 +253,20 @@ const groupKinds: Record<string, GrantKind> = {
     use: site => post(site, group),
     end: ({ api }) => api.removeGroupMembers({ group, uids: ['member'] })
   })),
+  'group-history': inGroup(ofRoster, async (site, uid) => {
+    const kept = `${uid}-kept`
+    await join(site, site.api.inviteAccount({ uid }))
+    await site.api.addGroupMembers({ group: uid, uids: [uid] })
+    await site.api.createGroup({ group: kept, owner: 'owner', members: [uid] })
+    await site.api.sendMessage({ from: 'owner', group: uid, text: 'a secret' })
+    return {
+      use: async site =>
+        JSON.stringify(
+          await site.callApi('list-messages', { uid, group: uid }, site.test.token(uid))
+        ).includes('a secret'),
+      end: ({ api }) => api.demoteMember({ uid, groups: [kept] })
+    }
+  }),
   dissolution: inGroup(ofRoster, async (_, group) => ({
     use: site => post(site, group),
     end: ({ api }) => api.dissolveGroup({ group })
