@@ -33,9 +33,6 @@ const layers = {
   'core/protocol': ['core/base', 'core/protocol/table'],
   'core/limits': ['core/base', 'core/protocol/table'],
   'core/raft': ['core/base'],
-  'core/portable': ['core/base', 'core/protocol/table', 'core/protocol', 'core/roles/route'],
-  'server/portable': ['server/services/control'],
-  'server/services': ['server/services/api', 'server/services/entry', ...foundation, ...features],
   'server/storage': ['core/base', 'core/raft'],
   net: ['core/base', 'core/protocol/table', 'core/protocol'],
   'server/config': ['core/base', 'core/protocol/table'],
@@ -437,18 +434,6 @@ const layers = {
 const limited = /^(net|core\/roles\/(route|router|transfer)|server\/(node|services)|verify\/sim)\b/
 for (const [folder, allowed] of Object.entries(layers)) {
   if (limited.test(folder)) layers[folder] = [...allowed, 'core/limits']
-}
-
-/** These folders reach the modules of another package through an entry point that spans layers. */
-const spanningEntries = {
-  'core/portable': /^(net|sdk\/(client|calls)|server\/services\/control|operations\/console\/api)$/,
-  'server/portable': /^operations\/console\/api$/,
-  'server/services': /^operations\/(console|doctor|import|machines)$/
-}
-for (const [entry, users] of Object.entries(spanningEntries)) {
-  for (const folder of Object.keys(layers).filter(name => users.test(name))) {
-    layers[folder] = [...layers[folder], entry]
-  }
 }
 
 /** The folders that may import an npm package. */

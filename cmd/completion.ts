@@ -101,10 +101,11 @@ async function candidatesOf(
 async function valuesOf(command: Command, argument: Argument): Promise<readonly string[]> {
   if (argument.argChoices !== undefined) return argument.argChoices
   if (command.name() === 'explain' && argument.name() === 'code') {
-    return Object.keys((await import('@ringset/core/base')).errorCodes)
+    return Object.keys((await import('@ringset/core/base/error-codes/error-codes.ts')).errorCodes)
   }
   if (command.parent?.name() !== 'config' || argument.name() !== 'field') return []
-  if (command.name() !== 'explain') return (await import('@ringset/server/config')).settableFields
-  const { fieldDocs } = await import('@ringset/server/config')
+  if (command.name() !== 'explain')
+    return (await import('@ringset/server/config/settings.ts')).settableFields
+  const { fieldDocs } = await import('@ringset/server/config/explain.ts')
   return [...new Set(fieldDocs().map(({ field }) => field.replaceAll(/\[[^\]]*\]/g, '')))]
 }

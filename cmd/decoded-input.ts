@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /**
  * Node puts U+FFFD in the place of bytes that are not UTF-8, in arguments and in lines of input.

@@ -1,8 +1,8 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base'
-import { tryLock } from '@ringset/operations/launch'
-import { dataFolder } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { tryLock } from '@ringset/operations/launch/launch-lock.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 
 /** A device of the command line. Its state is in one file, which is locked while it is in use. */
 export interface Device {

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, rmdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { type ErrorCode, lacksDescriptors, RingsetError } from '@ringset/core/base'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { lacksDescriptors, RingsetError } from '@ringset/core/base/errors.ts'
 import { CommanderError } from 'commander'
 import { clean, coloured, note, noteJson, paint } from './output/terminal.ts'
 

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base'
-import type { ApiCalls } from '@ringset/net/rpc'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
 import type { Command } from 'commander'
 
 /** An argument or an option that names users. */

@@ -1,14 +1,10 @@
-import { preferringTcp, RingsetError, sdkAddresses } from '@ringset/core/base'
-import { checkUid } from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { preferringTcp, sdkAddresses } from '@ringset/core/base/host-port.ts'
+import { checkUid } from '@ringset/core/protocol/session.ts'
 import { createClient } from '@ringset/sdk/client'
-import type {
-  BasicClient,
-  Delivery,
-  EntryClient,
-  GroupEvent,
-  MessageUpdate
-} from '@ringset/sdk/client/core'
-import type { ClusterControl } from '@ringset/server/services/control'
+import type { BasicClient, Delivery, EntryClient, MessageUpdate } from '@ringset/sdk/client/api.ts'
+import type { GroupEvent } from '@ringset/sdk/client/groups/group-api.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { claimDevice } from './device.ts'
 import type { TargetOptions } from './options.ts'
 import { gapText, resetText } from './output/message-text.ts'

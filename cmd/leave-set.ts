@@ -1,12 +1,17 @@
-import { nodesOf, type RetiredSet, retireSet, type SetTarget } from '@ringset/operations/launch'
-import type { DeployedSets } from '@ringset/operations/machines'
 import {
-  type CarriedSlots,
-  type SetOperator,
-  type SetWork,
-  secondsSince,
-  slotsText
-} from '@ringset/operations/operators'
+  nodesOf,
+  type RetiredSet,
+  retireSet,
+  type SetTarget
+} from '@ringset/operations/launch/set-change.ts'
+import type { DeployedSets } from '@ringset/operations/machines/deployed-sets.ts'
+import type {
+  CarriedSlots,
+  SetOperator,
+  SetWork
+} from '@ringset/operations/operators/set-operator.ts'
+import { slotsText } from '@ringset/operations/operators/slot-list.ts'
+import { secondsSince } from '@ringset/operations/operators/transfer-operator.ts'
 import { exitCodes } from './failure.ts'
 import type { JsonOptions } from './options.ts'
 import { note, print, printJson } from './output/terminal.ts'

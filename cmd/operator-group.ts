@@ -1,12 +1,9 @@
-import { RingsetError } from '@ringset/core/base'
-import { groupLimits, groupSession } from '@ringset/core/protocol'
-import { type ApiCalls, pagesOf } from '@ringset/net/rpc'
-import {
-  type Group,
-  type GroupInfo,
-  type GroupMember,
-  sortedMembers
-} from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { groupSession } from '@ringset/core/protocol/session.ts'
+import { type ApiCalls, pagesOf } from '@ringset/net/rpc/api-calls.ts'
+import type { Group, GroupInfo, GroupMember } from '@ringset/sdk/client/groups/group-api.ts'
+import { sortedMembers } from '@ringset/sdk/client/groups/group-state.ts'
 
 /** A group through the server API, so that `ringset group` is the same with and without `--as`. */
 export function operatorGroup(

@@ -1,13 +1,14 @@
 import { accessSync, constants } from 'node:fs'
-import { parseQuantity, RingsetError, timeUnits } from '@ringset/core/base'
-import { batchesAtOnce, slotsAtOnce } from '@ringset/operations/operators'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseQuantity, timeUnits } from '@ringset/core/base/units/units.ts'
+import { batchesAtOnce, slotsAtOnce } from '@ringset/operations/operators/slot-operator.ts'
 import {
   dataFolder,
   defaultDataDirectory,
   foundDataDirectory,
-  installed,
-  textOf
-} from '@ringset/server/config'
+  installed
+} from '@ringset/server/config/data-folder.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { withProgram } from './invocation.ts'
 import { columnsOf } from './output/wrap.ts'

@@ -1,4 +1,5 @@
-import { RingsetError, version } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { version } from '@ringset/core/base/version.ts'
 import { Command, Help } from 'commander'
 import { commandTable } from './command-table.ts'
 import { resolveHandles } from './handles.ts'

@@ -1,5 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
-import type { LogEnd, RecoveryPlan, SetOperator } from '@ringset/operations/operators'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { SetOperator } from '@ringset/operations/operators/set-operator.ts'
+import type { LogEnd, RecoveryPlan } from '@ringset/operations/operators/set-recovery.ts'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import type { SetScene } from './leave-set.ts'
 import { type RecoverOptions, recoverSet, recoveryLines } from './recover-set.ts'

@@ -1,12 +1,13 @@
-import { counted, RingsetError } from '@ringset/core/base'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import {
   isBeyond,
   type LogEnd,
-  type PlannedMove,
-  type RecoveryPlan,
-  slotsText
-} from '@ringset/operations/operators'
+  type RecoveryPlan
+} from '@ringset/operations/operators/set-recovery.ts'
+import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import { leaveCluster, nodesToStop, type SetScene } from './leave-set.ts'
 import type { JsonOptions } from './options.ts'
 import { note, print, printJson, tableLines } from './output/terminal.ts'

@@ -1,12 +1,12 @@
-import { RingsetError } from '@ringset/core/base'
-import { weakenedByRemoval } from '@ringset/operations/doctor'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { weakenedByRemoval } from '@ringset/operations/doctor/promise-checks.ts'
 import {
   arbiterGroup,
   type ChangeReport,
   type HandOverReport,
   type PlacedReplica,
   ReplicaOperator
-} from '@ringset/operations/operators'
+} from '@ringset/operations/operators/replica-operator.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, wholeNumber, withCluster } from './options.ts'
 import { note, print, printJson } from './output/terminal.ts'

@@ -1,12 +1,12 @@
-import { hostPort } from '@ringset/core/base'
-import {
-  openCluster,
-  type SetTarget,
-  secretsFolder,
-  withRollLock
-} from '@ringset/operations/launch'
-import { dataFolder, loadConfig, readCredential } from '@ringset/server/config'
-import { ClusterControl } from '@ringset/server/services/control'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { openCluster } from '@ringset/operations/launch/launch.ts'
+import { withRollLock } from '@ringset/operations/launch/launch-lock.ts'
+import type { SetTarget } from '@ringset/operations/launch/set-change.ts'
+import { secretsFolder } from '@ringset/operations/launch/supervised.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { readCredential } from '@ringset/server/config/secrets.ts'
+import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { DataOptions } from './options.ts'
 
 export interface SetTargetOptions extends DataOptions {

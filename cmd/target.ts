@@ -1,8 +1,12 @@
-import { RingsetError } from '@ringset/core/base'
-import type { ApiCalls } from '@ringset/net/rpc'
-import { localNodes, secretsFolder } from '@ringset/operations/launch'
-import { readCredential } from '@ringset/server/config'
-import { ClusterControl, type ClusterSample } from '@ringset/server/services/control'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import { localNodes } from '@ringset/operations/launch/launch.ts'
+import { secretsFolder } from '@ringset/operations/launch/supervised.ts'
+import { readCredential } from '@ringset/server/config/secrets.ts'
+import {
+  ClusterControl,
+  type ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
 import type { TargetOptions } from './options.ts'
 import { note, noteJson } from './output/terminal.ts'
 

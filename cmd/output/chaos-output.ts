@@ -1,23 +1,19 @@
-import { counted, grouped } from '@ringset/core/base'
+import { counted, grouped } from '@ringset/core/base/counted.ts'
+import type { ChaosProgress } from '@ringset/verify/chaos/chaos-options.ts'
+import { useText } from '@ringset/verify/chaos/observe/processor-use.ts'
+import { isFailure } from '@ringset/verify/chaos/report/checks/verdicts.ts'
+import type { ComparedFigure, Comparison } from '@ringset/verify/chaos/report/compare.ts'
+import { impactCells, impactColumns } from '@ringset/verify/chaos/report/impact.ts'
+import { duration } from '@ringset/verify/chaos/report/page/report-html.ts'
+import type { Percentiles, RecoveryTimes } from '@ringset/verify/chaos/report/recovery.ts'
+import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import {
   adviceText,
-  type ChaosProgress,
-  type ChaosReport,
-  type ComparedFigure,
-  type Comparison,
-  duration,
-  impactCells,
-  impactColumns,
-  isFailure,
   longestWaitText,
-  type Percentiles,
-  pathCells,
-  pathColumns,
-  type RecoveryTimes,
-  type SuiteReport,
-  useText,
   verdictText
-} from '@ringset/verify/chaos'
+} from '@ringset/verify/chaos/report/report-words.ts'
+import { pathCells, pathColumns } from '@ringset/verify/chaos/report/sites.ts'
+import type { SuiteReport } from '@ringset/verify/chaos/suite.ts'
 import { cutLine } from './live-view.ts'
 import { type Cells, clean, noteText, paint, print, printText, tableLines } from './terminal.ts'
 import { columnsOf, widthOf, wrap } from './wrap.ts'

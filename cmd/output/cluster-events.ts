@@ -1,4 +1,4 @@
-import type { ClusterStatus, GroupView } from '@ringset/server/services/control'
+import type { ClusterStatus, GroupView } from '@ringset/server/services/control/cluster-status.ts'
 
 /** The differences between two states of a cluster, one sentence each. */
 export function clusterEvents(before: ClusterStatus, after: ClusterStatus): string[] {

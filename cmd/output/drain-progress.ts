@@ -1,4 +1,4 @@
-import type { DrainProgress } from '@ringset/operations/operators'
+import type { DrainProgress } from '@ringset/operations/operators/transfer-operator.ts'
 
 export function drainProgressText({ left, total, held }: DrainProgress): string {
   const why = held ? ', waiting: no other gateway of the set accepts clients' : ''

@@ -1,5 +1,5 @@
-import { breakMessage } from '@ringset/core/protocol'
-import { ReceivedMessage } from '@ringset/sdk/client/core'
+import { breakMessage } from '@ringset/core/protocol/eras.ts'
+import { ReceivedMessage } from '@ringset/sdk/client/receiving/received-message.ts'
 import { describe, expect, it } from 'vitest'
 import { messageJson, messageLine } from './message-text.ts'
 

@@ -1,12 +1,7 @@
-import { isGroup, parseSession } from '@ringset/core/protocol'
-import type {
-  ClientEvents,
-  GroupEvent,
-  History,
-  Message,
-  MessageUpdate,
-  RoomMessage
-} from '@ringset/sdk/client/core'
+import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
+import type { ClientEvents, History, Message, MessageUpdate } from '@ringset/sdk/client/api.ts'
+import type { GroupEvent } from '@ringset/sdk/client/groups/group-api.ts'
+import type { RoomMessage } from '@ringset/sdk/client/rooms/room-api.ts'
 import { bytesText, clean, paint } from './terminal.ts'
 
 /** Shown with a page of history that is marked as stale. */

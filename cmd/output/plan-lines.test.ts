@@ -1,4 +1,4 @@
-import type { PlannedMove } from '@ringset/operations/operators'
+import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import { expect, it } from 'vitest'
 import { planLines } from './plan-lines.ts'
 

@@ -1,11 +1,7 @@
-import { getOrInsert } from '@ringset/core/base'
-import {
-  bytesOf,
-  type MoveProgress,
-  type PlannedMove,
-  slotsText,
-  usualMs
-} from '@ringset/operations/operators'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { bytesOf, type PlannedMove, usualMs } from '@ringset/operations/operators/move-sizes.ts'
+import { slotsText } from '@ringset/operations/operators/slot-list.ts'
+import type { MoveProgress } from '@ringset/operations/operators/slot-operator.ts'
 import { bytesText, clean, tableLines } from './terminal.ts'
 
 export const nothingToMove = 'nothing to move: every slot is in its target set'

@@ -1,9 +1,10 @@
-import { type Attention, attentionOf, type Service, serviceOf } from '@ringset/operations/doctor'
+import { type Attention, attentionOf } from '@ringset/operations/doctor/cluster-checks.ts'
+import { type Service, serviceOf } from '@ringset/operations/doctor/service-checks.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
-  type ClusterSample,
   type ClusterStatus,
   clusterStatus
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/cluster-status.ts'
 
 /** The state of a cluster with the rates since the previous state. */
 export interface Picture {

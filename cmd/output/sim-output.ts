@@ -1,5 +1,6 @@
-import { grouped } from '@ringset/core/base'
-import { type Mark, type SimOptions, type SimVerdict, simulate } from '@ringset/verify/sim'
+import { grouped } from '@ringset/core/base/counted.ts'
+import type { Mark } from '@ringset/verify/sim/marks.ts'
+import { type SimOptions, type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'
 import { clean, paint, print } from './terminal.ts'
 
 /** A seed that broke a rule, and the command that reproduces it. */

@@ -1,4 +1,4 @@
-import type { Readiness } from '@ringset/operations/launch'
+import type { Readiness } from '@ringset/operations/launch/readiness.ts'
 import { LiveView } from './live-view.ts'
 import { note } from './terminal.ts'
 

@@ -1,17 +1,19 @@
-import { grouped } from '@ringset/core/base'
-import type { Attention } from '@ringset/operations/doctor'
-import { slotsText } from '@ringset/operations/operators'
+import { grouped } from '@ringset/core/base/counted.ts'
+import type { Attention } from '@ringset/operations/doctor/cluster-checks.ts'
+import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import {
   type ClusterStatus,
   type GroupView,
-  type HandlerView,
   type NodeView,
   nodeVersions,
   openUpgrade,
-  type RelayView,
-  type SetView,
-  type SinkView
-} from '@ringset/server/services/control'
+  type SetView
+} from '@ringset/server/services/control/cluster-status.ts'
+import type {
+  HandlerView,
+  RelayView,
+  SinkView
+} from '@ringset/server/services/control/service-views.ts'
 import { withProgram } from '../invocation.ts'
 import { busiestFigureLines, runningText } from './handlers/handler-lines.ts'
 import type { Picture, SetRates } from './rates.ts'

@@ -1,4 +1,4 @@
-import type { StopReport } from '@ringset/operations/launch'
+import type { StopReport } from '@ringset/operations/launch/running-cluster.ts'
 import { durationText, paint } from './terminal.ts'
 
 /** How a node ended, as one line. */

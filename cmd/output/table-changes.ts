@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
-import { grouped } from '@ringset/core/base'
-import type { RoutingTable } from '@ringset/core/protocol/table'
-import { clusterVersionOf } from '@ringset/core/protocol/table'
-import type { TableArrival } from '@ringset/net/peers'
+import { grouped } from '@ringset/core/base/counted.ts'
+import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { TableArrival } from '@ringset/net/peers/hop-trace.ts'
 
 /** The differences between two routing tables, one sentence each. */
 export function tableChanges(former: RoutingTable, latter: RoutingTable): string[] {

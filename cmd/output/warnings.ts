@@ -1,4 +1,4 @@
-import { type ConfigProblem, describeProblem } from '@ringset/server/config'
+import { type ConfigProblem, describeProblem } from '@ringset/server/config/checked-yaml.ts'
 import { coloured, note, paint } from './terminal.ts'
 
 /** Prints the warnings of a valid configuration on stderr. */

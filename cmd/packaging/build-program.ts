@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import type { Plugin } from 'rolldown'
 import { writeContents } from './contents/contents.ts'
 import { librariesOf, recordSources } from './contents/libraries.ts'
-import { directImports } from './direct-imports.ts'
 import { selfContained } from './self-contained.ts'
 
 const root = join(import.meta.dirname, '../..')
@@ -74,7 +73,6 @@ export async function buildProgram(dir: string): Promise<string[]> {
       input,
       external,
       plugins: [
-        directImports,
         plainExports,
         selfContained({ installed, unused, searching }),
         recordSources(sources, root)

@@ -3,7 +3,6 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { dirname, join, relative, sep } from 'node:path'
 import { promisify } from 'node:util'
-import { withDirectImports } from './direct-imports.ts'
 
 const root = join(import.meta.dirname, '../..')
 const { resolve } = createRequire(import.meta.url)
@@ -54,14 +53,14 @@ export async function compileModules(project: string, outDir: string): Promise<v
   const paths = await readdir(outDir, { recursive: true })
   for (const path of paths.filter(path => /^(src|cmd|test)\b.*\.(js|d\.ts)$/.test(path))) {
     const code = await readFile(join(outDir, path), 'utf8')
-    const changed = withRelativeImports(path, withDirectImports(code))
+    const changed = withRelativeImports(path, code)
     if (changed !== code) await writeFile(join(outDir, path), changed)
   }
 }
 
 /**
  * Deletes the compiled modules that those in `folder` do not need. The compiler also emits the
- * entry points, and all that they export.
+ * modules whose types only the implementations use.
  *
  * @param folder relative to `outDir`
  */

@@ -1,5 +1,5 @@
 /** Derives the types and the calls of the Dart SDK from the OpenAPI description. */
-import { errorCodes } from '@ringset/core/base'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 
 interface Schema {
   readonly type?: string

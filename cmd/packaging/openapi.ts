@@ -11,16 +11,12 @@ import {
   ScalarType
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
-import { isStruct, isValue } from '@ringset/net/rpc'
 import { max_items, required, scope, values } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import {
-  eventsPath,
-  hasEffects,
-  ownFieldOf,
-  pathOf,
-  principalsOf,
-  statusCodes
-} from '@ringset/server/services'
+import { isStruct, isValue } from '@ringset/net/rpc/plain.ts'
+import { hasEffects, pathOf } from '@ringset/server/services/api/dispatcher.ts'
+import { eventsPath } from '@ringset/server/services/api/http-transport.ts'
+import { statusCodes } from '@ringset/server/services/api/problem.ts'
+import { ownFieldOf, principalsOf } from '@ringset/server/services/api/user-rules.ts'
 
 const root = join(import.meta.dirname, '../..')
 

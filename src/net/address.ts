@@ -1,11 +1,7 @@
 import type { Server } from 'node:net'
-import {
-  assert,
-  type ErrorCode,
-  type Log,
-  lacksDescriptors,
-  RingsetError
-} from '@ringset/core/base'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { assert, lacksDescriptors, RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
 
 export interface HostPort {
   readonly host: string

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 
 const charsetParameter = /;\s*charset\s*=\s*"?([^\s;"]{1,40})/i
 /** ASCII is a part of UTF-8. */

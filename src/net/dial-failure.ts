@@ -1,4 +1,5 @@
-import { errorCodes, RingsetError } from '@ringset/core/base'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { PeerLink } from './peers/peer-link.ts'
 
 export interface DialFailure {

@@ -1,4 +1,4 @@
-import type { Log, LogFacts } from '@ringset/core/base'
+import type { Log, LogFacts } from '@ringset/core/base/ports.ts'
 
 const intervalMs = 60_000
 

@@ -1,13 +1,7 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import {
-  decodeFrame,
-  type Frame,
-  FrameReader,
-  type Packet,
-  packet,
-  priorities
-} from '@ringset/core/protocol'
+import { decodeFrame, type Frame, FrameReader } from '@ringset/core/protocol/packets/frame.ts'
+import { type Packet, packet, priorities } from '@ringset/core/protocol/packets/packet.ts'
 import { FakeTableKeeper } from '@ringset/test/support/fake-table-keeper.ts'
 import { frameOf } from '@ringset/test/support/raw-peer.ts'
 import { describe, expect, it } from 'vitest'

@@ -1,16 +1,14 @@
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { Queue } from '@ringset/core/base/collections/queue.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
-  ByteWriter,
   decodeFrame,
   encodeFrame,
   type Frame,
-  FrameReader,
-  isUrgent,
-  mayWait,
-  type Packet,
-  Queue,
-  RingsetError,
-  type TableView
-} from '@ringset/core/portable'
+  FrameReader
+} from '@ringset/core/protocol/packets/frame.ts'
+import { isUrgent, mayWait, type Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { type FrameQueue, HeldFrames, pieceBytes, type WriterPool } from './frame-queue.ts'
 import type { Transport, TransportOwner } from './transports/transport.ts'
 

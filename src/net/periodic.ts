@@ -1,4 +1,4 @@
-import { stallMs } from '@ringset/core/protocol'
+import { stallMs } from '@ringset/core/protocol/tick-plan.ts'
 
 /** While the host calls `tick`, a timer verifies this often that it still does. */
 const hostedMs = 1_000

@@ -1,4 +1,5 @@
-import { createTableKeeper as createWhole, type TableKeeper } from '@ringset/core/protocol/table'
+import { createTableKeeper as createWhole } from '@ringset/core/protocol/table/create-table-keeper.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
 import type { TableKeeperOptions } from '../../src/core/protocol/table/create-table-keeper.ts'
 import { siteOf, tampering } from './tampering.ts'
 

@@ -1,4 +1,4 @@
-import { PeerNetwork } from '@ringset/net/peers'
+import { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import type { PacketRoute, Site, Tampering } from '../../src/verify/sim/tampering.ts'
 import { buildNamed } from './builds.ts'
 

@@ -1,7 +1,7 @@
-import { groupSession } from '@ringset/core/protocol'
-import type { ApiCalls } from '@ringset/net/rpc'
-import { Bots } from '@ringset/sdk/client/core'
-import { packagePath } from '@ringset/server/config'
+import { groupSession } from '@ringset/core/protocol/session.ts'
+import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import { Bots } from '@ringset/sdk/client/bots/bots.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { startWithFront } from '../support/bot-cluster.ts'
 

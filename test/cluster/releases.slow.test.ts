@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs'
-import { decodeFrame } from '@ringset/core/protocol'
-import { decodeTable, highestLevel } from '@ringset/core/protocol/table'
-import { finalizeUpgrade } from '@ringset/operations/roll'
+import { decodeFrame } from '@ringset/core/protocol/packets/frame.ts'
+import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { decodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { finalizeUpgrade } from '@ringset/operations/roll/upgrade.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import {
   fileOf,

@@ -1,6 +1,6 @@
 /* A tenant and its isolation begin while groups, admins, requests and webhooks exist. */
 
-import { Bots } from '@ringset/sdk/client/core'
+import { Bots } from '@ringset/sdk/client/bots/bots.ts'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { type OneNode, startOneNode } from '../support/one-node.ts'

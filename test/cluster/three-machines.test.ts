@@ -1,5 +1,5 @@
-import { attentionOf } from '@ringset/operations/doctor'
-import { ZoneOperator } from '@ringset/operations/zones'
+import { attentionOf } from '@ringset/operations/doctor/cluster-checks.ts'
+import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { planDrain } from '../../src/operations/zones/drain-plan.ts'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'

@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/core/base'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
 import { afterAll, describe, expect, it } from 'vitest'
 import { DiskFaults } from '../../src/server/storage/disk-faults.ts'
 import { until } from '../support/until.ts'

@@ -1,14 +1,12 @@
-import { ByteReader, ByteWriter, errorCodes } from '@ringset/core/base'
-import {
-  claimedUid,
-  decodeFrame,
-  encodeFrame,
-  headerBytes,
-  type KindName,
-  kinds,
-  packet
-} from '@ringset/core/protocol'
-import { createTableKeeper, encodeTable, highestLevel } from '@ringset/core/protocol/table'
+import { ByteReader, ByteWriter } from '@ringset/core/base/bytes.ts'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { decodeFrame, encodeFrame, headerBytes } from '@ringset/core/protocol/packets/frame.ts'
+import { type KindName, kinds } from '@ringset/core/protocol/packets/kinds.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
+import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { claimedUid } from '@ringset/core/protocol/token-claim.ts'
 import type { RaftMessage } from '@ringset/core/raft'
 import { describe, expect, it } from 'vitest'
 import { added, blob, type Field, list, record, struct, uint } from '../../src/core/base/fields.ts'

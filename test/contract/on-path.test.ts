@@ -1,11 +1,10 @@
-import { silentLog } from '@ringset/core/base'
-import { type PayloadOf, packet } from '@ringset/core/protocol'
-import { constant } from '@ringset/net'
-import {
-  ControlClient,
-  type ControlSource,
-  startControlServer
-} from '@ringset/server/services/control'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { constant } from '@ringset/net/reloaded.ts'
+import { ControlClient } from '@ringset/server/services/control/control-client.ts'
+import { startControlServer } from '@ringset/server/services/control/control-server.ts'
+import type { ControlSource } from '@ringset/server/services/control/control-source.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { credentialText, testCredential } from '../support/credentials.ts'
 import { PathAttacker, type Tampering } from '../support/path-attacker.ts'

@@ -1,5 +1,5 @@
-import { collections } from '@ringset/core/protocol/records'
-import type { RoutingTable } from '@ringset/core/protocol/table'
+import { collections } from '@ringset/core/protocol/records/collections.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { expect, it } from 'vitest'
 import { rowKinds } from '../releases/stored-kinds.ts'
 import { grantKinds } from '../support/revocations/grants.ts'

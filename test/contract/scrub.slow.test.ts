@@ -1,6 +1,7 @@
 import { readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { type Metrics, noMetrics, type RingsetError } from '@ringset/core/base'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { type Metrics, noMetrics } from '@ringset/core/base/ports.ts'
 import type { Database } from '@ringset/server/storage'
 import { afterAll, describe, expect, it } from 'vitest'
 import { eventually } from '../support/eventually.ts'

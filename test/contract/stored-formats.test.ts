@@ -1,17 +1,16 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import { ByteWriter } from '@ringset/core/base'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { decodeMessage, encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import { blankChange, type GroupChange } from '@ringset/core/protocol/packets/group-layouts.ts'
 import {
-  blankChange,
-  decodeMessage,
-  encodeMessage,
-  type GroupChange,
   type MessageHeader,
   messageKinds,
   plainHeader
-} from '@ringset/core/protocol'
-import { encodeTable } from '@ringset/core/protocol/table'
+} from '@ringset/core/protocol/packets/message-header.ts'
+import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import type { StateMachine } from '@ringset/core/raft'
-import { encodeEra, eraKey, RouterMachine } from '@ringset/core/roles/router/state'
+import { encodeEra, eraKey } from '@ringset/core/roles/router/state/eras.ts'
+import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
 import { describe, expect, it } from 'vitest'
 import { added, list, struct, uint, variant } from '../../src/core/base/fields.ts'
 import { tableLevels } from '../../src/core/protocol/table/feature-level.ts'

@@ -1,4 +1,4 @@
-import { createToken } from '@ringset/net/clients'
+import { createToken } from '@ringset/net/clients/token.ts'
 import { secretBytes } from '../../src/net/transports/polling-protocol.ts'
 import type { TlsStart } from './fuzz-case.ts'
 import type { Mutator } from './mutator.ts'

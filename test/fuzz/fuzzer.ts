@@ -1,6 +1,6 @@
-import { Prng } from '@ringset/core/base'
+import { Prng } from '@ringset/core/base/prng.ts'
 import { waitUntil, within } from '@ringset/core/base/wait.ts'
-import type { BasicClient } from '@ringset/sdk/client/core'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import type { HostileClient } from '../contract/hostile-client.ts'
 import { eventually } from '../support/eventually.ts'
 import { bystanderCases } from './corpus.ts'

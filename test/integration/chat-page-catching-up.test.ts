@@ -1,4 +1,4 @@
-import type { LogicClient } from '@ringset/sdk/backend'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'

@@ -1,12 +1,8 @@
-import { Prng } from '@ringset/core/base'
-import {
-  groupSession,
-  isGroup,
-  type NotifyLevel,
-  notifyLevels,
-  p2pSession
-} from '@ringset/core/protocol'
-import { type BasicClient, type Conversation, MemoryStore } from '@ringset/sdk/client/core'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { type NotifyLevel, notifyLevels } from '@ringset/core/protocol/push/notify-level.ts'
+import { groupSession, isGroup, p2pSession } from '@ringset/core/protocol/session.ts'
+import type { BasicClient, Conversation } from '@ringset/sdk/client/api.ts'
+import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import type { FollowedThread } from '../../src/sdk/client/api.ts'
 import { loadLanguage } from '../../src/web/chat/language/language.ts'

@@ -1,4 +1,4 @@
-import { groupLimits } from '@ringset/core/protocol'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'

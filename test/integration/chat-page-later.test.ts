@@ -1,5 +1,5 @@
 import { Schedule } from '@ringset/sdk/client'
-import type { BasicClient } from '@ringset/sdk/client/core'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'

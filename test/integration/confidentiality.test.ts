@@ -4,9 +4,9 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { timeUnits } from '@ringset/core/base'
-import { p2pSession } from '@ringset/core/protocol'
-import { hasEffects } from '@ringset/server/services'
+import { timeUnits } from '@ringset/core/base/units/units.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { hasEffects } from '@ringset/server/services/api/dispatcher.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { groupChoices } from '../../src/core/protocol/group-settings.ts'
 import { unansweredKinds } from '../support/access-probes.ts'

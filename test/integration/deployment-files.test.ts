@@ -6,14 +6,12 @@ import { request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text as readAll } from 'node:stream/consumers'
-import {
-  chooseProcesses,
-  clusterFile,
-  initDeployment,
-  writeRelayFolder
-} from '@ringset/operations/deploy'
-import { freePorts } from '@ringset/operations/launch'
-import { checkConfigText, loadConfig } from '@ringset/server/config'
+import { initDeployment } from '@ringset/operations/deploy/deploy.ts'
+import { chooseProcesses } from '@ringset/operations/deploy/processes.ts'
+import { writeRelayFolder } from '@ringset/operations/deploy/relay-folder.ts'
+import { clusterFile } from '@ringset/operations/deploy/templates.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { checkConfigText, loadConfig } from '@ringset/server/config/config.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { relay } from '../../src/server/config/schema/relay-schema.ts'

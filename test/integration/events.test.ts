@@ -1,5 +1,5 @@
-import { decodeMessage } from '@ringset/core/protocol'
-import type { PublicEvent } from '@ringset/server/services'
+import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import type { PublicEvent } from '@ringset/server/services/foundation/events/event-format.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { events as eventsSchema, sinksOf } from '../../src/server/config/schema/events-schema.ts'
 import { Archive } from '../../src/server/services/adapters/archive/archive.ts'

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { resolve } from 'node:path'
-import { Prng } from '@ringset/core/base'
+import { Prng } from '@ringset/core/base/prng.ts'
 import { expect, it } from 'vitest'
 import { corpus, forwardingPort, randomCase } from '../fuzz/corpus.ts'
 import { FuzzTarget } from '../fuzz/fuzz-target.ts'

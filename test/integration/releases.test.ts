@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { restoreBackup } from '@ringset/operations/backup'
+import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
 import { connect, SecondFactor } from '@ringset/sdk/client'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import {

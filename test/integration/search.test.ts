@@ -1,4 +1,4 @@
-import type { BasicClient, Message } from '@ringset/sdk/client/core'
+import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { Postgres } from '../support/receivers.ts'

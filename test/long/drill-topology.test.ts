@@ -1,6 +1,6 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { ChaosReport } from '@ringset/verify/chaos'
+import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import { afterEach, describe, expect, it } from 'vitest'
 import { Drill } from '../support/drill.ts'
 

@@ -1,5 +1,5 @@
-import { p2pSession } from '@ringset/core/protocol'
-import type { LogicClient } from '@ringset/sdk/backend'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'

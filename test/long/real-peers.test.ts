@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { silentLog } from '@ringset/core/base'
+import { silentLog } from '@ringset/core/base/ports.ts'
 import { IncomingWebhook } from '@slack/webhook'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CountryDatabase } from '../../src/server/services/entry/countries.ts'

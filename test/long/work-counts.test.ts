@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { packagePath } from '@ringset/server/config'
+import { packagePath } from '@ringset/server/config/package-path.ts'
 import { describe, expect, it } from 'vitest'
 
 /**

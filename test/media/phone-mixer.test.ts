@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { HttpClient } from '@ringset/net'
+import { HttpClient } from '@ringset/net/http-client.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { Janus } from '../../src/server/services/features/calls/janus.ts'
 import type { PhoneProgress } from '../../src/server/services/features/calls/media-server.ts'

@@ -1,10 +1,8 @@
-import {
-  compileTable,
-  highestLevel,
-  type RoutingTable,
-  runsOf,
-  type SlotSpace
-} from '@ringset/core/protocol/table'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { runsOf } from '@ringset/core/protocol/table/runs.ts'
+import type { SlotSpace } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { expect } from 'vitest'
 import { moveOf, withMoves, withMovesEnded } from '../../src/core/roles/arbiter/moves.ts'
 import { judgeSet } from '../../src/core/roles/arbiter/sets.ts'

@@ -1,4 +1,5 @@
-import { Prng, silentLog } from '@ringset/core/base'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
 import type { GroupStore, RaftMessage, StandingRecord } from '@ringset/core/raft'
 import { expect } from 'vitest'
 import { Vouching } from '../../src/core/raft/replica/vouching.ts'

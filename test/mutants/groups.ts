@@ -1,4 +1,4 @@
-import { RouterMachine } from '@ringset/core/roles/router/state'
+import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
 import { endless } from '../../src/core/roles/router/state/groups/member.ts'
 import type { Mutant } from './mutant.ts'
 

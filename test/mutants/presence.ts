@@ -1,4 +1,4 @@
-import { RouterMachine } from '@ringset/core/roles/router/state'
+import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
 import { Transfer } from '@ringset/core/roles/transfer'
 import type { Presence } from '../../src/core/roles/router/state/users/presence.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'

@@ -1,5 +1,6 @@
-import type { Packet } from '@ringset/core/protocol'
-import { RouterMachine, slotPrefix } from '@ringset/core/roles/router/state'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
+import { slotPrefix } from '@ringset/core/roles/router/state/rows/row-keys.ts'
 import { withRollback, withTimeTravel } from '../../src/verify/sim/swarm.ts'
 import type { Mutant } from './mutant.ts'
 

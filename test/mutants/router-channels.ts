@@ -1,5 +1,5 @@
-import { decodeMessage, encodeMessage } from '@ringset/core/protocol'
-import { RouterMachine } from '@ringset/core/roles/router/state'
+import { decodeMessage, encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
 import type { Channels } from '../../src/core/roles/router/state/channels.ts'
 import { isState } from '../../src/core/roles/router/state/sessions/session-state.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'

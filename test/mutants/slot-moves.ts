@@ -1,5 +1,5 @@
-import type { PayloadOf } from '@ringset/core/protocol'
-import { RouterMachine } from '@ringset/core/roles/router/state'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
 import type { Ownership } from '../../src/core/roles/router/state/ownership.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { Mutant } from './mutant.ts'

@@ -1,12 +1,8 @@
-import {
-  createTableKeeper,
-  decodeTable,
-  encodeTable,
-  isDelta,
-  peekTable,
-  type TableKeeper,
-  type TableView
-} from '@ringset/core/protocol/table'
+import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
+import { decodeTable, encodeTable, peekTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { isDelta } from '@ringset/core/protocol/table/table-delta.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { type ReplicaApi, rowContent, storedRow } from '@ringset/core/raft'
 import { storedTable, tableFormat, tableRow } from '@ringset/core/roles/arbiter'
 import { peekDelta } from '../../src/core/protocol/table/table-delta.ts'

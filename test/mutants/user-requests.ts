@@ -1,5 +1,6 @@
-import { type ErrorCode, errorCodes } from '@ringset/core/base'
-import { answer, parseSession } from '@ringset/core/protocol'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { answer } from '@ringset/core/protocol/packets/packet.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { Mutant } from './mutant.ts'
 import { calm, toClients } from './pushed-messages.ts'

@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Files } from '@ringset/sdk/client/core'
+import { Files } from '@ringset/sdk/client/files/files.ts'
 import type { Browser } from 'playwright-core'
 import { launchBrowser } from '../support/browser.ts'
 import { colleagues, fillTeam, teamDirectory } from '../support/lived-in-team.ts'

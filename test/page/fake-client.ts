@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
-import { groupSession, p2pSession } from '@ringset/core/protocol'
-import type { MessageItem } from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
+import type { MessageItem } from '@ringset/sdk/client/sdk.ts'
 import type {
   BasicClient,
   ClientEvents,
@@ -12,8 +12,12 @@ import type {
 import { FakeConversation } from './fake-conversation.ts'
 import { addSamples } from './samples.ts'
 
-export { notifyLevels } from '@ringset/core/protocol'
-export { Account, Files, MemoryStore, Onboarding, Push, Team } from '@ringset/sdk/client/core'
+export { notifyLevels } from '@ringset/core/protocol/push/notify-level.ts'
+export { Account, Onboarding } from '@ringset/sdk/client/accounts/accounts.ts'
+export { Team } from '@ringset/sdk/client/directory/team.ts'
+export { Files } from '@ringset/sdk/client/files/files.ts'
+export { Push } from '@ringset/sdk/client/push/push.ts'
+export { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 export { notifiedCount, notifiedReplies } from '../../src/core/protocol/push/notify-level.ts'
 export { Directory } from '../../src/sdk/client/directory/directory.ts'
 export { groupSession, p2pSession, RingsetError }

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base'
-import type { MessageItem } from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { MessageItem } from '@ringset/sdk/client/sdk.ts'
 import type {
   BasicClient,
   ClientEvents,

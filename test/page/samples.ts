@@ -1,4 +1,5 @@
-import { defaultGroupSettings, groupSession, p2pSession } from '@ringset/core/protocol'
+import { defaultGroupSettings } from '@ringset/core/protocol/group-settings.ts'
+import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
 import type { ConversationSettings, GroupInfo } from '../../src/sdk/client/sdk.ts'
 import type { FakeConversation } from './fake-conversation.ts'
 

@@ -1,4 +1,5 @@
-import { type SimVerdict, type Swarm, simulate } from '@ringset/verify/sim'
+import { type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'
+import type { Swarm } from '@ringset/verify/sim/swarm.ts'
 import { describe, expect, it } from 'vitest'
 import type { FaultKind } from '../../src/verify/sim/swarm.ts'
 import { isLongRun, sample } from '../support/sample.ts'

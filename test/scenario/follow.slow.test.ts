@@ -1,5 +1,7 @@
-import { follow } from '@ringset/verify/follow'
-import { drawSwarm, recordRun, simulate, traceHeader } from '@ringset/verify/sim'
+import { follow } from '@ringset/verify/follow/follow.ts'
+import { traceHeader } from '@ringset/verify/sim/explain.ts'
+import { recordRun, simulate } from '@ringset/verify/sim/simulate.ts'
+import { drawSwarm } from '@ringset/verify/sim/swarm.ts'
 import { expect, it } from 'vitest'
 
 const off = {

@@ -1,4 +1,5 @@
-import { type Swarm, simulate } from '@ringset/verify/sim'
+import { simulate } from '@ringset/verify/sim/simulate.ts'
+import type { Swarm } from '@ringset/verify/sim/swarm.ts'
 import { describe, expect, it } from 'vitest'
 import { moveSteps, stepVictims } from '../../src/verify/sim/faults/move-steps.ts'
 import { sample } from '../support/sample.ts'

@@ -1,4 +1,5 @@
-import { Marks, simulate } from '@ringset/verify/sim'
+import { Marks } from '@ringset/verify/sim/marks.ts'
+import { simulate } from '@ringset/verify/sim/simulate.ts'
 import { describe, expect, it } from 'vitest'
 import type { World } from '../../src/verify/sim/world.ts'
 import { judge } from '../mutants/judge.ts'

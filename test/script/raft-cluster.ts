@@ -1,4 +1,5 @@
-import { crc32, Prng } from '@ringset/core/base'
+import { crc32 } from '@ringset/core/base/crc32.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
 import {
   decodeMembership,
   entryKinds,

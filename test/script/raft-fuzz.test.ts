@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/core/base'
+import { Prng } from '@ringset/core/base/prng.ts'
 import { describe, expect, it } from 'vitest'
 import { isLongRun } from '../support/sample.ts'
 import { Cluster, type Node } from './raft-cluster.ts'

@@ -1,4 +1,6 @@
-import { encodeTable, ownersOf, type RoutingTable } from '@ringset/core/protocol/table'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import { slotEpochsOf } from '../../src/core/protocol/table/runs.ts'
 import {
   type ArbiterCommand,

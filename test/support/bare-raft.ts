@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/core/base'
+import { Prng } from '@ringset/core/base/prng.ts'
 import type { LogEntry, RaftConfig, RaftMessage, ReplicaId } from '@ringset/core/raft'
 import { Raft } from '../../src/core/raft/raft.ts'
 import type { LogReader } from '../../src/core/raft/raft-api.ts'

@@ -1,5 +1,5 @@
-import { freePorts } from '@ringset/operations/launch'
-import type { ClusterConfigInput } from '@ringset/server/config'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { TestCluster, threeNodes, withEntryPoint } from './test-cluster.ts'
 
 /** Two sets on three nodes. The entry point and the API server are in the node `front`. */

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import type { CertificateFiles } from '@ringset/net'
+import type { CertificateFiles } from '@ringset/net/certificate.ts'
 
 /** A self-signed certificate for loopback, and its key. */
 export function certificateFiles(name: 'first' | 'second'): CertificateFiles {

@@ -1,20 +1,12 @@
-import {
-  type ClientScheme,
-  type Clock,
-  frameSchemes,
-  noMetrics,
-  silentLog
-} from '@ringset/core/base'
-import type { Packet } from '@ringset/core/protocol'
-import { Certificate } from '@ringset/net'
-import {
-  type AllowedPages,
-  type ClientLimits,
-  ClientListener,
-  type PollingPeers,
-  type Translate
-} from '@ringset/net/clients'
-import type { LinkFaults } from '@ringset/net/peers'
+import { type ClientScheme, frameSchemes } from '@ringset/core/base/host-port.ts'
+import { type Clock, noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { Certificate } from '@ringset/net/certificate.ts'
+import type { AllowedPages } from '@ringset/net/clients/allowed-pages.ts'
+import type { ClientLimits } from '@ringset/net/clients/client-limits.ts'
+import { ClientListener, type Translate } from '@ringset/net/clients/client-listener.ts'
+import type { PollingPeers } from '@ringset/net/clients/polling-links.ts'
+import type { LinkFaults } from '@ringset/net/faults/link-faults.ts'
 import { certificateFiles } from './certificates.ts'
 import { realClock } from './peer-network-harness.ts'
 

@@ -1,5 +1,6 @@
-import { type ErrorCode, errorCodeOf, RingsetError } from '@ringset/core/base'
-import type { Packet } from '@ringset/core/protocol'
+import { type ErrorCode, errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 
 /** The code of a response. */
 export function codeOf(answer: Packet): ErrorCode | 'OK' {

@@ -1,9 +1,9 @@
-import { decodePlain, encodePlain } from '@ringset/net/rpc'
 import {
   StatusResponseSchema,
   WatchResponseSchema
 } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
-import type { NodeSight, NodeStatus } from '@ringset/server/services/control'
+import { decodePlain, encodePlain } from '@ringset/net/rpc/plain.ts'
+import type { NodeSight, NodeStatus } from '@ringset/server/services/control/control-source.ts'
 
 type Part<T> = T extends readonly (infer Item)[]
   ? readonly Part<Item>[]

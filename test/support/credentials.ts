@@ -1,4 +1,8 @@
-import { type Credential, type CredentialRole, parseCredential } from '@ringset/net'
+import {
+  type Credential,
+  type CredentialRole,
+  parseCredential
+} from '@ringset/net/tls/credential.ts'
 import { createAuthority, issueCertificate } from '@ringset/server/services/pki/authority.ts'
 
 const authority = await createAuthority()

@@ -1,5 +1,7 @@
-import type { ErrorCode } from '@ringset/core/base'
-import type { ClientLinks, KindName, Packet } from '@ringset/core/protocol'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import type { ClientLinks } from '@ringset/core/protocol/client-links.ts'
+import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 
 /** Client connections that only record their calls. */
 export class FakeClientLinks implements ClientLinks {

@@ -1,13 +1,10 @@
-import { type ClientScheme, noMetrics, silentLog } from '@ringset/core/base'
-import {
-  answer,
-  type ClientEvents,
-  type Message,
-  type Packet,
-  p2pSession,
-  packet
-} from '@ringset/core/protocol'
-import { ClientListener } from '@ringset/net/clients'
+import type { ClientScheme } from '@ringset/core/base/host-port.ts'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import type { ClientEvents } from '@ringset/core/protocol/client-links.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { ClientListener } from '@ringset/net/clients/client-listener.ts'
 import { pongWith, position } from './heartbeats.ts'
 
 const session = p2pSession('ann', 'bob')

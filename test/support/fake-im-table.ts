@@ -1,9 +1,6 @@
-import {
-  compileTable,
-  type ProcessEntry,
-  type SetEntry,
-  type TableView
-} from '@ringset/core/protocol/table'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import type { ProcessEntry, SetEntry } from '@ringset/core/protocol/table/table.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 
 const slotCount = 64
 

@@ -1,6 +1,10 @@
-import { type Log, type LogFacts, type Metrics, Prng } from '@ringset/core/base'
-import type { EndpointId, Packet, RoleEnv } from '@ringset/core/protocol'
-import { emptyTableView, type TableView } from '@ringset/core/protocol/table'
+import type { Log, LogFacts, Metrics } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { RoleEnv } from '@ringset/core/protocol/role.ts'
+import { emptyTableView } from '@ringset/core/protocol/table/compile-table.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 
 export interface SentPacket {
   readonly to: EndpointId

@@ -1,4 +1,5 @@
-import type { TableKeeper, TableView } from '@ringset/core/protocol/table'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { Adoption } from '../../src/core/protocol/table/table-keeper.ts'
 
 /** Encodes a table for `FakeTableKeeper`: tag, epoch, and any content. */

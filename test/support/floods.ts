@@ -1,5 +1,8 @@
 import { connect, type Socket } from 'node:net'
-import { FrameReader, kinds, p2pSession, packet } from '@ringset/core/protocol'
+import { FrameReader } from '@ringset/core/protocol/packets/frame.ts'
+import { kinds } from '@ringset/core/protocol/packets/kinds.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { frameOf } from './raw-peer.ts'
 
 /** What one connection of a heavy or hostile user does. */

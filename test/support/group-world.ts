@@ -1,17 +1,11 @@
-import {
-  type AnswerKind,
-  blankChange,
-  type EndpointId,
-  type GroupChange,
-  groupSession,
-  type MessageHeader,
-  type Packet,
-  type Page,
-  type PayloadOf,
-  parseSession,
-  type RequestKind,
-  wholeShare
-} from '@ringset/core/protocol'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import { blankChange, type GroupChange } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Page } from '@ringset/core/protocol/packets/layouts.ts'
+import type { MessageHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { groupSession, parseSession } from '@ringset/core/protocol/session.ts'
+import { wholeShare } from '@ringset/core/protocol/share.ts'
 import type { Interest } from '../../src/core/protocol/packets/group-layouts.ts'
 import { codeOf } from './codes.ts'
 import { route } from './router-entries.ts'

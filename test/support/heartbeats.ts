@@ -1,4 +1,4 @@
-import type { PayloadOf } from '@ringset/core/protocol'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 
 export const position = { slotEpoch: 1, index: 5 }
 

@@ -1,4 +1,5 @@
-import type { HistoryLine, Judgement, JudgeName } from '@ringset/verify/check'
+import type { Judgement, JudgeName } from '@ringset/verify/check/check.ts'
+import type { HistoryLine } from '@ringset/verify/check/history.ts'
 
 /** The checks that failed. */
 export function red(judgement: Judgement): JudgeName[] {

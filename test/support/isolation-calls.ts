@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { p2pSession } from '@ringset/core/protocol'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { TOTP } from 'otpauth'
 import { expect } from 'vitest'
 

@@ -1,6 +1,8 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { noMetrics, Prng, type RingsetError, silentLog } from '@ringset/core/base'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
 import {
   createReplica,
   type GroupStore,

@@ -1,4 +1,4 @@
-import { packet } from '@ringset/core/protocol'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { afterEach } from 'vitest'
 import {
   type NetworkTestOptions,

@@ -3,7 +3,7 @@
  * test/support/measure-table-size.ts`.
  */
 
-import { encodeTable } from '@ringset/core/protocol/table'
+import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import { compileEncoded } from '../../src/core/protocol/table/create-table-keeper.ts'
 import { sampleTable } from './sample-table.ts'
 

@@ -3,15 +3,13 @@
  * docs/operate/performance.md. The optional argument is `limits.bodyBytes`.
  */
 
-import { RingsetError, visibleJson } from '@ringset/core/base'
-import {
-  decodeBody,
-  encodeBody,
-  messageTypes,
-  type Notification,
-  nameWords
-} from '@ringset/core/protocol'
-import { safeName } from '@ringset/server/services'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { visibleJson } from '@ringset/core/base/visible-json.ts'
+import { decodeBody, encodeBody } from '@ringset/core/protocol/content/content.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
+import type { Notification } from '@ringset/core/protocol/push/notification-kinds.ts'
+import { nameWords } from '@ringset/core/protocol/search/words.ts'
+import { safeName } from '@ringset/server/services/features/files/file-types.ts'
 import { clean } from '../../cmd/output/terminal.ts'
 import { wrapLines } from '../../cmd/output/wrap.ts'
 import { indexKeys, SearchQuery, searchedText } from '../../src/core/protocol/search/words.ts'

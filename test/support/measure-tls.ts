@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import * as net from 'node:net'
 import * as tls from 'node:tls'
-import { dialOptions } from '@ringset/net'
+import { dialOptions } from '@ringset/net/tls/tls-dial.ts'
 import { testCredential } from './credentials.ts'
 
 const frameBytes = 200

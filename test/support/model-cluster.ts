@@ -1,15 +1,14 @@
-import { type ErrorCode, errorCodes, Prng, RingsetError, silentLog } from '@ringset/core/base'
-import {
-  answer,
-  isInShare,
-  type Message,
-  type Packet,
-  type PayloadOf,
-  p2pSession,
-  packet,
-  type ReadState
-} from '@ringset/core/protocol'
-import type { ClientSettings, DialEvents } from '@ringset/sdk/client/core'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Message, ReadState } from '@ringset/core/protocol/packets/layouts.ts'
+import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { isInShare } from '@ringset/core/protocol/share.ts'
+import type { ClientSettings } from '@ringset/sdk/client/api.ts'
+import type { DialEvents } from '@ringset/sdk/client/core-env.ts'
 import { MessengerClient } from '../../src/sdk/client/client.ts'
 import { amended } from '../../src/sdk/client/conversations/amendments.ts'
 import { nodePlatform } from '../../src/sdk/client/node/node-platform.ts'

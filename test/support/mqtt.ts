@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net'
-import { noMetrics, silentLog } from '@ringset/core/base'
-import { answer, packet } from '@ringset/core/protocol'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import { answer, packet } from '@ringset/core/protocol/packets/packet.ts'
 import { generate, type IConnectPacket, type Packet, parser } from 'mqtt-packet'
 import { createMqttService } from '../../src/server/services/adapters/mqtt/mqtt.ts'
 import { Budgets } from '../../src/server/services/foundation/budgets/budgets.ts'

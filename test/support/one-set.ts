@@ -1,4 +1,4 @@
-import { wholeClusterConfig } from '@ringset/operations/launch'
+import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
 import { afterAll, beforeAll } from 'vitest'
 import { CommandLine } from './command-line.ts'
 import { TestCluster } from './test-cluster.ts'

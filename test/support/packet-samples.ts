@@ -1,17 +1,11 @@
-import {
-  blankChange,
-  breakMessage,
-  defaultGroupSettings,
-  encodeMessage,
-  type KindName,
-  type Message,
-  messageKinds,
-  type Page,
-  type PayloadOf,
-  plainHeader,
-  type Route,
-  wholeShare
-} from '@ringset/core/protocol'
+import { encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import { breakMessage } from '@ringset/core/protocol/eras.ts'
+import { defaultGroupSettings } from '@ringset/core/protocol/group-settings.ts'
+import { blankChange } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Message, Page, Route } from '@ringset/core/protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { wholeShare } from '@ringset/core/protocol/share.ts'
 import { defaultConversationSettings } from '../../src/core/protocol/packets/conversation-layouts.ts'
 
 const setMark = { branch: 0xa1b2c3d4e5f6, index: 812, messages: 700, uncopied: 350 }

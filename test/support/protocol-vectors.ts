@@ -1,17 +1,15 @@
-import { ByteWriter, crc32OfString } from '@ringset/core/base'
-import {
-  encodeFrame,
-  isInShare,
-  type KindName,
-  linkIndex,
-  noSlot,
-  p2pSession,
-  packet,
-  parseSession
-} from '@ringset/core/protocol'
-import { compileTable, encodeTable, type RoutingTable } from '@ringset/core/protocol/table'
-import { createToken } from '@ringset/net/clients'
-import { idOfKey } from '@ringset/sdk/client/core'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { crc32OfString } from '@ringset/core/base/crc32.ts'
+import { encodeFrame, linkIndex } from '@ringset/core/protocol/packets/frame.ts'
+import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
+import { noSlot, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import { isInShare } from '@ringset/core/protocol/share.ts'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { createToken } from '@ringset/net/clients/token.ts'
+import { idOfKey } from '@ringset/sdk/client/sending/message-key.ts'
 import { makeDelta } from '../../src/core/protocol/table/table-delta.ts'
 import { packetSamples } from './packet-samples.ts'
 

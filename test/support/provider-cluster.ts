@@ -1,7 +1,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { ClusterConfigInput } from '@ringset/server/config'
+import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import type { Page } from 'playwright-core'
 import { TestProvider } from './oidc-provider.ts'
 import { TestCluster } from './test-cluster.ts'

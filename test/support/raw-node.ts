@@ -1,13 +1,10 @@
 import type { Socket } from 'node:net'
 import { connect, createServer, type Server } from 'node:tls'
-import {
-  decodeFrame,
-  type Frame,
-  FrameReader,
-  type PayloadOf,
-  packet
-} from '@ringset/core/protocol'
-import { type Credential, dialOptions } from '@ringset/net'
+import { decodeFrame, type Frame, FrameReader } from '@ringset/core/protocol/packets/frame.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { Credential } from '@ringset/net/tls/credential.ts'
+import { dialOptions } from '@ringset/net/tls/tls-dial.ts'
 import type { LinkPurpose } from '../../src/net/peers/peer-link.ts'
 import { protocols } from '../../src/net/tls/tls-dial.ts'
 import { testCredential } from './credentials.ts'

@@ -1,15 +1,16 @@
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { inflateSync } from 'node:zlib'
-import { ByteWriter, type ClientScheme } from '@ringset/core/base'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import type { ClientScheme } from '@ringset/core/base/host-port.ts'
 import {
   decodeFrame,
   encodeFrame,
   type Frame,
-  FrameReader,
-  type KindName,
-  type Packet
-} from '@ringset/core/protocol'
+  FrameReader
+} from '@ringset/core/protocol/packets/frame.ts'
+import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import { type ClientOptions, WebSocket } from 'ws'
 import { testAuthorities } from './certificates.ts'
 import { until } from './until.ts'

@@ -1,14 +1,15 @@
-import { errorCodeOf, noMetrics, Prng, RingsetError, silentLog } from '@ringset/core/base'
-import {
-  type KindName,
-  type Packet,
-  type PayloadOf,
-  packet,
-  routerEndpoint
-} from '@ringset/core/protocol'
-import { createTableKeeper, type TableView } from '@ringset/core/protocol/table'
-import { constant, parseCredential } from '@ringset/net'
-import { PeerNetwork } from '@ringset/net/peers'
+import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { routerEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import { constant } from '@ringset/net/reloaded.ts'
+import { parseCredential } from '@ringset/net/tls/credential.ts'
 import type { PacketHeader } from '../../src/core/protocol/packets/packet.ts'
 import { eventually } from './eventually.ts'
 import type { TestCluster } from './test-cluster.ts'

@@ -1,4 +1,6 @@
-import { crc32, noMetrics, Prng, silentLog } from '@ringset/core/base'
+import { crc32 } from '@ringset/core/base/crc32.ts'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
 import {
   createReplica,
   type RaftConfig,

@@ -1,13 +1,10 @@
-import { ByteWriter } from '@ringset/core/base'
-import {
-  encodeMessage,
-  type Message,
-  type MessageHeader,
-  p2pSession,
-  parseSession,
-  type Route
-} from '@ringset/core/protocol'
-import type { SlotRange, TableView } from '@ringset/core/protocol/table'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import type { Message, Route } from '@ringset/core/protocol/packets/layouts.ts'
+import type { MessageHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import type { SlotRange } from '@ringset/core/protocol/table/table.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { defaultRouterLimits } from '@ringset/core/roles/router'
 import type { AppendOrder } from '../../src/core/protocol/message-order.ts'
 import { writeAppend } from '../../src/core/roles/router/state/commands/append.ts'

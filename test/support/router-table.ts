@@ -1,4 +1,6 @@
-import { compileTable, type RoutingTable, type TableView } from '@ringset/core/protocol/table'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { SlotRun } from '../../src/core/protocol/table/table.ts'
 
 const slotCount = 64

@@ -1,18 +1,13 @@
-import { ByteWriter } from '@ringset/core/base'
-import {
-  answer,
-  type EndpointId,
-  type KindName,
-  type Packet,
-  type PayloadOf,
-  p2pSession,
-  packet,
-  parseSession,
-  routerEndpoint
-} from '@ringset/core/protocol'
-import { assignRuns, compileTable, type TableView } from '@ringset/core/protocol/table'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { type EndpointId, routerEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import { assignRuns } from '@ringset/core/protocol/table/runs.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { type EventOptions, Router } from '@ringset/core/roles/router'
-import type { SlotState } from '@ringset/core/roles/router/state'
+import type { SlotState } from '@ringset/core/roles/router/state/ownership.ts'
 import type { PacketHeader } from '../../src/core/protocol/packets/packet.ts'
 import {
   type SetMark,

@@ -1,9 +1,6 @@
-import {
-  type RoutingTable,
-  runsOf,
-  type SetEntry,
-  targetOwners
-} from '@ringset/core/protocol/table'
+import { targetOwners } from '@ringset/core/protocol/table/ring/ring.ts'
+import { runsOf } from '@ringset/core/protocol/table/runs.ts'
+import type { RoutingTable, SetEntry } from '@ringset/core/protocol/table/table.ts'
 
 /**
  * A table with three gateways, three logics and three routers per set. The ring distributes the

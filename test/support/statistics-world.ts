@@ -1,14 +1,14 @@
-import { errorCodeOf, RingsetError, timeUnits } from '@ringset/core/base'
-import {
-  dayOf,
-  type KindName,
-  type PayloadOf,
-  partitionOf,
-  transferEndpoint
-} from '@ringset/core/protocol'
-import { compileTable, type RoutingTable, type TableView } from '@ringset/core/protocol/table'
+import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { timeUnits } from '@ringset/core/base/units/units.ts'
+import { transferEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { dayOf, partitionOf } from '@ringset/core/protocol/statistics/set-figures.ts'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { keyInSet, setsOfPrefix } from '@ringset/core/roles/route'
-import { Records } from '@ringset/server/services'
+import { Records } from '@ringset/server/services/foundation/records/records.ts'
 import { withTenant } from '../../src/core/roles/arbiter/tenants/tenants.ts'
 import { StatisticsRecorder } from '../../src/server/services/features/statistics/recorder.ts'
 import {

@@ -2,28 +2,25 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { isWebSocket } from '@ringset/core/base'
-import { p2pSession, parseSession } from '@ringset/core/protocol'
-import type { RoutingTable } from '@ringset/core/protocol/table'
-import { createToken } from '@ringset/net/clients'
-import { prepareOpening } from '@ringset/operations/backup'
-import {
-  freePorts,
-  logTail,
-  type RunningCluster,
-  startCluster,
-  wholeClusterConfig
-} from '@ringset/operations/launch'
-import { LogicClient } from '@ringset/sdk/backend'
+import { isWebSocket } from '@ringset/core/base/host-port.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { createToken } from '@ringset/net/clients/token.ts'
+import { prepareOpening } from '@ringset/operations/backup/access/open-cluster.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { startCluster } from '@ringset/operations/launch/launch.ts'
+import { logTail } from '@ringset/operations/launch/node-process.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
+import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { createClient } from '@ringset/sdk/client'
-import type { BasicClient, ClientSettings, TokenSource } from '@ringset/sdk/client/core'
-import {
-  type ClusterConfigInput,
-  clientAddresses,
-  dataFolder,
-  readSecrets
-} from '@ringset/server/config'
-import type { ClusterControl, ClusterStatus } from '@ringset/server/services/control'
+import type { BasicClient, ClientSettings, TokenSource } from '@ringset/sdk/client/api.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { clientAddresses } from '@ringset/server/config/node-ports.ts'
+import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
+import { readSecrets } from '@ringset/server/config/secrets.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { SpawnOptions } from '../../src/operations/launch/running-cluster.ts'
 import type { LogicClientOptions } from '../../src/sdk/backend/node-links.ts'
 import { eventually } from './eventually.ts'

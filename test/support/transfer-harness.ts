@@ -1,14 +1,10 @@
-import { type ClientScheme, type ErrorCode, errorCodes } from '@ringset/core/base'
-import {
-  answer,
-  type HistoryPage,
-  type KindName,
-  type Packet,
-  type Page,
-  type PayloadOf,
-  packet
-} from '@ringset/core/protocol'
-import { compileTable, type ProcessEntry } from '@ringset/core/protocol/table'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import type { ClientScheme } from '@ringset/core/base/host-port.ts'
+import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { HistoryPage, Page } from '@ringset/core/protocol/packets/layouts.ts'
+import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import type { ProcessEntry } from '@ringset/core/protocol/table/table.ts'
 import { defaultTransferLimits, defaultTransferTimes, Transfer } from '@ringset/core/roles/transfer'
 import { expect } from 'vitest'
 import type { RequestRecord } from '../../src/core/protocol/handlers/request-record.ts'

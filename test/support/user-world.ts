@@ -1,20 +1,12 @@
-import type { ErrorCode } from '@ringset/core/base'
-import {
-  type AnswerKind,
-  blankChange,
-  type GroupChange,
-  type Message,
-  messageKinds,
-  type Packet,
-  type PayloadOf,
-  p2pSession,
-  packet,
-  parseSession,
-  plainHeader,
-  type ReadState,
-  type RequestWith
-} from '@ringset/core/protocol'
-import { compileTable, type TableView } from '@ringset/core/protocol/table'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { blankChange, type GroupChange } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { AnswerKind, PayloadOf, RequestWith } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Message, ReadState } from '@ringset/core/protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { defaultLogicLimits, Logic } from '@ringset/core/roles/logic'
 import type { ConversationPatch } from '../../src/core/protocol/packets/conversation-layouts.ts'
 import type { RouterLimits } from '../../src/core/roles/router/limits.ts'

@@ -1,4 +1,4 @@
-import { configSchema } from '@ringset/server/config'
+import { configSchema } from '@ringset/server/config/schema/schema.ts'
 import { parse } from 'yaml'
 import { z } from 'zod'
 import { readText } from './files.ts'

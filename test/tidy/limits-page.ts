@@ -5,7 +5,7 @@
  * file gives one name several values, name the enclosing object too: `FILE#OBJECT.CONSTANT`.
  */
 
-import { fieldDocs } from '@ringset/server/config'
+import { fieldDocs } from '@ringset/server/config/explain.ts'
 import ts from 'typescript'
 import { readText } from './files.ts'
 

@@ -1,4 +1,4 @@
-import { fieldDocs } from '@ringset/server/config'
+import { fieldDocs } from '@ringset/server/config/explain.ts'
 import { describe, expect, it } from 'vitest'
 import { readText } from './files.ts'
 import { constantsOf, limitsPage, valueIn } from './limits-page.ts'

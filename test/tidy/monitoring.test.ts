@@ -1,4 +1,4 @@
-import { loadConfig } from '@ringset/server/config'
+import { loadConfig } from '@ringset/server/config/config.ts'
 import { describe, expect, it } from 'vitest'
 import { metricHelp } from '../../src/server/node/monitor/metric-help.ts'
 import { exposedName } from '../../src/server/node/observe/exposition.ts'

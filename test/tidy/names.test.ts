@@ -1,6 +1,6 @@
-import { type ErrorCode, errorCodes } from '@ringset/core/base'
-import { kinds } from '@ringset/core/protocol'
-import { fieldDocs } from '@ringset/server/config'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { kinds } from '@ringset/core/protocol/packets/kinds.ts'
+import { fieldDocs } from '@ringset/server/config/explain.ts'
 import { describe, expect, it } from 'vitest'
 import { prose, readText, writtenFiles } from './files.ts'
 

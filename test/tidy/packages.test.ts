@@ -60,7 +60,11 @@ describe('the workspace packages', () => {
       .flatMap(({ name, exports = {} }) =>
         Object.keys(exports).map(entry => `${name}${entry.slice(1)}`)
       )
-    expect(exported.filter(entry => !used.has(entry))).toEqual([])
+    const isUsed = (entry: string): boolean =>
+      entry.endsWith('*')
+        ? [...used].some(one => one.startsWith(entry.slice(0, -1)))
+        : used.has(entry)
+    expect(exported.filter(entry => !isUsed(entry))).toEqual([])
   })
 
   it.each(shipped)('%s has a few entry points, which its own modules do not import', folder => {
@@ -72,7 +76,7 @@ describe('the workspace packages', () => {
   it('have entry points that only re-export, by name', () => {
     const entries = files.filter(path => /^src\/.*\/index\.ts$/.test(path))
     const allowed = /\/\*\*[\s\S]*?\*\/|export (type )?\{[\w\s,]*\} from '\.\S+'|\s+/g
-    expect(entries.length).toBeGreaterThan(30)
+    expect(entries).toHaveLength(8)
     expect(entries.filter(path => readText(path).replace(allowed, '') !== '')).toEqual([])
   })
 

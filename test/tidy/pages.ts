@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module'
-import { errorCodes } from '@ringset/core/base'
-import { type KindName, kinds } from '@ringset/core/protocol'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { type KindName, kinds } from '@ringset/core/protocol/packets/kinds.ts'
 import { summary } from '../../src/core/protocol/content/summary.ts'
 import {
   conversationPatch,

@@ -1,17 +1,13 @@
 import { readFileSync } from 'node:fs'
-import { ByteWriter, crc32OfString, errorCodes } from '@ringset/core/base'
-import {
-  clientErrorCodes,
-  decodeFrame,
-  encodeFrame,
-  linkIndex,
-  type Packet,
-  p2pSession,
-  packet,
-  parseSession
-} from '@ringset/core/protocol'
-import { decodeTable, encodeTable } from '@ringset/core/protocol/table'
-import { createToken } from '@ringset/net/clients'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { crc32OfString } from '@ringset/core/base/crc32.ts'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { clientErrorCodes } from '@ringset/core/protocol/packets/client-errors.ts'
+import { decodeFrame, encodeFrame, linkIndex } from '@ringset/core/protocol/packets/frame.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import { decodeTable, encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { createToken } from '@ringset/net/clients/token.ts'
 import { describe, expect, it } from 'vitest'
 import { exampleSecret, exampleTable, protocolVectors } from '../support/protocol-vectors.ts'
 import { withKinds } from './pages.ts'

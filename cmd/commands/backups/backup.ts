@@ -1,14 +1,12 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { counted, RingsetError } from '@ringset/core/base'
-import {
-  createBackup,
-  exclusionsOf,
-  planTakeover,
-  restoreBackup,
-  verifyBackup
-} from '@ringset/operations/backup'
-import { dataFolder } from '@ringset/server/config'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { createBackup } from '@ringset/operations/backup/create-backup.ts'
+import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
+import { planTakeover } from '@ringset/operations/backup/takeover.ts'
+import { exclusionsOf, verifyBackup } from '@ringset/operations/backup/verify-backup.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
 import { withProgram } from '../../invocation.ts'
 import {

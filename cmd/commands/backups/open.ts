@@ -1,13 +1,13 @@
 import { closeSync, existsSync, openSync, statSync, writeSync } from 'node:fs'
-import { counted, getOrInsert, RingsetError } from '@ringset/core/base'
-import { isClosed, modeOf } from '@ringset/core/protocol/table'
-import {
-  type Ending,
-  type Opening,
-  type PasswordReset,
-  prepareOpening
-} from '@ringset/operations/backup'
-import type { ClusterControl } from '@ringset/server/services/control'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
+import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import type { Ending } from '@ringset/operations/backup/access/comparison.ts'
+import { type Opening, prepareOpening } from '@ringset/operations/backup/access/open-cluster.ts'
+import type { PasswordReset } from '@ringset/operations/backup/access/opening-plan.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { clean, note, print, printJson, printText } from '../../output/terminal.ts'

@@ -1,26 +1,30 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { counted, RingsetError } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
 import {
   type CheckOptions,
-  checkBackup,
-  exclusionsOf,
-  fetchBackup,
-  openObjectStore,
-  Repository,
-  restoreMachine,
-  runBackup
-} from '@ringset/operations/backup'
-import { supervisedNodes } from '@ringset/operations/launch'
+  checkBackup
+} from '@ringset/operations/backup/repository/check-backup.ts'
+import { fetchBackup } from '@ringset/operations/backup/repository/fetch-backup.ts'
+import { openObjectStore } from '@ringset/operations/backup/repository/object-store.ts'
+import { Repository } from '@ringset/operations/backup/repository/repository.ts'
+import { runBackup } from '@ringset/operations/backup/repository/run-backup.ts'
+import { restoreMachine } from '@ringset/operations/backup/restore-machine.ts'
+import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
+import { supervisedNodes } from '@ringset/operations/launch/supervised.ts'
 import {
   checkOnMachines,
   deployedSettings,
   fetchDeployedBackup,
   listOnMachines,
   runOnMachine
-} from '@ringset/operations/machines'
-import { backup as backupSchema, dataFolder, loadConfig, readKeyFile } from '@ringset/server/config'
+} from '@ringset/operations/machines/repositories.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { backup as backupSchema } from '@ringset/server/config/schema/backup-schema.ts'
+import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import type { Command } from 'commander'
 import { exitCodeOf, exitCodes, reportFailure } from '../../failure.ts'

@@ -1,17 +1,15 @@
-import { counted, RingsetError } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { ResumeOperator, type ResumePlan } from '@ringset/operations/operators/resume-operator.ts'
+import type { GroupPlan } from '@ringset/operations/operators/resume-plan.ts'
+import { slotsText } from '@ringset/operations/operators/slot-list.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import {
-  type GroupPlan,
-  ResumeOperator,
-  type ResumePlan,
-  slotsText
-} from '@ringset/operations/operators'
-import {
-  type ClusterControl,
   type Copy,
   messagesOf,
   nodesWith,
   stoppedText
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/histories.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { listPages } from '../../output/list-pages.ts'

@@ -1,8 +1,14 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { errorCodes, hostPort, RingsetError } from '@ringset/core/base'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
 import { pause } from '@ringset/core/base/wait.ts'
-import { type CallUpdate, type Ingest, roomPlacePrefix } from '@ringset/core/protocol'
+import {
+  type CallUpdate,
+  type Ingest,
+  roomPlacePrefix
+} from '@ringset/core/protocol/calls/call-types.ts'
 import type { Command } from 'commander'
 import { withEntry } from '../../im-session.ts'
 import { type TargetOptions, withExample, withTarget } from '../../options.ts'

@@ -1,10 +1,11 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   type ArbiterRecoveryPlan,
   planArbiterRecovery,
   recoverArbiters
-} from '@ringset/operations/operators'
-import { type ClusterControl, clusterStatus } from '@ringset/server/services/control'
+} from '@ringset/operations/operators/arbiter-recovery.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'

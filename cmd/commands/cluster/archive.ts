@@ -1,12 +1,14 @@
-import { counted, RingsetError } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   ArchiveOperator,
   type ArchiveState,
   isInPast,
-  sizeOf,
-  verifyBackup
-} from '@ringset/operations/backup'
-import { type ClusterControl, clusterStatus } from '@ringset/server/services/control'
+  sizeOf
+} from '@ringset/operations/backup/archive-operator.ts'
+import { verifyBackup } from '@ringset/operations/backup/verify-backup.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { clean, note, print, printJson, printText, tableLines } from '../../output/terminal.ts'

@@ -1,13 +1,13 @@
-import { counted, RingsetError } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { describeProblem, readYaml } from '@ringset/server/config/checked-yaml.ts'
+import { checkConfigText } from '@ringset/server/config/config.ts'
 import {
-  checkConfigText,
   configurationPage,
-  describeProblem,
   explainField,
   type FieldDoc,
-  fieldDocs,
-  readYaml
-} from '@ringset/server/config'
+  fieldDocs
+} from '@ringset/server/config/explain.ts'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type JsonOptions, withExample, withJson } from '../../options.ts'

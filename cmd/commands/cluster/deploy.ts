@@ -1,23 +1,24 @@
 import { existsSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { letsEncrypt } from '@ringset/operations/deploy/acme.ts'
+import {
+  type Deployment,
+  initDeployment,
+  updateDeployment
+} from '@ringset/operations/deploy/deploy.ts'
+import { type Setup, webServers } from '@ringset/operations/deploy/deploy-folder.ts'
+import { webServerBlock } from '@ringset/operations/deploy/nginx.ts'
 import {
   chooseProcesses,
-  type DataCentre,
-  type Deployment,
-  generatedSources,
-  initDeployment,
-  interleaved,
-  letsEncrypt,
   type ProcessOptions,
-  processLayouts,
-  type Setup,
-  setsMax,
-  updateDeployment,
-  webServerBlock,
-  webServers
-} from '@ringset/operations/deploy'
-import { isThisMachine, mustKeepPromises } from '@ringset/operations/machines'
-import { defaultDeployDirectory, installed } from '@ringset/server/config'
+  processLayouts
+} from '@ringset/operations/deploy/processes.ts'
+import { generatedSources } from '@ringset/operations/deploy/revisions.ts'
+import { type DataCentre, interleaved } from '@ringset/operations/deploy/sites.ts'
+import { setsMax } from '@ringset/operations/deploy/templates.ts'
+import { mustKeepPromises } from '@ringset/operations/machines/consent.ts'
+import { isThisMachine } from '@ringset/operations/machines/shell.ts'
+import { defaultDeployDirectory, installed } from '@ringset/server/config/data-folder.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { withProgram } from '../../invocation.ts'
 import { type JsonOptions, matching, wholeNumber, withExample, withJson } from '../../options.ts'

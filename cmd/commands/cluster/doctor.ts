@@ -1,5 +1,6 @@
-import { counted } from '@ringset/core/base'
-import { diagnose, type Finding, type Level } from '@ringset/operations/doctor'
+import { counted } from '@ringset/core/base/counted.ts'
+import { diagnose } from '@ringset/operations/doctor/doctor.ts'
+import type { Finding, Level } from '@ringset/operations/doctor/finding.ts'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { withProgram } from '../../invocation.ts'

@@ -1,4 +1,4 @@
-import { openCluster } from '@ringset/operations/launch'
+import { openCluster } from '@ringset/operations/launch/launch.ts'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import {

@@ -1,5 +1,6 @@
-import { type ErrorCode, errorCodes, RingsetError } from '@ringset/core/base'
-import { nearest } from '@ringset/server/config'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { nearest } from '@ringset/server/config/nearest.ts'
 import type { Command } from 'commander'
 import { type JsonOptions, withExample, withJson } from '../../options.ts'
 import { errorPage } from '../../output/error-page.ts'

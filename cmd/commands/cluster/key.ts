@@ -1,12 +1,12 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   type ApiKey,
   apiScopes,
   isScope,
   rolesScope,
   usualScopes
-} from '@ringset/core/protocol/table'
-import { type KeyChange, KeyOperator } from '@ringset/operations/operators'
+} from '@ringset/core/protocol/table/api-keys.ts'
+import { type KeyChange, KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type ClusterOptions, durationMs, wholeNumber, withCluster } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'

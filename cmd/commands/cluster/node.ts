@@ -1,16 +1,15 @@
 import { channel } from 'node:diagnostics_channel'
 import { resolve } from 'node:path'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { openCluster } from '@ringset/operations/launch/launch.ts'
+import { checkRepository } from '@ringset/operations/launch/repository-check.ts'
+import type { RunningCluster, StopReport } from '@ringset/operations/launch/running-cluster.ts'
 import {
-  checkRepository,
   isSupervised,
-  openCluster,
-  type RunningCluster,
   recordStart,
-  restartExitCode,
-  type StopReport
-} from '@ringset/operations/launch'
-import { dataFolder } from '@ringset/server/config'
+  restartExitCode
+} from '@ringset/operations/launch/supervised.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
 import { exitCodes, reportFailure } from '../../failure.ts'
 import {
@@ -111,7 +110,7 @@ function leaveWorkingFolder({ data, config, secrets }: RunOptions): RunOptions {
 }
 
 async function runHere(id: string, options: RunOptions): Promise<void> {
-  const { loadConfig } = await import('@ringset/server/config')
+  const { loadConfig } = await import('@ringset/server/config/config.ts')
   const config = loadConfig(options.config)
   const own = config.nodes.find(node => node.id === id)
   if (own === undefined) {
@@ -121,8 +120,8 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
       `${options.config} has no node ${id}; its nodes are ${known}`
     )
   }
-  const { tuneV8 } = await import('@ringset/server/node')
-  const { runNode } = await import('@ringset/server/node')
+  const { tuneV8 } = await import('@ringset/server/node/v8-flags.ts')
+  const { runNode } = await import('@ringset/server/node/run-node.ts')
   let exitCode = 0
   const restart = (): void => {
     exitCode = restartExitCode
@@ -137,7 +136,7 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
     secretsDirectory: options.secrets,
     onRestart,
     startConsole: async (parts, routes, directory, administration) => {
-      const { startConsole } = await import('@ringset/operations/console')
+      const { startConsole } = await import('@ringset/operations/console/console.ts')
       const places = { dataDirectory: options.data, configFile: options.config }
       return startConsole({
         parts,

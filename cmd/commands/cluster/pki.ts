@@ -1,25 +1,29 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { relative } from 'node:path'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
-import { authorityId, type CredentialRole, credentialRoles } from '@ringset/net'
-import { acceptedKeys, entry, loadConfig, readSecret } from '@ringset/server/config'
+import { authorityId, type CredentialRole, credentialRoles } from '@ringset/net/tls/credential.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { entry } from '@ringset/server/config/schema/entry-schema.ts'
+import { acceptedKeys, readSecret } from '@ringset/server/config/secrets.ts'
 import {
   defaultDays,
-  hasKeys,
   hostsOf,
-  keyIds,
   loadCredential,
-  nextStep,
   Pki,
+  type StoredCredential
+} from '@ringset/server/services/pki/pki.ts'
+import {
+  hasKeys,
+  keyIds,
+  nextStep,
   type RotatedKey,
   type RotationStep,
   rotate,
   rotatedKeys,
-  rotationSteps,
-  type StoredCredential
-} from '@ringset/server/services/pki'
+  rotationSteps
+} from '@ringset/server/services/pki/rotation.ts'
 import { Argument, type Command, InvalidArgumentError } from 'commander'
 import { withProgram } from '../../invocation.ts'
 import {

@@ -1,8 +1,9 @@
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base'
-import { dataFolder, loadConfig } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
 import { withProgram } from '../../invocation.ts'
 import {
@@ -50,7 +51,7 @@ async function writeFolder(id: string, options: InitOptions): Promise<void> {
   const deployed = join(data, 'cluster.yaml')
   const path = options.config ?? (existsSync(deployed) ? deployed : dataFolder(data).configFile)
   const files = certificate === undefined || key === undefined ? undefined : { certificate, key }
-  const { writeRelayFolder } = await import('@ringset/operations/deploy')
+  const { writeRelayFolder } = await import('@ringset/operations/deploy/relay-folder.ts')
   const config = loadConfig(path)
   const warnings = await writeRelayFolder({ config, id, data, folder, certificate: files })
   if (options.json) {
@@ -63,7 +64,7 @@ async function writeFolder(id: string, options: InitOptions): Promise<void> {
 }
 
 async function runHere(folder: string): Promise<void> {
-  const { runRelay } = await import('@ringset/server/node')
+  const { runRelay } = await import('@ringset/server/node/relay/run-relay.ts')
   const relay = await runRelay(folder)
   await once(new StopSignals().stop, 'abort')
   await relay.stop().finally(() => process.exit(0))

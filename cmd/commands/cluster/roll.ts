@@ -1,5 +1,6 @@
-import { RingsetError, version } from '@ringset/core/base'
-import { clusterStatus } from '@ringset/server/services/control'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { version } from '@ringset/core/base/version.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { type Command, Option } from 'commander'
 import { withCluster } from '../../options.ts'
 import { sampleOf } from '../../target.ts'

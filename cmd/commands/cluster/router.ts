@@ -1,4 +1,4 @@
-import { arbiterGroup } from '@ringset/operations/operators'
+import { arbiterGroup } from '@ringset/operations/operators/replica-operator.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import {

@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
-import { counted, RingsetError } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   type SettingsChange,
   SettingsOperator,
   type SettingsVersion
-} from '@ringset/operations/operators'
-import { checkSettable } from '@ringset/server/config'
+} from '@ringset/operations/operators/settings-operator.ts'
+import { checkSettable } from '@ringset/server/config/settings.ts'
 import type { Command } from 'commander'
 import { parse, stringify } from 'yaml'
 import { exitCodes } from '../../failure.ts'

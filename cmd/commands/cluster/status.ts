@@ -1,12 +1,14 @@
 import { pause } from '@ringset/core/base/wait.ts'
-import { deploymentChecks, type Level, publicReach } from '@ringset/operations/doctor'
-import { dataFolder } from '@ringset/server/config'
-import {
-  type ClusterControl,
-  type ClusterSample,
-  clusterStatus,
-  problemsOf
-} from '@ringset/server/services/control'
+import { deploymentChecks } from '@ringset/operations/doctor/deployment-checks.ts'
+import type { Level } from '@ringset/operations/doctor/finding.ts'
+import { publicReach } from '@ringset/operations/doctor/public-checks.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import { problemsOf } from '@ringset/server/services/control/problems.ts'
 import { type Command, Option } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, wholeNumber, withCluster } from '../../options.ts'

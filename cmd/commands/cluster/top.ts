@@ -1,6 +1,9 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
-import type { ClusterControl, ClusterSample } from '@ringset/server/services/control'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, seconds, wholeNumber, withCluster } from '../../options.ts'
 import { LiveView } from '../../output/live-view.ts'

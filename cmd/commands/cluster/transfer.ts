@@ -1,4 +1,7 @@
-import { type DrainReport, TransferOperator } from '@ringset/operations/operators'
+import {
+  type DrainReport,
+  TransferOperator
+} from '@ringset/operations/operators/transfer-operator.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import {
   type ClusterOptions,

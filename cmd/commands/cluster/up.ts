@@ -1,18 +1,21 @@
 import { existsSync } from 'node:fs'
-import { hostPort, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
 import { pause } from '@ringset/core/base/wait.ts'
-import { type RunningCluster, startCluster, unlistedSets } from '@ringset/operations/launch'
+import { startCluster } from '@ringset/operations/launch/launch.ts'
+import { unlistedSets } from '@ringset/operations/launch/readiness.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { readYaml } from '@ringset/server/config/checked-yaml.ts'
+import { checkConfigText, loadConfig } from '@ringset/server/config/config.ts'
+import { dataFolder, defaultDataDirectory } from '@ringset/server/config/data-folder.ts'
+import { withWebNodes } from '@ringset/server/config/edit-config.ts'
+import { clientAddresses } from '@ringset/server/config/node-ports.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
 import {
-  checkConfigText,
-  clientAddresses,
-  dataFolder,
-  defaultDataDirectory,
-  loadConfig,
-  packagePath,
-  readYaml,
-  withWebNodes
-} from '@ringset/server/config'
-import { type ClusterStatus, clusterStatus, fencedGroups } from '@ringset/server/services/control'
+  type ClusterStatus,
+  clusterStatus
+} from '@ringset/server/services/control/cluster-status.ts'
+import { fencedGroups } from '@ringset/server/services/control/problems.ts'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { program } from '../../invocation.ts'

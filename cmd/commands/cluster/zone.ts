@@ -1,5 +1,6 @@
-import { counted } from '@ringset/core/base'
-import { type DrainPlan, neededError, ZoneOperator } from '@ringset/operations/zones'
+import { counted } from '@ringset/core/base/counted.ts'
+import type { DrainPlan } from '@ringset/operations/zones/drain-plan.ts'
+import { neededError, ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { ProgressLine } from '../../output/progress-line.ts'

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base'
-import type { ApiResponse } from '@ringset/net/rpc'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import type { Command } from 'commander'
 import { requireDecoded } from '../../decoded-input.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'

@@ -1,4 +1,5 @@
-import { parseExactJson, parseJson, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseExactJson, parseJson } from '@ringset/core/base/parse-json.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { clean, printJson } from '../../output/terminal.ts'

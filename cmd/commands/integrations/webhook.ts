@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base'
-import { Bots } from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { Bots } from '@ringset/sdk/client/bots/bots.ts'
 import type { Command } from 'commander'
 import { withCluster, withExample } from '../../options.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'

@@ -1,17 +1,18 @@
-import { RingsetError } from '@ringset/core/base'
-import { hostsOf, readDeployment, renewCertificate } from '@ringset/operations/deploy'
-import { publicReach } from '@ringset/operations/doctor'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { renewCertificate } from '@ringset/operations/deploy/acme.ts'
+import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
+import { hostsOf } from '@ringset/operations/deploy/deploy-folder.ts'
+import { publicReach } from '@ringset/operations/doctor/public-checks.ts'
 import {
   awaitNodes,
-  changeLines,
   installAll,
   mustBeSafe,
-  prepareInstall,
-  replicate,
-  type Site,
-  withNodes
-} from '@ringset/operations/machines'
-import { defaultDeployDirectory } from '@ringset/server/config'
+  prepareInstall
+} from '@ringset/operations/machines/install.ts'
+import { type Site, withNodes } from '@ringset/operations/machines/site.ts'
+import { replicate } from '@ringset/operations/machines/store.ts'
+import { changeLines } from '@ringset/operations/machines/survey.ts'
+import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
 import { type JsonOptions, withExample, withJson } from '../../options.ts'
 import { print, printJson, printText } from '../../output/terminal.ts'

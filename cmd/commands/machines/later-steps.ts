@@ -1,16 +1,14 @@
 import { existsSync } from 'node:fs'
-import { hostsOf, readDeployment } from '@ringset/operations/deploy'
-import {
-  isThisMachine,
-  leftovers,
-  pullDeployment,
-  type RestorePlan,
-  restoreDeployment,
-  type Site,
-  surveyOwn,
-  uninstall
-} from '@ringset/operations/machines'
-import { defaultDeployDirectory, readKeyFile } from '@ringset/server/config'
+import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
+import { hostsOf } from '@ringset/operations/deploy/deploy-folder.ts'
+import { leftovers, uninstall } from '@ringset/operations/machines/install.ts'
+import { pullDeployment } from '@ringset/operations/machines/pull.ts'
+import { type RestorePlan, restoreDeployment } from '@ringset/operations/machines/restore.ts'
+import { isThisMachine } from '@ringset/operations/machines/shell.ts'
+import type { Site } from '@ringset/operations/machines/site.ts'
+import { surveyOwn } from '@ringset/operations/machines/survey.ts'
+import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
+import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import type { Command } from 'commander'
 import { withExample, withJson } from '../../options.ts'
 import { clean, print, printJson, printText } from '../../output/terminal.ts'

@@ -2,11 +2,11 @@ import {
   type Change,
   mustBeCurrent,
   openChange,
-  type Request,
   removedReplicas,
   runChange
-} from '@ringset/operations/machines'
-import { defaultDeployDirectory } from '@ringset/server/config'
+} from '@ringset/operations/machines/machines.ts'
+import type { Request } from '@ringset/operations/machines/plan.ts'
+import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
 import { type Command, Option } from 'commander'
 import { withExample } from '../../options.ts'
 import { note, paint, print, printJson } from '../../output/terminal.ts'

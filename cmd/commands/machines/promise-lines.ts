@@ -1,4 +1,4 @@
-import type { Verdict } from '@ringset/server/config'
+import type { Verdict } from '@ringset/server/config/promises/promises.ts'
 import { withProgram } from '../../invocation.ts'
 import { paint } from '../../output/terminal.ts'
 

@@ -1,27 +1,24 @@
 /* What `roll` and `upgrade` share: restarts under test traffic, with their plan and report. */
 
-import { counted } from '@ringset/core/base'
-import {
-  isLaunched,
-  openCluster,
-  type RunningCluster,
-  withRollLock
-} from '@ringset/operations/launch'
+import { counted } from '@ringset/core/base/counted.ts'
+import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
+import { withRollLock } from '@ringset/operations/launch/launch-lock.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
 import {
   Roll,
   type RolledCluster,
   type RolledNode,
   type RollOptions,
-  restartTimeoutMs,
   rolledCluster
-} from '@ringset/operations/roll'
-import { dataFolder } from '@ringset/server/config'
-import {
-  type ClusterControl,
-  type ClusterSample,
-  clusterStatus
-} from '@ringset/server/services/control'
-import { Probe } from '@ringset/verify/traffic'
+} from '@ringset/operations/roll/roll.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import { Probe } from '@ringset/verify/traffic/probe.ts'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, seconds, withRate } from '../../options.ts'

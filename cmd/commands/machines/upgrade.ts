@@ -1,21 +1,25 @@
-import { RingsetError, version } from '@ringset/core/base'
-import { clusterVersionOf } from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { version } from '@ringset/core/base/version.ts'
+import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
+import { PreviousProgram } from '@ringset/operations/machines/previous-program.ts'
+import type { Site } from '@ringset/operations/machines/site.ts'
 import {
   backUpForUpgrade,
   hasBackups,
   mustHaveInstalled,
-  PreviousProgram,
-  planInstallation,
-  type Site
-} from '@ringset/operations/machines'
+  planInstallation
+} from '@ringset/operations/machines/upgrade-machines.ts'
 import {
   finalizeUpgrade,
   finalLevel,
   mustAllowRollback,
   mustAllowUpgrade
-} from '@ringset/operations/roll'
-import { installed } from '@ringset/server/config'
-import { type ClusterStatus, clusterStatus } from '@ringset/server/services/control'
+} from '@ringset/operations/roll/upgrade.ts'
+import { installed } from '@ringset/server/config/data-folder.ts'
+import {
+  type ClusterStatus,
+  clusterStatus
+} from '@ringset/server/services/control/cluster-status.ts'
 import { type Command, Option } from 'commander'
 import { withCluster } from '../../options.ts'
 import { note, print, printJson } from '../../output/terminal.ts'

@@ -1,4 +1,4 @@
-import { counted } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
 import { type Command, Option } from 'commander'
 import { dayStartMs, wholeNumber, withCluster } from '../../options.ts'
 import {

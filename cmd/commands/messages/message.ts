@@ -1,4 +1,5 @@
-import { type BasicClient, type Message, Personal } from '@ringset/sdk/client/core'
+import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
+import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
 import type { Command } from 'commander'
 import { withCluster, withExample } from '../../options.ts'
 import { messageJson, messageLine } from '../../output/message-text.ts'

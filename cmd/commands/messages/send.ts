@@ -1,12 +1,7 @@
-import { RingsetError } from '@ringset/core/base'
-import type { Hop } from '@ringset/net/peers'
-import {
-  type Attachment,
-  type BasicClient,
-  type Content,
-  Personal,
-  type Sent
-} from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Hop } from '@ringset/net/peers/hop-trace.ts'
+import type { Attachment, BasicClient, Content, Sent } from '@ringset/sdk/client/api.ts'
+import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
 import { type Command, Option } from 'commander'
 import { withCluster } from '../../options.ts'
 import { clean, durationText, note, print, printJson } from '../../output/terminal.ts'

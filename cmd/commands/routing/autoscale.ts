@@ -1,23 +1,17 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
-import {
-  type Advice,
-  advise,
-  applyStep,
-  needsCommand,
-  type ScaleSettings
-} from '@ringset/operations/autoscale'
-import type { SetTarget } from '@ringset/operations/launch'
-import { SettingsOperator } from '@ringset/operations/operators'
-import { autoscale, installed, watermarks } from '@ringset/server/config'
-import { failureText } from '@ringset/server/services'
-import {
-  type ClusterControl,
-  ClusterHistory,
-  historyStepMs
-} from '@ringset/server/services/control'
+import type { Advice, ScaleSettings } from '@ringset/operations/autoscale/advice.ts'
+import { applyStep, needsCommand } from '@ringset/operations/autoscale/apply-step.ts'
+import { advise } from '@ringset/operations/autoscale/measured-load.ts'
+import type { SetTarget } from '@ringset/operations/launch/set-change.ts'
+import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
+import { installed } from '@ringset/server/config/data-folder.ts'
+import { autoscale, watermarks } from '@ringset/server/config/schema/tuning-schema.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { ClusterHistory, historyStepMs } from '@ringset/server/services/control/history.ts'
+import { failureText } from '@ringset/server/services/foundation/audit/audit-log.ts'
 import type { Command } from 'commander'
 import { type JsonOptions, withExample, withFoundData, withJson } from '../../options.ts'
 import { clean, note, print } from '../../output/terminal.ts'

@@ -1,18 +1,19 @@
-import { RingsetError } from '@ringset/core/base'
-import { serviceOfHandler, tableLimits, tenantNamed } from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { serviceOfHandler } from '@ringset/core/protocol/table/handlers/rejected-versions.ts'
+import { tableLimits } from '@ringset/core/protocol/table/table-rules.ts'
+import { tenantNamed } from '@ringset/core/protocol/table/tenants.ts'
 import {
   type GreyLogic,
   GreyOperator,
   type GreyReport,
   type RuleView
-} from '@ringset/operations/operators'
-import {
-  type ClusterControl,
-  type HandlerFigureView,
-  type HandlerView,
-  handlerFigureViews,
-  handlerViews
-} from '@ringset/server/services/control'
+} from '@ringset/operations/operators/grey-operator.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { handlerFigureViews, handlerViews } from '@ringset/server/services/control/handler-views.ts'
+import type {
+  HandlerFigureView,
+  HandlerView
+} from '@ringset/server/services/control/service-views.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { figureLines, runningText } from '../../output/handlers/handler-lines.ts'

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import type { ChosenGateway, ResponseOf } from '@ringset/server/services/control'
+import type { ChosenGateway, ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type ClusterOptions, matching, withCluster, withExample } from '../../options.ts'
 import { paint, print, printJson, tableLines } from '../../output/terminal.ts'

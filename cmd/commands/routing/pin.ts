@@ -1,13 +1,12 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
-  type CarryOptions,
   type Pinned,
   PinOperator,
   type PinReport,
-  type PinView,
-  SlotOperator,
-  slotsText
-} from '@ringset/operations/operators'
+  type PinView
+} from '@ringset/operations/operators/pin-operator.ts'
+import { slotsText } from '@ringset/operations/operators/slot-list.ts'
+import { type CarryOptions, SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'

@@ -1,4 +1,5 @@
-import { type HandlerRoute, handlerRoutes, type ResponseOf } from '@ringset/server/services/control'
+import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
+import { type HandlerRoute, handlerRoutes } from '@ringset/server/services/control/handler-views.ts'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'

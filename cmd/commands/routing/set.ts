@@ -1,23 +1,23 @@
 import { existsSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base'
-import { pathsOf } from '@ringset/operations/deploy'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
 import {
   bringSet,
   chooseSetId,
   forgetSetId,
   newSetOf,
   planSet,
-  type SetLayout,
   type SetTarget
-} from '@ringset/operations/launch'
-import type { DeployedSets, Change as MachineChange } from '@ringset/operations/machines'
-import {
-  type MovePace,
-  type PlannedMove,
-  SetOperator,
-  secondsSince
-} from '@ringset/operations/operators'
-import { clientPorts, dataFolder } from '@ringset/server/config'
+} from '@ringset/operations/launch/set-change.ts'
+import type { SetLayout } from '@ringset/operations/launch/set-layout.ts'
+import type { DeployedSets } from '@ringset/operations/machines/deployed-sets.ts'
+import type { Change as MachineChange } from '@ringset/operations/machines/machines.ts'
+import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
+import { SetOperator } from '@ringset/operations/operators/set-operator.ts'
+import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
+import { secondsSince } from '@ringset/operations/operators/transfer-operator.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { clientPorts } from '@ringset/server/config/node-ports.ts'
 import type { Command } from 'commander'
 import {
   leaveCluster,
@@ -124,7 +124,7 @@ async function run(
   if (config !== undefined || !existsSync(dataFolder(data).connectFile)) {
     return await runScene(options, work => withSetTarget(options, work), undefined, change)
   }
-  const { DeployedSets } = await import('@ringset/operations/machines')
+  const { DeployedSets } = await import('@ringset/operations/machines/deployed-sets.ts')
   await atSite(data, options, async site => {
     const deployed = new DeployedSets(site)
     // Each connection is to the nodes that the file has at that time.

@@ -1,14 +1,13 @@
+import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
+import { readSlots, slotsText } from '@ringset/operations/operators/slot-list.ts'
 import {
   type AbortReport,
   batchesAtOnce,
   type CarryOptions,
   type MovePace,
   type MoveReport,
-  type PlannedMove,
-  readSlots,
-  SlotOperator,
-  slotsText
-} from '@ringset/operations/operators'
+  SlotOperator
+} from '@ringset/operations/operators/slot-operator.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import {

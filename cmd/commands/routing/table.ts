@@ -1,8 +1,16 @@
-import { counted, getOrInsert, RingsetError } from '@ringset/core/base'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { signalWithTimeout } from '@ringset/core/base/wait.ts'
-import { placementText, type RoutingTable, slotTotal } from '@ringset/core/protocol/table'
-import { type Adoption, formerTable, watchAdoptions } from '@ringset/operations/operators'
-import type { ClusterControl } from '@ringset/server/services/control'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { placementText } from '@ringset/core/protocol/table/tenants/placements.ts'
+import {
+  type Adoption,
+  formerTable,
+  watchAdoptions
+} from '@ringset/operations/operators/table-history.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { type Command, Option } from 'commander'
 import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
 import { arrivalText, tableChanges } from '../../output/table-changes.ts'

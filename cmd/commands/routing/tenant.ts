@@ -1,13 +1,13 @@
-import { counted, RingsetError } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { slotsText } from '@ringset/operations/operators/slot-list.ts'
+import { type MovePace, SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import {
-  type MovePace,
-  SlotOperator,
-  slotsText,
   TenantOperator,
   type TenantPlace,
   type TenantPlan,
   type TenantReport
-} from '@ringset/operations/operators'
+} from '@ringset/operations/operators/tenant-operator.ts'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster, withExample, withPace } from '../../options.ts'

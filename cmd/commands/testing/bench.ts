@@ -1,23 +1,22 @@
-import { grouped } from '@ringset/core/base'
-import { groupLimits } from '@ringset/core/protocol'
-import { processLayouts, setsMax } from '@ringset/operations/deploy'
+import { grouped } from '@ringset/core/base/counted.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { processLayouts } from '@ringset/operations/deploy/processes.ts'
+import { setsMax } from '@ringset/operations/deploy/templates.ts'
+import type { BenchOptions, BenchReport, BenchRun } from '@ringset/verify/bench/bench.ts'
+import { closeBenchClusters } from '@ringset/verify/bench/bench-cluster.ts'
+import { benchConnections } from '@ringset/verify/bench/connections/connections-bench.ts'
+import { serveIfGenerator } from '@ringset/verify/bench/connections/generator.ts'
+import { benchGroupSizes } from '@ringset/verify/bench/fan-out/group-sizes-bench.ts'
+import { benchGroups } from '@ringset/verify/bench/fan-out/groups-bench.ts'
+import { benchRooms } from '@ringset/verify/bench/fan-out/rooms-bench.ts'
 import {
-  type BenchOptions,
-  type BenchReport,
-  type BenchRun,
-  benchConnections,
-  benchGroupSizes,
-  benchGroups,
   benchMessages,
   benchPopulation,
-  benchRooms,
-  benchRouter,
-  closeBenchClusters,
   type Phase,
   type PopulationOptions,
-  phaseNames,
-  serveIfGenerator
-} from '@ringset/verify/bench'
+  phaseNames
+} from '@ringset/verify/bench/messages-bench.ts'
+import { benchRouter } from '@ringset/verify/bench/router-bench.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type JsonOptions, seconds, wholeNumber, withExample, withJson } from '../../options.ts'

@@ -1,4 +1,5 @@
-import { failureText, writeError } from '@ringset/verify/chaos'
+import { failureText } from '@ringset/verify/chaos/failure-text.ts'
+import { writeError } from '@ringset/verify/chaos/report/report-folder.ts'
 import { makeReportFolder } from '../../report-folder.ts'
 
 /**

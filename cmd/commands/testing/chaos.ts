@@ -1,32 +1,28 @@
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base'
-import { changesText } from '@ringset/operations/launch'
-import { Roll, restartTimeoutMs } from '@ringset/operations/roll'
-import { loadConfig } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { changesText } from '@ringset/operations/launch/open-changes.ts'
+import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
+import { Roll } from '@ringset/operations/roll/roll.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { type AttachOptions, obstaclesOn } from '@ringset/verify/chaos/cluster/attach.ts'
+import { undoDrill } from '@ringset/verify/chaos/cluster/undo.ts'
+import type { RollWork } from '@ringset/verify/chaos/faults/operations.ts'
+import { setsOn } from '@ringset/verify/chaos/faults/targets.ts'
+import { type ProgramFault, programFaults } from '@ringset/verify/chaos/program/program-faults.ts'
+import { serveIfSampleInstance } from '@ringset/verify/chaos/program/sample-instance.ts'
+import { decisiveVerdict } from '@ringset/verify/chaos/report/checks/verdicts.ts'
+import { compareReports } from '@ringset/verify/chaos/report/compare.ts'
+import { readReports } from '@ringset/verify/chaos/report/read-reports.ts'
+import { recordingOf } from '@ringset/verify/chaos/report/report-recording.ts'
+import { runChaos } from '@ringset/verify/chaos/run.ts'
+import { roundTripMaxMs, type Scenario, topics } from '@ringset/verify/chaos/scenario.ts'
 import {
-  type AttachOptions,
-  compareReports,
-  decisiveVerdict,
   findScenario,
-  obstaclesOn,
-  type ProgramFault,
-  programFaults,
-  type RollWork,
-  readReports,
-  recordingOf,
-  roundTripMaxMs,
-  runChaos,
-  runSuite,
-  type Scenario,
-  seedMax,
-  serveIfSampleInstance,
-  setsOn,
   shippedScenarios,
-  suiteScenarios,
-  topics,
-  undoDrill,
-  withDuration
-} from '@ringset/verify/chaos'
+  suiteScenarios
+} from '@ringset/verify/chaos/scenario-files.ts'
+import { withDuration } from '@ringset/verify/chaos/scenario-length.ts'
+import { runSuite, seedMax } from '@ringset/verify/chaos/suite.ts'
 import type { Command } from 'commander'
 import { InvalidArgumentError, Option } from 'commander'
 import { exitCodes } from '../../failure.ts'

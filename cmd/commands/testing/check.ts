@@ -1,12 +1,8 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { grouped, RingsetError } from '@ringset/core/base'
-import {
-  type Judgement,
-  type JudgeName,
-  judge,
-  judgeNames,
-  parseHistory
-} from '@ringset/verify/check'
+import { grouped } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type Judgement, type JudgeName, judge, judgeNames } from '@ringset/verify/check/check.ts'
+import { parseHistory } from '@ringset/verify/check/history.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type JsonOptions, withExample, withJson } from '../../options.ts'

@@ -1,4 +1,4 @@
-import { runLab } from '@ringset/verify/lab'
+import { runLab } from '@ringset/verify/lab/lab.ts'
 import type { Command } from 'commander'
 import { type DataOptions, withExample, withFoundData } from '../../options.ts'
 import { StopSignals } from '../../stop-signals.ts'

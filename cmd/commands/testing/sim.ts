@@ -1,19 +1,19 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setImmediate as breath } from 'node:timers/promises'
-import { parseJson, RingsetError } from '@ringset/core/base'
-import type { HistoryLine } from '@ringset/verify/check'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import type { HistoryLine } from '@ringset/verify/check/history.ts'
+import { traceHeader } from '@ringset/verify/sim/explain.ts'
+import { Marks } from '@ringset/verify/sim/marks.ts'
+import { shrink } from '@ringset/verify/sim/shrink.ts'
 import {
-  drawSwarm,
-  Marks,
   recordRun,
   type SimOptions,
   type SimVerdict,
-  type Swarm,
-  shrink,
-  simulate,
-  traceHeader
-} from '@ringset/verify/sim'
+  simulate
+} from '@ringset/verify/sim/simulate.ts'
+import { drawSwarm, type Swarm } from '@ringset/verify/sim/swarm.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import {

@@ -1,14 +1,9 @@
 import { createInterface, type Interface } from 'node:readline'
-import { RingsetError } from '@ringset/core/base'
-import {
-  type BasicClient,
-  Bots,
-  type GroupEvent,
-  isArchiveFailure,
-  type Message,
-  type MessageUpdate,
-  slashCommandIn
-} from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { BasicClient, Message, MessageUpdate } from '@ringset/sdk/client/api.ts'
+import { Bots, slashCommandIn } from '@ringset/sdk/client/bots/bots.ts'
+import { isArchiveFailure } from '@ringset/sdk/client/conversations/page-before.ts'
+import type { GroupEvent } from '@ringset/sdk/client/groups/group-api.ts'
 import type { Command } from 'commander'
 import { requireDecoded } from '../../decoded-input.ts'
 import { asUser } from '../../im-session.ts'

@@ -1,8 +1,12 @@
-import { RingsetError } from '@ringset/core/base'
-import { consoleSecret } from '@ringset/net/clients'
-import { isLaunched, openCluster, type RunningCluster } from '@ringset/operations/launch'
-import { readSecrets } from '@ringset/server/config'
-import { type ClusterStatus, clusterStatus } from '@ringset/server/services/control'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { consoleSecret } from '@ringset/net/clients/token.ts'
+import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { readSecrets } from '@ringset/server/config/secrets.ts'
+import {
+  type ClusterStatus,
+  clusterStatus
+} from '@ringset/server/services/control/cluster-status.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { webAddresses } from '../../output/status-lines.ts'

@@ -1,12 +1,7 @@
-import { exactDuration } from '@ringset/core/base'
-import { type NotifyLevel, notifyLevels } from '@ringset/core/protocol'
-import type {
-  BasicClient,
-  Conversation,
-  Patch,
-  Privacy,
-  RetentionPolicy
-} from '@ringset/sdk/client/core'
+import { exactDuration } from '@ringset/core/base/units/units.ts'
+import { type NotifyLevel, notifyLevels } from '@ringset/core/protocol/push/notify-level.ts'
+import type { BasicClient, Conversation, Privacy } from '@ringset/sdk/client/api.ts'
+import type { Patch, RetentionPolicy } from '@ringset/sdk/client/message-api.ts'
 import { Argument, type Command, Option } from 'commander'
 import { durationMs, wholeNumber, withCluster, withExample } from '../../options.ts'
 import { bodyText, messageJson } from '../../output/message-text.ts'

@@ -1,23 +1,23 @@
-import { counted } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
 import {
   defaultGroupSettings,
   groupChoiceFacts,
-  groupLimits,
-  groupSession,
   mapChoices,
   readersOf
-} from '@ringset/core/protocol'
-import type { OpenGroup } from '@ringset/core/protocol/records'
-import type { ApiResponse } from '@ringset/net/rpc'
-import {
-  type GroupInfo,
-  type GroupMember,
-  type GroupResult,
-  type GroupSettings,
-  type MemberQuery,
-  type Patch,
-  Team
-} from '@ringset/sdk/client/core'
+} from '@ringset/core/protocol/group-settings.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { OpenGroup } from '@ringset/core/protocol/records/profile.ts'
+import { groupSession } from '@ringset/core/protocol/session.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { Team } from '@ringset/sdk/client/directory/team.ts'
+import type {
+  GroupInfo,
+  GroupMember,
+  GroupResult,
+  GroupSettings,
+  MemberQuery
+} from '@ringset/sdk/client/groups/group-api.ts'
+import type { Patch } from '@ringset/sdk/client/message-api.ts'
 import { Argument, type Command, Option } from 'commander'
 import { withEntry } from '../../im-session.ts'
 import { operatorGroup } from '../../operator-group.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Command } from 'commander'
 import { asUser } from '../../im-session.ts'
 import { type ClusterOptions, seconds, wholeNumber, withCluster } from '../../options.ts'

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
-import { RingsetError, reasonOf } from '@ringset/core/base'
-import type { ApiResponse } from '@ringset/net/rpc'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { listPages } from '../../output/list-pages.ts'

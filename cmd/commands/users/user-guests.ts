@@ -1,4 +1,4 @@
-import type { ApiResponse } from '@ringset/net/rpc'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { listPages } from '../../output/list-pages.ts'

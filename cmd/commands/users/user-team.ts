@@ -1,4 +1,4 @@
-import type { ApiResponse } from '@ringset/net/rpc'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
 import { listPages } from '../../output/list-pages.ts'

@@ -1,5 +1,5 @@
 import { pause } from '@ringset/core/base/wait.ts'
-import { TraceOperator, type UserTrace } from '@ringset/operations/operators'
+import { TraceOperator, type UserTrace } from '@ringset/operations/operators/trace-operator.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, wholeTime, withCluster } from '../../options.ts'
 import { clean, note, print } from '../../output/terminal.ts'

@@ -1,6 +1,7 @@
-import { RingsetError } from '@ringset/core/base'
-import { isBotUid, type UserChange } from '@ringset/core/protocol'
-import type { ResponseOf } from '@ringset/server/services/control'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { UserChange } from '@ringset/core/protocol/packets/layouts.ts'
+import { isBotUid } from '@ringset/core/protocol/session.ts'
+import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
@@ -81,7 +82,7 @@ async function signOutUsers(
     throw new RingsetError('USAGE', 'name exactly one of a uid, --tenant and --all')
   }
   if (uid !== undefined) return await changeUser(uid, 'sign-out', options)
-  const { signOutAll } = await import('@ringset/operations/backup')
+  const { signOutAll } = await import('@ringset/operations/backup/access/open-cluster.ts')
   const pending = await withControl(options, control => signOutAll(control, tenant))
   if (json) return printJson({ tenant: tenant ?? null, change: 'sign-out', pending })
   print(`all users of ${tenant === undefined ? 'the cluster' : `tenant ${tenant}`} are signed out`)

@@ -1,4 +1,7 @@
-import type { HandlerFigureView, HandlerView } from '@ringset/server/services/control'
+import type {
+  HandlerFigureView,
+  HandlerView
+} from '@ringset/server/services/control/service-views.ts'
 import { clean, paint, tableLines } from '../terminal.ts'
 
 const errorOutcomes = ['failed', 'timeout', 'lost', 'overloaded', 'unavailable']

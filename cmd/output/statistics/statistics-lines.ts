@@ -1,5 +1,5 @@
-import { grouped } from '@ringset/core/base'
-import type { ApiResponse } from '@ringset/net/rpc'
+import { grouped } from '@ringset/core/base/counted.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { bytesText, tableLines } from '../terminal.ts'
 
 const titles = [

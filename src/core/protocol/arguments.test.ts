@@ -1,5 +1,5 @@
-import { parseAddress } from '@ringset/net'
-import { logRule } from '@ringset/sdk/client/core'
+import { parseAddress } from '@ringset/net/address.ts'
+import { logRule } from '@ringset/sdk/client/safe-log.ts'
 import { describe, expect, it } from 'vitest'
 import * as rules from './arguments.ts'
 import { hardLimits } from './packets/layouts.ts'

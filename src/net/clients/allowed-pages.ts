@@ -1,4 +1,5 @@
-import { isLoopback, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isLoopback } from '@ringset/core/base/host-port.ts'
 import type { HostPort } from '../address.ts'
 
 const shownOriginMax = 120

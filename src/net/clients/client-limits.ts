@@ -1,4 +1,4 @@
-import { hardLimits } from '@ringset/core/protocol'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 
 /** Limits of a `ClientListener`. All have defaults. */
 export interface ClientLimits {

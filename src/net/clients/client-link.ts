@@ -1,5 +1,6 @@
-import type { RingsetError } from '@ringset/core/base'
-import type { Frame, Packet } from '@ringset/core/protocol'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Frame } from '@ringset/core/protocol/packets/frame.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import { PacketStream, type StreamOwner, type WriteTurn } from '../packet-stream.ts'
 import type { PollingTransport } from '../transports/polling-transport.ts'
 import type { Transport } from '../transports/transport.ts'

@@ -1,5 +1,5 @@
-import { type ErrorCode, errorCodes } from '@ringset/core/base'
-import { type Packet, packet } from '@ringset/core/protocol'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import { fakeTable } from '@ringset/test/support/fake-table-keeper.ts'
 import { pongWith } from '@ringset/test/support/heartbeats.ts'
 import {

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
-import { type Clock, networkOf, noMetrics } from '@ringset/core/base'
+import { networkOf } from '@ringset/core/base/network-of.ts'
+import { type Clock, noMetrics } from '@ringset/core/base/ports.ts'
 import { Limiter, limiterEnv } from '@ringset/core/limits'
 import type { ClientLimits } from './client-limits.ts'
 import { NetworkBlock } from './network-block.ts'

@@ -1,4 +1,4 @@
-import type { Clock, Metrics } from '@ringset/core/base'
+import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
 import {
   type Account,
   limiterEnv,
@@ -7,7 +7,8 @@ import {
   type SentRates,
   type TenantWork
 } from '@ringset/core/limits'
-import { handlerLimits, type KindName } from '@ringset/core/protocol'
+import { handlerLimits } from '@ringset/core/protocol/handlers/handler-kinds.ts'
+import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
 import type { PacketStream, TurnEnd } from '../packet-stream.ts'
 
 /** Cost of a frame in addition to its size. */

@@ -1,4 +1,5 @@
-import { highestLevel, type TableView } from '@ringset/core/protocol/table'
+import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { expect, it } from 'vitest'
 import { readToken } from './cluster-tokens.ts'
 import { apiOrigin, createToken } from './token.ts'

@@ -5,7 +5,8 @@ import {
   rootCertificates,
   type SecureContext
 } from 'node:tls'
-import { platformBytes, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 import { parseAddress } from '../address.ts'
 import { WriteTurn } from '../packet-stream.ts'
 import { SocketTransport } from '../transports/socket-transport.ts'

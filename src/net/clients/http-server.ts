@@ -1,6 +1,7 @@
 import type { RequestListener, ServerResponse } from 'node:http'
 import { createServer, type Server, type Socket } from 'node:net'
-import { type Clock, networkOf, noMetrics } from '@ringset/core/base'
+import { networkOf } from '@ringset/core/base/network-of.ts'
+import { type Clock, noMetrics } from '@ringset/core/base/ports.ts'
 import { Limiter, limiterEnv } from '@ringset/core/limits'
 import type { Certificate } from '../certificate.ts'
 import { type ClientOrigin, ClientOrigins, type OriginLimits } from './client-origins.ts'

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { getOrInsert, noMetrics } from '@ringset/core/base'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { noMetrics } from '@ringset/core/base/ports.ts'
 import { type Account, Limiter } from '@ringset/core/limits'
 import type { ClientOrigin } from './client-origins.ts'
 

@@ -1,12 +1,11 @@
-import { type Clock, RingsetError } from '@ringset/core/base'
-import {
-  createTableKeeper,
-  encodeTable,
-  handlersScope,
-  isClosed,
-  outlineOf,
-  refusalError
-} from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
+import { refusalError } from '@ringset/core/protocol/table/access/credentials.ts'
+import { handlersScope } from '@ringset/core/protocol/table/api-keys.ts'
+import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
+import { outlineOf } from '@ringset/core/protocol/table/handlers/outline.ts'
+import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import { hashOfApiKey } from '../clients/token.ts'
 import type { Principal } from '../tls/credential.ts'
 import type { PeerLink } from './peer-link.ts'

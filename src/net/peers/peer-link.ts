@@ -3,21 +3,19 @@ import type { TLSSocket } from 'node:tls'
 import {
   type ErrorCode,
   errorCodeOf,
-  errorCodes,
-  hostPort,
-  type RingsetError,
-  stretchedMs
-} from '@ringset/core/base'
-import {
-  errorPayload,
-  type Frame,
-  type LeaderHint,
-  linkIndex,
-  type Packet,
-  type PayloadOf,
-  packet
-} from '@ringset/core/protocol'
-import { isClosed, LinkUse, refusalError, type TableView } from '@ringset/core/protocol/table'
+  errorCodes
+} from '@ringset/core/base/error-codes/error-codes.ts'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { stretchedMs } from '@ringset/core/base/retry/recurring-lag.ts'
+import { type Frame, linkIndex } from '@ringset/core/protocol/packets/frame.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { LeaderHint } from '@ringset/core/protocol/packets/layouts.ts'
+import { errorPayload, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
+import { refusalError } from '@ringset/core/protocol/table/access/credentials.ts'
+import { LinkUse } from '@ringset/core/protocol/table/link-use.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'
 import { PacketStream, type StreamOwner, type WriteTurn } from '../packet-stream.ts'
 import { identityOf, type Principal } from '../tls/credential.ts'

@@ -1,32 +1,20 @@
 import type { TcpNetConnectOpts } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { connect } from 'node:tls'
-import {
-  assert,
-  ByteWriter,
-  type ErrorCode,
-  type Instruments,
-  type Log,
-  type Metrics,
-  type Random,
-  type RingsetError,
-  stretchedMs
-} from '@ringset/core/base'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { assert, type RingsetError } from '@ringset/core/base/errors.ts'
+import type { Instruments, Log, Metrics, Random } from '@ringset/core/base/ports.ts'
+import { stretchedMs } from '@ringset/core/base/retry/recurring-lag.ts'
 import type { Congestion } from '@ringset/core/limits'
-import {
-  answer,
-  type CarryMode,
-  type EndpointId,
-  encodeFrame,
-  errorPayload,
-  type Frame,
-  type LeaderHint,
-  linkIndex,
-  type Packet,
-  packet,
-  stallMs
-} from '@ringset/core/protocol'
-import type { TableKeeper, TableView } from '@ringset/core/protocol/table'
+import type { CarryMode } from '@ringset/core/protocol/carrier.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import { encodeFrame, type Frame, linkIndex } from '@ringset/core/protocol/packets/frame.ts'
+import type { LeaderHint } from '@ringset/core/protocol/packets/layouts.ts'
+import { answer, errorPayload, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { stallMs } from '@ringset/core/protocol/tick-plan.ts'
 import { type HostPort, parseDialed } from '../address.ts'
 import { type DialFailure, dialFailure } from '../dial-failure.ts'
 import { FailureLog } from '../failure-log.ts'

@@ -1,16 +1,10 @@
-import type { Metrics } from '@ringset/core/base'
+import type { Metrics } from '@ringset/core/base/ports.ts'
 import { type Congestion, LinkWindow } from '@ringset/core/limits'
-import {
-  type CarryMode,
-  type EndpointId,
-  isUrgent,
-  linkIndex,
-  type Packet,
-  packet,
-  priorities,
-  TableCarrier
-} from '@ringset/core/protocol'
-import type { TableKeeper } from '@ringset/core/protocol/table'
+import { type CarryMode, TableCarrier } from '@ringset/core/protocol/carrier.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import { linkIndex } from '@ringset/core/protocol/packets/frame.ts'
+import { isUrgent, type Packet, packet, priorities } from '@ringset/core/protocol/packets/packet.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
 import { packetMetrics } from '../packet-metrics.ts'
 import type { PacketStream } from '../packet-stream.ts'
 import type { PeerLimits } from './peer-limits.ts'

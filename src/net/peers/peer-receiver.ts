@@ -1,23 +1,13 @@
-import {
-  type ErrorCode,
-  errorCodeOf,
-  type Log,
-  type Metrics,
-  type RingsetError
-} from '@ringset/core/base'
-import {
-  answer,
-  type EndpointId,
-  errorPayload,
-  type Frame,
-  type KindName,
-  linkIndex,
-  type Packet,
-  packet,
-  requestsWith
-} from '@ringset/core/protocol'
-import { mayUseRecord } from '@ringset/core/protocol/records'
-import { isDelta, type TableKeeper } from '@ringset/core/protocol/table'
+import { type ErrorCode, errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import { type Frame, linkIndex } from '@ringset/core/protocol/packets/frame.ts'
+import { type KindName, requestsWith } from '@ringset/core/protocol/packets/kinds.ts'
+import { answer, errorPayload, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { mayUseRecord } from '@ringset/core/protocol/records/collections.ts'
+import { isDelta } from '@ringset/core/protocol/table/table-delta.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
 import type { TableArrival } from './hop-trace.ts'
 import type { PeerLink } from './peer-link.ts'
 import type { AnnouncedEndpoint, PeerProcess } from './peer-process.ts'

@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/core/portable'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
 
 /** Handles the events of a transport. Fault injection inserts itself between the two. */
 export interface TransportOwner {

@@ -1,6 +1,7 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Log, Metrics, RingsetError } from '@ringset/core/base'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import { WebSocketServer } from 'ws'
 import { type AllowedPages, isAllowedAtGateway, originRefusal } from '../clients/allowed-pages.ts'
 import type { ClientOrigin } from '../clients/client-origins.ts'

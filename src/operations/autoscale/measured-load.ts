@@ -1,12 +1,13 @@
-import { ownersOf, pinnedSlots, tenantOfSlot } from '@ringset/core/protocol/table'
+import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import { tenantOfSlot } from '@ringset/core/protocol/table/tenants/placements.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
-  type ClusterHistory,
-  type ClusterSample,
   type ClusterStatus,
   clusterStatus,
-  historyStepMs,
   listedSets
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/cluster-status.ts'
+import { type ClusterHistory, historyStepMs } from '@ringset/server/services/control/history.ts'
 import { attentionOf } from '../doctor/cluster-checks.ts'
 import { type Advice, adviceFor, type Level, type ScaleSettings, type SetLoad } from './advice.ts'
 

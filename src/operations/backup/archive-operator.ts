@@ -1,19 +1,26 @@
 import { constants } from 'node:zlib'
-import { counted, type ErrorCode, RingsetError } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
-import { decodeMessage, messagesIn, parseSession } from '@ringset/core/protocol'
-import { ancestorsOf, ownersOf, type RoutingTable, slotOfKey } from '@ringset/core/protocol/table'
+import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import { messagesIn } from '@ringset/core/protocol/eras.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import { ancestorsOf } from '@ringset/core/protocol/table/lineage.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { rowContent } from '@ringset/core/raft'
 import type { SessionRange } from '@ringset/core/roles/router'
-import { slotRowName, timelineRows } from '@ringset/core/roles/router/state'
+import { slotRowName } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+import { timelineRows } from '@ringset/core/roles/router/state/sessions/timelines.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import {
-  type ClusterControl,
   type ClusterStatus,
-  type ControlCalls,
   clusterStatus,
-  listedSets,
-  type ResponseOf
-} from '@ringset/server/services/control'
+  listedSets
+} from '@ringset/server/services/control/cluster-status.ts'
+import type { ControlCalls, ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import {
   type ArchivedMessage,
   archiveChunk,

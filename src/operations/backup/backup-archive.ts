@@ -1,8 +1,9 @@
-import { ByteReader } from '@ringset/core/base'
+import { ByteReader } from '@ringset/core/base/bytes.ts'
 import { rowContent } from '@ringset/core/raft'
 import type { SessionRange } from '@ringset/core/roles/router'
-import { baseFields, baseRows, slotRowName } from '@ringset/core/roles/router/state'
-import type { ResponseOf } from '@ringset/server/services/control'
+import { baseFields, baseRows } from '@ringset/core/roles/router/state/retention/retention.ts'
+import { slotRowName } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import { ChunkWriter } from '@ringset/server/storage'
 import type { BackupReader } from './backup-folder.ts'
 

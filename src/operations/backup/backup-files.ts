@@ -1,15 +1,20 @@
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { fileLimits, isFileId, readSession } from '@ringset/core/protocol'
+import { fileLimits, isFileId } from '@ringset/core/protocol/files.ts'
+import { decodeValue, keyIn } from '@ringset/core/protocol/records/declaration.ts'
 import {
-  decodeValue,
   type FileRecord,
   fileRecords,
-  isStored,
-  keyIn
-} from '@ringset/core/protocol/records'
-import { decodeRecord, duePrefix, recordSeparator } from '@ringset/core/roles/router/state'
-import { storedFilePath, syncFolder } from '@ringset/server/config'
+  isStored
+} from '@ringset/core/protocol/records/file-records.ts'
+import { readSession } from '@ringset/core/protocol/session.ts'
+import {
+  decodeRecord,
+  duePrefix,
+  recordSeparator
+} from '@ringset/core/roles/router/state/records/records.ts'
+import { storedFilePath } from '@ringset/server/config/data-folder.ts'
+import { syncFolder } from '@ringset/server/config/whole-file.ts'
 import type { BackupReader } from './backup-folder.ts'
 
 /*

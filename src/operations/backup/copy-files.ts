@@ -1,10 +1,8 @@
-import { counted, RingsetError } from '@ringset/core/base'
-import type {
-  ClusterControl,
-  ClusterStatus,
-  ControlCalls,
-  NodeView
-} from '@ringset/server/services/control'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ClusterStatus, NodeView } from '@ringset/server/services/control/cluster-status.ts'
+import type { ControlCalls } from '@ringset/server/services/control/control-source.ts'
 import { filesName, type NamedFile, type NamedFiles } from './backup-files.ts'
 import type { BackupWriter, FilesEntry, Manifest } from './backup-folder.ts'
 import { type Cut, pauseOrStop, repeated, unanswered } from './cut.ts'

@@ -1,14 +1,14 @@
-import { type ErrorCode, RingsetError } from '@ringset/core/base'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import {
-  type ClusterControl,
   type ClusterStatus,
-  type ControlCalls,
   clusterStatus,
-  fencedGroups,
-  listedSets,
-  type ResponseOf
-} from '@ringset/server/services/control'
+  listedSets
+} from '@ringset/server/services/control/cluster-status.ts'
+import type { ControlCalls, ResponseOf } from '@ringset/server/services/control/control-source.ts'
+import { fencedGroups } from '@ringset/server/services/control/problems.ts'
 import pRetry from 'p-retry'
 
 export interface Snapshot extends ResponseOf<'openSnapshot'> {

@@ -1,30 +1,26 @@
 import { mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { noMetrics, RingsetError, silentLog } from '@ringset/core/base'
-import {
-  clusterVersionOf,
-  encodeTable,
-  ownersOf,
-  type RoutingTable
-} from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import { storedRow } from '@ringset/core/raft'
 import { tableFormat, tableRow } from '@ringset/core/roles/arbiter'
-import { encodeEra, eraKey } from '@ringset/core/roles/router/state'
+import { encodeEra, eraKey } from '@ringset/core/roles/router/state/eras.ts'
+import { readYaml } from '@ringset/server/config/checked-yaml.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
+import { configuredPlacement, writePlacement } from '@ringset/server/config/placement-file.ts'
+import { missingFileStore } from '@ringset/server/config/rules/file-rules.ts'
 import {
   type ClusterConfig,
-  configuredPlacement,
-  type DataFolder,
-  dataFolder,
-  loadConfig,
-  missingFileStore,
   type NodeConfig,
-  readYaml,
-  replaceFile,
-  syncFolder,
-  withoutRolesOf,
-  writePlacement
-} from '@ringset/server/config'
-import { arbiterGroup, routerGroup } from '@ringset/server/node'
+  withoutRolesOf
+} from '@ringset/server/config/schema/schema.ts'
+import { replaceFile, syncFolder } from '@ringset/server/config/whole-file.ts'
+import { arbiterGroup, routerGroup } from '@ringset/server/node/sole-groups.ts'
 import { ChunkWriter, type Database, openDatabase } from '@ringset/server/storage'
 import { extractFiles } from './backup-files.ts'
 import { groupFileName, type Manifest, mustBeEmpty } from './backup-folder.ts'

@@ -1,19 +1,19 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { hostPort, RingsetError } from '@ringset/core/base'
-import { modeOf } from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { readCredential } from '@ringset/server/config/secrets.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { replaceFile, syncFolder } from '@ringset/server/config/whole-file.ts'
 import {
-  type ClusterConfig,
-  type DataFolder,
-  dataFolder,
-  loadConfig,
-  readCredential,
-  replaceFile,
-  syncFolder,
-  textOf
-} from '@ringset/server/config'
-import { ClusterControl, type ClusterSample } from '@ringset/server/services/control'
+  ClusterControl,
+  type ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
 import { restoreBackup } from './restore-backup.ts'
 
 export interface MachineRestore {

@@ -1,17 +1,17 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { join, relative } from 'node:path'
+import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import {
   acceptedKeys,
-  type ClusterConfig,
-  type DataFolder,
-  dataFolder,
   readCredential,
   readSecret,
-  replaceFile,
   secretFingerprint,
   secretText
-} from '@ringset/server/config'
-import { defaultDays, Pki, prepareSecrets } from '@ringset/server/services/pki'
+} from '@ringset/server/config/secrets.ts'
+import { replaceFile } from '@ringset/server/config/whole-file.ts'
+import { defaultDays, Pki } from '@ringset/server/services/pki/pki.ts'
+import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
 import type { Manifest } from './backup-folder.ts'
 
 /** `original`: the tokens of the original cluster are valid. `other`: users must sign in again. */

@@ -1,17 +1,14 @@
 import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/core/base'
-import {
-  clusterTagOf,
-  declaredTenants,
-  familyOf,
-  featureLevels,
-  type RoutingTable,
-  withAncestorsReplaced
-} from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { clusterTagOf } from '@ringset/core/protocol/table/compile-table.ts'
+import { featureLevels } from '@ringset/core/protocol/table/feature-level.ts'
+import { familyOf, withAncestorsReplaced } from '@ringset/core/protocol/table/lineage.ts'
+import { declaredTenants } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { firstTable } from '@ringset/core/roles/arbiter'
-import type { ClusterConfig } from '@ringset/server/config'
-import { arbiterFounders, bootstrapPlan } from '@ringset/server/node'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { arbiterFounders, bootstrapPlan } from '@ringset/server/node/founders.ts'
 import type { VerifiedBackup } from './verify-backup.ts'
 
 /** Handshakes compare the tags of cluster ids, so the new tag must differ from the original's. */

@@ -1,5 +1,6 @@
-import type { RoutingTable } from '@ringset/core/protocol/table'
-import type { ClusterControl, ClusterStatus } from '@ringset/server/services/control'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { VerifiedBackup } from './verify-backup.ts'
 
 /** The cluster that takes over. */

@@ -1,11 +1,10 @@
-import { counted, RingsetError } from '@ringset/core/base'
-import { type ClusterMode, familyOf } from '@ringset/core/protocol/table'
-import {
-  ArbiterCalls,
-  type ClusterControl,
-  type ClusterStatus,
-  operatorTimeoutMs
-} from '@ringset/server/services/control'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { familyOf } from '@ringset/core/protocol/table/lineage.ts'
+import type { ClusterMode } from '@ringset/core/protocol/table/table.ts'
+import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { planArchive } from './takeover-archive.ts'
 import { planFiles } from './takeover-files.ts'
 import type { PlanStore, StorePlan } from './takeover-store.ts'

@@ -1,12 +1,10 @@
-import { counted, RingsetError } from '@ringset/core/base'
-import {
-  decodeTable,
-  highestLevel,
-  levelFault,
-  type RoutingTable
-} from '@ringset/core/protocol/table'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { highestLevel, levelFault } from '@ringset/core/protocol/table/feature-level.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { decodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import { storedTable } from '@ringset/core/roles/arbiter'
-import { decodeEra, isEraKey } from '@ringset/core/roles/router/state'
+import { decodeEra, isEraKey } from '@ringset/core/roles/router/state/eras.ts'
 import { archivedMessages } from './backup-archive.ts'
 import { type FileSizes, readFileSizes } from './backup-files.ts'
 import { BackupReader, type GroupEntry, groupFileName, type Manifest } from './backup-folder.ts'

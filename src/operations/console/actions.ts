@@ -1,6 +1,7 @@
 import { join } from 'node:path'
-import { counted, RingsetError } from '@ringset/core/base'
-import { checkUid } from '@ringset/core/protocol'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { checkUid } from '@ringset/core/protocol/session.ts'
 import { withRollLock } from '../launch/launch-lock.ts'
 import { RunningCluster } from '../launch/running-cluster.ts'
 import {

@@ -1,12 +1,12 @@
-import type { Alert } from '@ringset/core/protocol/records'
-import type { ClusterConfig } from '@ringset/server/config'
+import type { Alert } from '@ringset/core/protocol/records/operator-records.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
+import { ackQuantileMs } from '@ringset/server/services/control/history.ts'
 import {
-  ackQuantileMs,
   behindEntriesMax,
   closedTexts,
-  fencedGroups,
-  type NodeStatus
-} from '@ringset/server/services/control'
+  fencedGroups
+} from '@ringset/server/services/control/problems.ts'
 import { connectionsWatermark } from '../autoscale/measured-load.ts'
 import { reportsRefillMs } from '../doctor/archive-checks.ts'
 import { pendingDeletions, postponedDeletions } from '../doctor/deletion-checks.ts'

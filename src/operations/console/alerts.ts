@@ -1,12 +1,11 @@
-import { type Alert, operatorRecords } from '@ringset/core/protocol/records'
-import type { ClusterConfig } from '@ringset/server/config'
+import { type Alert, operatorRecords } from '@ringset/core/protocol/records/operator-records.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { auditKeepMs, operatorsOwner } from '@ringset/server/services/foundation/audit/audit-log.ts'
 import {
-  auditKeepMs,
   type Collection,
-  newestFirst,
-  operatorsOwner,
-  type Records
-} from '@ringset/server/services'
+  newestFirst
+} from '@ringset/server/services/foundation/records/collection.ts'
+import type { Records } from '@ringset/server/services/foundation/records/records.ts'
 import { alertRules } from './alert-rules.ts'
 import type { Observation } from './observer.ts'
 

@@ -1,14 +1,15 @@
-import type { ApiCalls, ApiOperator } from '@ringset/net/rpc'
-import {
-  type ClusterConfig,
-  checkConfigFile,
-  dataFolder,
-  readCredential,
-  textOf
-} from '@ringset/server/config'
-import type { Administration, NodeParts, RouteHandler } from '@ringset/server/node'
-import type { Directory, PlannedCall } from '@ringset/server/services'
-import { ClusterControl } from '@ringset/server/services/control'
+import type { ApiCalls, ApiOperator } from '@ringset/net/rpc/api-calls.ts'
+import { checkConfigFile } from '@ringset/server/config/config.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { readCredential } from '@ringset/server/config/secrets.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import type { RouteHandler } from '@ringset/server/node/control/route-handler.ts'
+import type { NodeParts } from '@ringset/server/node/node-parts.ts'
+import type { Administration } from '@ringset/server/node/services/administration.ts'
+import type { PlannedCall } from '@ringset/server/services/api/dispatcher.ts'
+import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { Directory } from '@ringset/server/services/foundation/directory/directory.ts'
 import { placesOf } from '../launch/running-cluster.ts'
 import type { ApiAction } from './api/orders.ts'
 

@@ -1,14 +1,13 @@
 import { readFileSync } from 'node:fs'
-import type { RoutingTable } from '@ringset/core/protocol/table'
-import { loadConfig } from '@ringset/server/config'
-import { Records } from '@ringset/server/services'
-import {
-  ackQuantileMs,
-  type ClusterControl,
-  ClusterHistory,
-  type ClusterSample,
-  clusterStatus
-} from '@ringset/server/services/control'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import { ackQuantileMs, ClusterHistory } from '@ringset/server/services/control/history.ts'
+import { Records } from '@ringset/server/services/foundation/records/records.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { describe, expect, it } from 'vitest'

@@ -1,4 +1,4 @@
-import type { StartConsole } from '@ringset/server/node'
+import type { StartConsole } from '@ringset/server/node/services/entry-points.ts'
 import type { Finding } from '../doctor/finding.ts'
 import { SettingsOperator } from '../operators/settings-operator.ts'
 import { TraceOperator } from '../operators/trace-operator.ts'

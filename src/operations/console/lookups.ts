@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { within } from '@ringset/core/base/wait.ts'
-import { checkUid, groupSession, parseSession, peerOf } from '@ringset/core/protocol'
-import { descriptionOf, writtenValue } from '@ringset/server/config'
-import type { Directory } from '@ringset/server/services'
+import { checkUid, groupSession, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+import { descriptionOf, writtenValue } from '@ringset/server/config/settings.ts'
+import type { Directory } from '@ringset/server/services/foundation/directory/directory.ts'
 import { SettingsOperator } from '../operators/settings-operator.ts'
 import type {
   ApiKeyFacts,

@@ -1,11 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
 import {
-  type ClusterControl,
-  ClusterHistory,
-  type ClusterSample,
   type ClusterStatus,
   clusterStatus
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/cluster-status.ts'
+import { ClusterHistory } from '@ringset/server/services/control/history.ts'
 import type { ConsoleHost } from './console-host.ts'
 
 /** The cluster at one time. */

@@ -1,19 +1,22 @@
-import { counted } from '@ringset/core/base'
-import { type RoutingTable, slotTotal } from '@ringset/core/protocol/table'
-import type { ClusterConfig } from '@ringset/server/config'
+import { counted } from '@ringset/core/base/counted.ts'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
-  ackQuantileMs,
-  behindEntriesMax,
-  type ClusterPoint,
-  type ClusterSample,
   type ClusterStatus,
   clusterStatus,
   type GroupView,
-  historyStepMs,
   listedSets,
   openUpgrade,
   type SetView
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/cluster-status.ts'
+import {
+  ackQuantileMs,
+  type ClusterPoint,
+  historyStepMs
+} from '@ringset/server/services/control/history.ts'
+import { behindEntriesMax } from '@ringset/server/services/control/problems.ts'
 import { advise, connectionsWatermark } from '../autoscale/measured-load.ts'
 import { attentionOf } from '../doctor/cluster-checks.ts'
 import { promiseChecks } from '../doctor/promise-checks.ts'

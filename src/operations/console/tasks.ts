@@ -1,7 +1,15 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { within } from '@ringset/core/base/wait.ts'
-import { type AuditEntry, operatorRecords } from '@ringset/core/protocol/records'
-import { AuditLog, type Collection, failureText, operatorsOwner } from '@ringset/server/services'
+import {
+  type AuditEntry,
+  operatorRecords
+} from '@ringset/core/protocol/records/operator-records.ts'
+import {
+  AuditLog,
+  failureText,
+  operatorsOwner
+} from '@ringset/server/services/foundation/audit/audit-log.ts'
+import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
 import type { Plan, Task } from './api/console-api.ts'
 import type { Action } from './api/orders.ts'
 import type { ConsoleHost } from './console-host.ts'

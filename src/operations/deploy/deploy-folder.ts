@@ -1,13 +1,10 @@
 import { mkdirSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { dirname, join } from 'node:path'
-import {
-  accepted,
-  type ClusterConfig,
-  checkYaml,
-  replaceFile,
-  textOf
-} from '@ringset/server/config'
+import { accepted, checkYaml } from '@ringset/server/config/checked-yaml.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { replaceFile } from '@ringset/server/config/whole-file.ts'
 import { stringify } from 'yaml'
 import { z } from 'zod'
 

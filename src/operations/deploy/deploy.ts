@@ -3,20 +3,17 @@ import { chmodSync, existsSync, readdirSync, rmSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { join, relative } from 'node:path'
-import { hostPort, isLoopback, RingsetError, silentLog } from '@ringset/core/base'
-import { Certificate, type CertificateFiles } from '@ringset/net'
-import {
-  type ClusterConfig,
-  checkConfigText,
-  describeProblem,
-  type NodeConfig,
-  plannedVerdicts,
-  readCredential,
-  readYaml,
-  twoSitesWarning,
-  type Verdict
-} from '@ringset/server/config'
-import { Pki } from '@ringset/server/services/pki'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort, isLoopback } from '@ringset/core/base/host-port.ts'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { Certificate, type CertificateFiles } from '@ringset/net/certificate.ts'
+import { describeProblem, readYaml } from '@ringset/server/config/checked-yaml.ts'
+import { checkConfigText } from '@ringset/server/config/config.ts'
+import { plannedVerdicts, type Verdict } from '@ringset/server/config/promises/promises.ts'
+import { twoSitesWarning } from '@ringset/server/config/rules/zone-rules.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
+import { readCredential } from '@ringset/server/config/secrets.ts'
+import { Pki } from '@ringset/server/services/pki/pki.ts'
 import { acmeAccount } from './acme.ts'
 import { createTurnSecret, turnFields, turnFiles } from './coturn.ts'
 import {

@@ -1,5 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
-import { type ClusterConfigInput, checkConfigText } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { checkConfigText } from '@ringset/server/config/config.ts'
+import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { type Document, isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml'
 import { bucket, storePorts } from './seaweedfs.ts'
 import { publicAddresses } from './templates.ts'

@@ -1,5 +1,5 @@
-import { pemBlocks } from '@ringset/net'
-import { textOf } from '@ringset/server/config'
+import { pemBlocks } from '@ringset/net/tls/credential.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
 import type { KeyPair, Subject } from '@ringset/server/services/pki/authority.ts'
 import { write } from './deploy-folder.ts'
 

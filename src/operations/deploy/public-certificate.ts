@@ -1,7 +1,9 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
-import { RingsetError } from '@ringset/core/base'
-import { type ClusterConfig, readCredential, textOf } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { readCredential } from '@ringset/server/config/secrets.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
 import { hostOfUrl, pathsOf, write } from './deploy-folder.ts'
 
 const temporaryDays = 30

@@ -1,17 +1,15 @@
 import { X509Certificate } from 'node:crypto'
 import { chmodSync, existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError, silentLog } from '@ringset/core/base'
-import { Certificate, type CertificateFiles } from '@ringset/net'
-import {
-  type ClusterConfig,
-  readCredential,
-  relayAddresses,
-  relayFiles,
-  relayFileText,
-  replaceFile
-} from '@ringset/server/config'
-import { Pki } from '@ringset/server/services/pki'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { Certificate, type CertificateFiles } from '@ringset/net/certificate.ts'
+import { relayAddresses } from '@ringset/server/config/node-ports.ts'
+import { relayFiles, relayFileText } from '@ringset/server/config/relay-file.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { readCredential } from '@ringset/server/config/secrets.ts'
+import { replaceFile } from '@ringset/server/config/whole-file.ts'
+import { Pki } from '@ringset/server/services/pki/pki.ts'
 import { hostOfUrl } from './deploy-folder.ts'
 import { isValidFor, keepValidCertificate } from './public-certificate.ts'
 import { render } from './templates.ts'

@@ -1,14 +1,11 @@
 import { isIP } from 'node:net'
 import { basename, join } from 'node:path'
-import { hostPort } from '@ringset/core/base'
-import {
-  type ClusterConfig,
-  installed,
-  machinesOf,
-  readKeyFile,
-  type StoreAccess,
-  storeDataCentres
-} from '@ringset/server/config'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { installed } from '@ringset/server/config/data-folder.ts'
+import { machinesOf, storeDataCentres } from '@ringset/server/config/promises/losses.ts'
+import type { StoreAccess } from '@ringset/server/config/promises/store-access.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import { pathsOf } from './deploy-folder.ts'
 import { keptAuthority } from './kept-authority.ts'
 import { quoted, render } from './templates.ts'

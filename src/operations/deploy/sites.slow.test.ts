@@ -1,11 +1,9 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import {
-  type ClusterConfig,
-  checkConfigText,
-  homeNodesOf,
-  plannedVerdicts
-} from '@ringset/server/config'
+import { checkConfigText } from '@ringset/server/config/config.ts'
+import { plannedVerdicts } from '@ringset/server/config/promises/promises.ts'
+import { homeNodesOf } from '@ringset/server/config/rules/zone-rules.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { testDeployment } from '@ringset/test/support/deployment.ts'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
-import { assert } from '@ringset/core/base'
-import { packagePath } from '@ringset/server/config'
+import { assert } from '@ringset/core/base/errors.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
 import type { ProcessLayout } from './processes.ts'
 import { homeOf, spreadOverSites } from './sites.ts'
 

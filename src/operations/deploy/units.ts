@@ -1,5 +1,6 @@
-import { version } from '@ringset/core/base'
-import { type ClusterConfig, installed, type NodeConfig } from '@ringset/server/config'
+import { version } from '@ringset/core/base/version.ts'
+import { installed } from '@ringset/server/config/data-folder.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import { turnPort } from './coturn.ts'
 import type { Setup } from './deploy-folder.ts'
 import { monitoringPorts } from './monitoring.ts'

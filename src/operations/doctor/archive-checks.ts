@@ -1,5 +1,5 @@
-import { counted } from '@ringset/core/base'
-import type { ClusterStatus } from '@ringset/server/services/control'
+import { counted } from '@ringset/core/base/counted.ts'
+import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { type Finding, fail, warn } from './finding.ts'
 
 const check = 'archive'

@@ -1,5 +1,5 @@
-import { reasonOf } from '@ringset/core/base'
-import type { ClusterControl } from '@ringset/server/services/control'
+import { reasonOf } from '@ringset/core/base/errors.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { type Finding, fail, ok, warn } from './finding.ts'
 import { probeTurn } from './turn-probe.ts'
 

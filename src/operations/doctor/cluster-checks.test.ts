@@ -1,5 +1,6 @@
-import type { RoutingTable } from '@ringset/core/protocol/table'
-import type { ClusterSample, NodeStatus } from '@ringset/server/services/control'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { attentionOf, clockSkew, clusterChecks, type Surroundings } from './cluster-checks.ts'

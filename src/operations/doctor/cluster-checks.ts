@@ -1,21 +1,23 @@
-import { errorCodes, hostPort } from '@ringset/core/base'
-import { isDrained } from '@ringset/core/protocol/table'
-import type { ClusterConfig, NodeConfig } from '@ringset/server/config'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
-  behindEntriesMax,
-  type ClusterSample,
   clusterStatus,
   diskShareOf,
-  fencedGroups,
-  foreignTables,
   type GroupView,
-  type IssuedTable,
   listedSets,
   nodeVersions,
   openUpgrade,
-  problemsOf,
   scrubView
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/cluster-status.ts'
+import { foreignTables, type IssuedTable } from '@ringset/server/services/control/issued-tables.ts'
+import {
+  behindEntriesMax,
+  fencedGroups,
+  problemsOf
+} from '@ringset/server/services/control/problems.ts'
 import { workIn } from '../zones/zone-work.ts'
 import { clientPorts, relayChecks } from './client-checks.ts'
 import { closureChecks, modeChecks } from './copy-checks.ts'

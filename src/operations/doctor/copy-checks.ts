@@ -1,6 +1,9 @@
-import { modeOf, modeTexts } from '@ringset/core/protocol/table'
-import { type ClusterConfig, type DataFolder, readPlacement } from '@ringset/server/config'
-import { type ClusterSample, closedTexts } from '@ringset/server/services/control'
+import { modeOf, modeTexts } from '@ringset/core/protocol/table/lineage.ts'
+import type { DataFolder } from '@ringset/server/config/data-folder.ts'
+import { readPlacement } from '@ringset/server/config/placement-file.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { closedTexts } from '@ringset/server/services/control/problems.ts'
 import { type Finding, fail, ok, warn } from './finding.ts'
 
 /** Empty unless folders of nodes on this machine were copied or moved. */

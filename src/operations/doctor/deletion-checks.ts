@@ -1,5 +1,5 @@
-import { exactDuration, timeUnits } from '@ringset/core/base'
-import type { ClusterSample } from '@ringset/server/services/control'
+import { exactDuration, timeUnits } from '@ringset/core/base/units/units.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { type Finding, warn } from './finding.ts'
 
 const pendingRemedy =

@@ -1,13 +1,16 @@
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { hostPort, RingsetError } from '@ringset/core/base'
-import { type ClusterConfig, dataFolder, readCredential } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { readCredential } from '@ringset/server/config/secrets.ts'
 import {
   ClusterControl,
-  type ClusterSample,
-  defaultTimeoutMs,
-  issuedTable
-} from '@ringset/server/services/control'
+  type ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import { defaultTimeoutMs } from '@ringset/server/services/control/control-client.ts'
+import { issuedTable } from '@ringset/server/services/control/issued-tables.ts'
 import { readRecord } from '../launch/cluster-record.ts'
 import { isRunning } from '../launch/node-process.ts'
 import { secretsFolder, supervisedNodes } from '../launch/supervised.ts'

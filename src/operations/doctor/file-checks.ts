@@ -1,9 +1,13 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError, reasonOf } from '@ringset/core/base'
-import { p2pSession } from '@ringset/core/protocol'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { createClient } from '@ringset/sdk/client'
-import { type Attachment, Files } from '@ringset/sdk/client/core'
-import type { ClusterControl, ClusterSample } from '@ringset/server/services/control'
+import type { Attachment } from '@ringset/sdk/client/api.ts'
+import { Files } from '@ringset/sdk/client/files/files.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
 import { type Finding, fail, ok, orOk, warn } from './finding.ts'
 
 const check = 'files'

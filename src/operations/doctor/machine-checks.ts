@@ -1,17 +1,13 @@
 import { existsSync, readdirSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { RingsetError } from '@ringset/core/base'
-import {
-  type ClusterConfig,
-  checkConfigText,
-  type DataFolder,
-  describeProblem,
-  descriptorLimit,
-  isLocalOnly,
-  readYaml,
-  shareDescriptors,
-  textOf
-} from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { describeProblem, readYaml } from '@ringset/server/config/checked-yaml.ts'
+import { checkConfigText } from '@ringset/server/config/config.ts'
+import type { DataFolder } from '@ringset/server/config/data-folder.ts'
+import { descriptorLimit, shareDescriptors } from '@ringset/server/config/descriptors.ts'
+import { isLocalOnly } from '@ringset/server/config/node-ports.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
 import { holderLives } from '../launch/launch-lock.ts'
 import { logTail } from '../launch/node-process.ts'
 import { changesText, type DrillRecord, drillLives, readDrill } from '../launch/open-changes.ts'

@@ -1,7 +1,8 @@
 import { createConnection } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { hostPort } from '@ringset/core/base'
-import { type NodeConfig, type NodePort, portsOf } from '@ringset/server/config'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { type NodePort, portsOf } from '@ringset/server/config/node-ports.ts'
+import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import { isUsed } from '../launch/used-ports.ts'
 import { type Finding, fail, orOk } from './finding.ts'
 

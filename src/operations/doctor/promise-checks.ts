@@ -1,19 +1,13 @@
-import {
-  advice,
-  groupName,
-  judge,
-  ownSupervisor,
-  promiseNames,
-  weakenings
-} from '@ringset/server/config'
-import {
-  backupFactsOf,
-  type ClusterControl,
-  type ClusterSample,
-  clusterStatus,
-  type NodeStatus,
-  type ReplicaView
-} from '@ringset/server/services/control'
+import { groupName } from '@ringset/server/config/promises/losses.ts'
+import { judge, promiseNames, weakenings } from '@ringset/server/config/promises/promises.ts'
+import { advice, ownSupervisor } from '@ringset/server/config/promises/supervisors.ts'
+import { backupFactsOf } from '@ringset/server/services/control/backup-facts.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus, type ReplicaView } from '@ringset/server/services/control/cluster-status.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { type Finding, fail, type Level } from './finding.ts'
 
 /** A text names at most this many nodes. Further nodes are only counted. */

@@ -1,4 +1,4 @@
-import type { NodeStatus } from '@ringset/server/services/control'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { expect, it } from 'vitest'
 import { nodeKeys } from './security-checks.ts'

@@ -1,8 +1,10 @@
 import { existsSync, statSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base'
-import { type DataFolder, readSecret } from '@ringset/server/config'
-import type { ClusterSample, NodeStatus } from '@ringset/server/services/control'
-import { loadCredential, Pki } from '@ringset/server/services/pki'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { DataFolder } from '@ringset/server/config/data-folder.ts'
+import { readSecret } from '@ringset/server/config/secrets.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
+import { loadCredential, Pki } from '@ringset/server/services/pki/pki.ts'
 import { type Finding, fail, orOk, warn } from './finding.ts'
 
 const dayMs = 86_400_000

@@ -1,4 +1,5 @@
-import { type ClusterSample, clusterStatus, listedSets } from '@ringset/server/services/control'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
 import { type Finding, fail, warn } from './finding.ts'
 import { handlerProblems } from './handlers/handler-checks.ts'
 

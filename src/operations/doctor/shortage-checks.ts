@@ -1,5 +1,7 @@
-import { counted, visibleJson } from '@ringset/core/base'
-import type { ClusterSample, Shortage } from '@ringset/server/services/control'
+import { counted } from '@ringset/core/base/counted.ts'
+import { visibleJson } from '@ringset/core/base/visible-json.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { Shortage } from '@ringset/server/services/control/control-source.ts'
 import { type Finding, fail, ok, orOk, warn } from './finding.ts'
 
 /* What slows requests down: a resource that a node is short of, or a rate limit on their caller. */

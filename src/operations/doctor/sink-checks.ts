@@ -1,5 +1,7 @@
-import { counted } from '@ringset/core/base'
-import { type ClusterSample, clusterStatus, type SinkView } from '@ringset/server/services/control'
+import { counted } from '@ringset/core/base/counted.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import type { SinkView } from '@ringset/server/services/control/service-views.ts'
 import { archiveChecks } from './archive-checks.ts'
 import { type Finding, orOk, warn } from './finding.ts'
 

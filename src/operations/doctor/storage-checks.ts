@@ -1,6 +1,9 @@
-import { counted, getOrInsert, sizeUnits, timeUnits } from '@ringset/core/base'
-import { cacheBytesMax } from '@ringset/server/config'
-import type { ClusterSample, NodeStatus } from '@ringset/server/services/control'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import { sizeUnits, timeUnits } from '@ringset/core/base/units/units.ts'
+import { cacheBytesMax } from '@ringset/server/config/schema/tuning-schema.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { type DiskOutlook, type Finding, orOk, warn } from './finding.ts'
 
 /**

@@ -1,15 +1,17 @@
-import { hasLoneSurrogate } from '@ringset/core/base'
-import { type Attachment, fileLimits, headerLimits } from '@ringset/core/protocol'
-import type { ApiRequest, ApiResponse } from '@ringset/net/rpc'
+import { hasLoneSurrogate } from '@ringset/core/base/parse-json.ts'
+import type { Attachment } from '@ringset/core/protocol/content/content-types.ts'
+import { fileLimits } from '@ringset/core/protocol/files.ts'
+import { headerLimits } from '@ringset/core/protocol/packets/message-header.ts'
+import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import type { EmojiOf } from '@ringset/server/services/foundation/slack/emoji.ts'
 import {
   asFields,
   asList,
   asText,
   cutToBytes,
-  type EmojiOf,
   type JsonFields,
   slackMessageText
-} from '@ringset/server/services'
+} from '@ringset/server/services/foundation/slack/slack-text.ts'
 import {
   type OnLoss,
   positionOfTs,

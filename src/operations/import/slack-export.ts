@@ -1,5 +1,10 @@
 import { createHash } from 'node:crypto'
-import { asFields, asList, asText, type JsonFields } from '@ringset/server/services'
+import {
+  asFields,
+  asList,
+  asText,
+  type JsonFields
+} from '@ringset/server/services/foundation/slack/slack-text.ts'
 import { invalidExport, type ZipArchive } from './zip-archive.ts'
 
 export interface SlackUser {

@@ -1,8 +1,13 @@
-import { RingsetError, reasonOf } from '@ringset/core/base'
-import { type Attachment, fileLimits } from '@ringset/core/protocol'
-import { HttpClient } from '@ringset/net'
-import type { ApiCalls, ApiRequest, ApiResponse } from '@ringset/net/rpc'
-import { asText, cutToBytes, type JsonFields } from '@ringset/server/services'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Attachment } from '@ringset/core/protocol/content/content-types.ts'
+import { fileLimits } from '@ringset/core/protocol/files.ts'
+import { HttpClient } from '@ringset/net/http-client.ts'
+import type { ApiCalls, ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import {
+  asText,
+  cutToBytes,
+  type JsonFields
+} from '@ringset/server/services/foundation/slack/slack-text.ts'
 import { retried } from './retried.ts'
 import type { SlackExport } from './slack-export.ts'
 

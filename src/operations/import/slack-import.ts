@@ -1,7 +1,13 @@
-import { getOrInsert, RingsetError } from '@ringset/core/base'
-import { groupLimits, parseSession } from '@ringset/core/protocol'
-import type { ApiResponse } from '@ringset/net/rpc'
-import { cutToBytes, slackEmoji, slackMessageText } from '@ringset/server/services'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { slackEmoji } from '@ringset/server/services/foundation/slack/emoji.ts'
+import {
+  cutToBytes,
+  slackMessageText
+} from '@ringset/server/services/foundation/slack/slack-text.ts'
 import pRetry from 'p-retry'
 import { retried } from './retried.ts'
 import {

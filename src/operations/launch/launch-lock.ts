@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { type DataFolder, textOf } from '@ringset/server/config'
+import type { DataFolder } from '@ringset/server/config/data-folder.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
 
 const waitMs = 30_000
 const pollMs = 50

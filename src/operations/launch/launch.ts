@@ -1,22 +1,19 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { readYaml } from '@ringset/server/config/checked-yaml.ts'
+import { checkConfigText, loadConfig, parseConfig } from '@ringset/server/config/config.ts'
 import {
-  type ClusterConfig,
-  type ClusterConfigInput,
-  checkConfigText,
   type DataFolder,
   dataFolder,
   defaultDataDirectory,
-  installed,
-  loadConfig,
-  parseConfig,
-  readYaml,
-  replaceConfigFile,
-  textOf
-} from '@ringset/server/config'
-import type { NodePlace } from '@ringset/server/services/control'
-import { prepareSecrets } from '@ringset/server/services/pki'
+  installed
+} from '@ringset/server/config/data-folder.ts'
+import { replaceConfigFile } from '@ringset/server/config/parsed-copy.ts'
+import type { ClusterConfig, ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import type { NodePlace } from '@ringset/server/services/control/cluster-control.ts'
+import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
 import { readRecord, removeRecord } from './cluster-record.ts'
 import { withLaunchLock } from './launch-lock.ts'
 import { isRunning } from './node-process.ts'

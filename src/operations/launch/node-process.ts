@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { type DataFolder, dataFolder } from '@ringset/server/config'
+import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
 import { launchedVariable } from './supervised.ts'
 
 export interface NodeProcess {

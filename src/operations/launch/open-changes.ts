@@ -1,7 +1,9 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { RingsetError } from '@ringset/core/base'
-import { type DataFolder, replaceFile, textOf } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { DataFolder } from '@ringset/server/config/data-folder.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { replaceFile } from '@ringset/server/config/whole-file.ts'
 import { holderLives, ownHolder } from './launch-lock.ts'
 
 /** A change that a drill must undo at its end. `slot`: `home` is the original set. */

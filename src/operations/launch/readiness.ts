@@ -1,10 +1,10 @@
-import type { ClusterConfig, NodeConfig } from '@ringset/server/config'
+import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
-  type ClusterSample,
   type ClusterStatus,
-  clusterStatus,
-  type NodeStatus
-} from '@ringset/server/services/control'
+  clusterStatus
+} from '@ringset/server/services/control/cluster-status.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 
 export interface Readiness {
   readonly ready: boolean

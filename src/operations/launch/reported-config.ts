@@ -1,11 +1,12 @@
-import { isWebSocket, RingsetError, sdkAddresses } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isWebSocket, sdkAddresses } from '@ringset/core/base/host-port.ts'
 import {
   type ClusterConfig,
   configSchema,
   type NodeInput,
   type RoleInput
-} from '@ringset/server/config'
-import type { ClusterSample, NodeSample } from '@ringset/server/services/control'
+} from '@ringset/server/config/schema/schema.ts'
+import type { ClusterSample, NodeSample } from '@ringset/server/services/control/cluster-control.ts'
 
 /**
  * The nodes and roles of a cluster as its nodes report them, with the defaults of all settings. It

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { parseJson } from '@ringset/core/base'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
 import { programArguments } from './entry.ts'
 
 const timeoutMs = 25_000

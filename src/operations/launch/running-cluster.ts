@@ -1,28 +1,27 @@
 import { randomUUID } from 'node:crypto'
-import { hostPort, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
 import { waitUntil, within } from '@ringset/core/base/wait.ts'
+import { readYaml } from '@ringset/server/config/checked-yaml.ts'
+import { checkConfigText, loadConfig } from '@ringset/server/config/config.ts'
+import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
 import {
   type ClusterConfig,
-  checkConfigText,
-  type DataFolder,
-  dataFolder,
-  loadConfig,
   type NodeConfig,
-  readCredential,
-  readSecrets,
-  readYaml,
   withoutRolesOf
-} from '@ringset/server/config'
+} from '@ringset/server/config/schema/schema.ts'
+import { readCredential, readSecrets } from '@ringset/server/config/secrets.ts'
 import {
   ClusterControl,
   type ClusterSample,
-  type ClusterStatus,
-  type ControlClient,
-  clusterStatus,
-  foreignTables,
-  issuedTable,
   type NodePlace
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/cluster-control.ts'
+import {
+  type ClusterStatus,
+  clusterStatus
+} from '@ringset/server/services/control/cluster-status.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
+import { foreignTables, issuedTable } from '@ringset/server/services/control/issued-tables.ts'
 import { type ClusterRecord, readRecord, removeRecord, writeRecord } from './cluster-record.ts'
 import { programArguments } from './entry.ts'
 import { withLaunchLock } from './launch-lock.ts'

@@ -1,21 +1,19 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs'
-import { hostPort, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
+import { readYaml } from '@ringset/server/config/checked-yaml.ts'
+import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
+import { withNode, withoutNode, withoutSet, withSet } from '@ringset/server/config/edit-config.ts'
+import { replaceConfigFile } from '@ringset/server/config/parsed-copy.ts'
 import {
   type ClusterConfig,
-  type DataFolder,
-  dataFolder,
   type NodeConfig,
-  readYaml,
-  replaceConfigFile,
-  replaceFile,
-  setOfRole,
-  withNode,
-  withoutNode,
-  withoutSet,
-  withSet
-} from '@ringset/server/config'
-import { type ClusterControl, ownSlowdown } from '@ringset/server/services/control'
+  setOfRole
+} from '@ringset/server/config/schema/schema.ts'
+import { replaceFile } from '@ringset/server/config/whole-file.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { ownSlowdown } from '@ringset/server/services/control/slowdown.ts'
 import pMap from 'p-map'
 import type { CarriedSlots, NewSet, SetOperator, SetWork } from '../operators/set-operator.ts'
 import { withLaunchLock } from './launch-lock.ts'

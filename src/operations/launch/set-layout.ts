@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base'
-import {
-  type ClusterConfig,
-  type ClusterConfigInput,
-  type DataFolder,
-  type NodeInput,
-  portsOf,
-  zonesIn
-} from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { DataFolder } from '@ringset/server/config/data-folder.ts'
+import { portsOf } from '@ringset/server/config/node-ports.ts'
+import { zonesIn } from '@ringset/server/config/rules/zone-rules.ts'
+import type {
+  ClusterConfig,
+  ClusterConfigInput,
+  NodeInput
+} from '@ringset/server/config/schema/schema.ts'
 import { dynamicPortsFrom, freePorts, isFree } from './free-ports.ts'
 
 /** Nodes of a set with their roles, as in cluster-configs/local.yaml. */

@@ -1,13 +1,10 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { hostPort } from '@ringset/core/base'
-import {
-  type DataFolder,
-  dataFolder,
-  type NodeConfig,
-  replaceFile,
-  textOf
-} from '@ringset/server/config'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { replaceFile } from '@ringset/server/config/whole-file.ts'
 
 /** Set for the nodes that `up` starts. All other nodes have a supervisor. */
 export const launchedVariable = 'RINGSET_LAUNCHED'

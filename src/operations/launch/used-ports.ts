@@ -1,6 +1,7 @@
 import { createServer } from 'node:net'
-import { RingsetError } from '@ringset/core/base'
-import { type ClusterConfig, portsOf } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { portsOf } from '@ringset/server/config/node-ports.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 
 const shownMax = 3
 /** Tried in this order: as close to the configured ports as possible. */

@@ -1,4 +1,8 @@
-import type { ClusterConfigInput, NodeInput, RoleInput } from '@ringset/server/config'
+import type {
+  ClusterConfigInput,
+  NodeInput,
+  RoleInput
+} from '@ringset/server/config/schema/schema.ts'
 import { freePorts } from './free-ports.ts'
 
 /**

@@ -1,25 +1,23 @@
 import { existsSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/core/base'
-import type { RoutingTable } from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { checkConfigText } from '@ringset/server/config/config.ts'
+import { installed } from '@ringset/server/config/data-folder.ts'
 import {
-  type ClusterConfig,
   changedFields,
-  checkConfigText,
   differenceText,
   type Foundation,
   fixedDifferences,
   foundationOf,
-  groupName,
-  idleChanges,
-  installed,
-  missingFileStore,
-  plannedVerdicts,
-  setOfRole,
-  valueIn,
-  weakenings
-} from '@ringset/server/config'
-import { proxyLockout } from '@ringset/server/services/control'
+  idleChanges
+} from '@ringset/server/config/promises/configuration.ts'
+import { groupName } from '@ringset/server/config/promises/losses.ts'
+import { plannedVerdicts, weakenings } from '@ringset/server/config/promises/promises.ts'
+import { missingFileStore } from '@ringset/server/config/rules/file-rules.ts'
+import { type ClusterConfig, setOfRole } from '@ringset/server/config/schema/schema.ts'
+import { valueIn } from '@ringset/server/config/settings.ts'
+import { proxyLockout } from '@ringset/server/services/control/proxy-lockout.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { parseSetup, pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'

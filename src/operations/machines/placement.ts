@@ -1,15 +1,12 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { portsOf } from '@ringset/server/config/node-ports.ts'
+import { type Machine, machinesOf } from '@ringset/server/config/promises/losses.ts'
+import { hasSites, homeZoneOf, zonesIn } from '@ringset/server/config/rules/zone-rules.ts'
 import {
   type ClusterConfig,
-  hasSites,
-  homeZoneOf,
-  type Machine,
-  machinesOf,
   type NodeConfig,
-  portsOf,
-  setOfRole,
-  zonesIn
-} from '@ringset/server/config'
+  setOfRole
+} from '@ringset/server/config/schema/schema.ts'
 import { Document, parse, stringify, visit } from 'yaml'
 import type { ConfigEdit } from '../deploy/edits.ts'
 import type { ProcessLayout } from '../deploy/processes.ts'

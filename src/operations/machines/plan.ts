@@ -1,16 +1,11 @@
-import { RingsetError } from '@ringset/core/base'
-import type { CertificateFiles } from '@ringset/net'
-import {
-  type ClusterConfig,
-  checkConfigText,
-  installed,
-  type Machine,
-  machinesOf,
-  missingFileStore,
-  type NodeConfig,
-  plannedVerdicts,
-  weakenings
-} from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { CertificateFiles } from '@ringset/net/certificate.ts'
+import { checkConfigText } from '@ringset/server/config/config.ts'
+import { installed } from '@ringset/server/config/data-folder.ts'
+import { type Machine, machinesOf } from '@ringset/server/config/promises/losses.ts'
+import { plannedVerdicts, weakenings } from '@ringset/server/config/promises/promises.ts'
+import { missingFileStore } from '@ringset/server/config/rules/file-rules.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import { addressesOf, readDeployment } from '../deploy/deploy.ts'
 import { hostOfUrl, hostsOf, type Setup } from '../deploy/deploy-folder.ts'
 import { type ConfigEdit, edited } from '../deploy/edits.ts'

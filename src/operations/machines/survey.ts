@@ -1,18 +1,15 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { compareVersions, RingsetError, version } from '@ringset/core/base'
-import { endpointOf } from '@ringset/core/protocol'
-import { pemBlocks } from '@ringset/net'
-import {
-  type ClusterConfig,
-  checkConfigText,
-  dataFolder,
-  installed,
-  type NodeConfig,
-  portsOf,
-  textOf
-} from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { compareVersions, version } from '@ringset/core/base/version.ts'
+import { endpointOf } from '@ringset/core/protocol/endpoint.ts'
+import { pemBlocks } from '@ringset/net/tls/credential.ts'
+import { checkConfigText } from '@ringset/server/config/config.ts'
+import { dataFolder, installed } from '@ringset/server/config/data-folder.ts'
+import { portsOf } from '@ringset/server/config/node-ports.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf, pathsOf, type Setup } from '../deploy/deploy-folder.ts'
 import { monitoringPorts } from '../deploy/monitoring.ts'

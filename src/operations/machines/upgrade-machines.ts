@@ -1,5 +1,6 @@
 import { dirname } from 'node:path'
-import { compareVersions, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { compareVersions } from '@ringset/core/base/version.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf } from '../deploy/deploy-folder.ts'
 import { installAll, mustBeSafe, prepareInstall } from './install.ts'

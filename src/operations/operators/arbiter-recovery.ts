@@ -1,12 +1,12 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import type {
   Callable,
-  ClusterSample,
   NodeStatus,
   ReplicaStatus
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/control-source.ts'
 import { arbiterGroup, type OperatedCluster, ReplicaOperator } from './replica-operator.ts'
 import { isSound, mustHaveOneHistory, votersAmong } from './set-recovery.ts'
 

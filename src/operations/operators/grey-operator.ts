@@ -1,15 +1,11 @@
-import {
-  type GreyRule,
-  type RoutingTable,
-  type StableVersion,
-  stableChangesMax
-} from '@ringset/core/protocol/table'
+import { stableChangesMax } from '@ringset/core/protocol/table/handlers/stable-changes.ts'
+import type { GreyRule, RoutingTable, StableVersion } from '@ringset/core/protocol/table/table.ts'
 import {
   ArbiterCalls,
-  type Callable,
   operatorTimeoutMs,
   type TableCluster
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/arbiter-calls.ts'
+import type { Callable } from '@ringset/server/services/control/control-source.ts'
 
 type GreyNode = Callable<'setGrey' | 'undoGrey' | 'setStableVersions'>
 

@@ -1,12 +1,9 @@
-import { RingsetError } from '@ringset/core/base'
-import type { ApiKey } from '@ringset/core/protocol/table'
-import { createApiKey, hashOfApiKey } from '@ringset/net/clients'
-import {
-  ArbiterCalls,
-  type ClusterControl,
-  type ControlClient,
-  operatorTimeoutMs
-} from '@ringset/server/services/control'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ApiKey } from '@ringset/core/protocol/table/api-keys.ts'
+import { createApiKey, hashOfApiKey } from '@ringset/net/clients/token.ts'
+import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
 
 export interface KeyChange {
   readonly key: ApiKey

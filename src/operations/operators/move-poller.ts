@@ -1,6 +1,6 @@
 import { pause } from '@ringset/core/base/wait.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table'
-import { type ArbiterCalls, pollMs } from '@ringset/server/services/control'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { type ArbiterCalls, pollMs } from '@ringset/server/services/control/arbiter-calls.ts'
 import { divisionWaits, moveWaits } from './move-waits.ts'
 
 /** For at most this number of moves, each poll waits for a newer table instead of a fixed time. */

@@ -1,6 +1,7 @@
-import { getOrInsert } from '@ringset/core/base'
-import { batchShare } from '@ringset/core/protocol'
-import type { Callable, ClusterStatus } from '@ringset/server/services/control'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { batchShare } from '@ringset/core/protocol/work/batch-sizes.ts'
+import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import type { Callable } from '@ringset/server/services/control/control-source.ts'
 
 /** A slot that is not in its target set. */
 export interface PlannedMove {

@@ -1,6 +1,10 @@
-import { counted } from '@ringset/core/base'
-import type { RoutingTable } from '@ringset/core/protocol/table'
-import type { ClusterStatus, OutboxView, SetView } from '@ringset/server/services/control'
+import { counted } from '@ringset/core/base/counted.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type {
+  ClusterStatus,
+  OutboxView,
+  SetView
+} from '@ringset/server/services/control/cluster-status.ts'
 
 /** Reasons why moving slots are waiting. Empty if none is known. */
 export function moveWaits({ sets, moves }: ClusterStatus): string[] {

@@ -1,19 +1,13 @@
-import {
-  ownersOf,
-  type RoutingTable,
-  type SlotRange,
-  slotOfKey,
-  slotsOfRange,
-  slotTotal,
-  tenantNamed,
-  tenantOfPrefix
-} from '@ringset/core/protocol/table'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import { slotOfKey, slotsOfRange, slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable, SlotRange } from '@ringset/core/protocol/table/table.ts'
+import { tenantNamed, tenantOfPrefix } from '@ringset/core/protocol/table/tenants.ts'
 import {
   ArbiterCalls,
-  type Callable,
   operatorTimeoutMs,
   type TableCluster
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/arbiter-calls.ts'
+import type { Callable } from '@ringset/server/services/control/control-source.ts'
 import type { PlannedMove } from './move-sizes.ts'
 import { type CarryOptions, type MoveReport, SlotOperator, targetsOf } from './slot-operator.ts'
 

@@ -1,19 +1,22 @@
-import { type ErrorCode, RingsetError } from '@ringset/core/base'
-import { decisiveZone } from '@ringset/core/protocol/table'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { decisiveZone } from '@ringset/core/protocol/table/zones.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
-  atLeader,
-  type Callable,
-  type ClusterSample,
-  type ControlClient,
   clusterStatus,
   type GroupView,
-  type MemberChange,
-  type Members,
-  type NodeStatus,
-  type ReplicaStatus,
-  type RequestOf,
   zonesOf
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/cluster-status.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
+import type {
+  Callable,
+  MemberChange,
+  Members,
+  NodeStatus,
+  ReplicaStatus,
+  RequestOf
+} from '@ringset/server/services/control/control-source.ts'
+import { atLeader } from '@ringset/server/services/control/leader-calls.ts'
 
 /** The part of `ClusterControl` that changes of replicas need. */
 export interface OperatedCluster {

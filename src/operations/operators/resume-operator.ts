@@ -1,12 +1,10 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { featureLevels, hasLevel, type RoutingTable } from '@ringset/core/protocol/table'
-import {
-  ArbiterCalls,
-  type ClusterControl,
-  clusterStatus,
-  listedSets
-} from '@ringset/server/services/control'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { ArbiterCalls } from '@ringset/server/services/control/arbiter-calls.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
 import { recoverArbiters } from './arbiter-recovery.ts'
 import { arbiterOrderOf, type GroupPlan, planResume, resumeOrderOf } from './resume-plan.ts'
 

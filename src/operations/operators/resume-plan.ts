@@ -1,5 +1,7 @@
-import { RingsetError } from '@ringset/core/base'
-import { ownersOf, type RoutingTable, resumptionOf } from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { resumptionOf } from '@ringset/core/protocol/table/lineage.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { refoundingIndex } from '@ringset/core/raft'
 import type { ResumeOrder } from '@ringset/core/roles/arbiter'
 import {
@@ -10,7 +12,7 @@ import {
   type NodeHistories,
   type StoppedGroup,
   stoppedGroups
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/histories.ts'
 
 /** What `ringset resume` does with a stopped group. */
 export interface GroupPlan {

@@ -1,25 +1,18 @@
-import { ignoring, RingsetError } from '@ringset/core/base'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import {
-  featureLevels,
-  hasLevel,
-  ownersOf,
-  pinName,
-  placementText,
-  type RoutingTable,
-  type SetEntry,
-  sharedSets
-} from '@ringset/core/protocol/table'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { pinName } from '@ringset/core/protocol/table/pins.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import type { RoutingTable, SetEntry } from '@ringset/core/protocol/table/table.ts'
+import { placementText, sharedSets } from '@ringset/core/protocol/table/tenants/placements.ts'
 import {
   ArbiterCalls,
-  type Callable,
-  clusterStatus,
   operatorTimeoutMs,
   pollMs,
-  type RequestOf,
-  type SetView,
   type TableCluster
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/arbiter-calls.ts'
+import { clusterStatus, type SetView } from '@ringset/server/services/control/cluster-status.ts'
+import type { Callable, RequestOf } from '@ringset/server/services/control/control-source.ts'
 import type { PlannedMove } from './move-sizes.ts'
 import { outboxWait, remainsOf } from './move-waits.ts'
 import { type RecoveryPlan, ReplicaReports } from './set-recovery.ts'

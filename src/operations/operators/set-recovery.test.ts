@@ -1,13 +1,8 @@
-import { RingsetError } from '@ringset/core/base'
-import {
-  assignRuns,
-  ownersOf,
-  type RoutingTable,
-  runsOf,
-  type SetEntry,
-  targetOwners
-} from '@ringset/core/protocol/table'
-import type { ReplicaStatus, RequestOf } from '@ringset/server/services/control'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { targetOwners } from '@ringset/core/protocol/table/ring/ring.ts'
+import { assignRuns, ownersOf, runsOf } from '@ringset/core/protocol/table/runs.ts'
+import type { RoutingTable, SetEntry } from '@ringset/core/protocol/table/table.ts'
+import type { ReplicaStatus, RequestOf } from '@ringset/server/services/control/control-source.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { routerTable } from '@ringset/test/support/router-table.ts'
 import { describe, expect, it } from 'vitest'

@@ -1,6 +1,8 @@
-import { RingsetError } from '@ringset/core/base'
-import type { RoutingTable, SetEntry } from '@ringset/core/protocol/table'
-import type { ClusterSample, ReplicaStatus, SetFence } from '@ringset/server/services/control'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { RoutingTable, SetEntry } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { SetFence } from '@ringset/server/services/control/cluster-status.ts'
+import type { ReplicaStatus } from '@ringset/server/services/control/control-source.ts'
 import type { PlannedMove } from './move-sizes.ts'
 
 /** The end of the log of a router replica, as the replica reports it. */

@@ -1,13 +1,14 @@
-import { counted, exactDuration, RingsetError } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { exactDuration } from '@ringset/core/base/units/units.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import {
-  ArbiterCalls,
-  type ClusterControl,
-  type ControlClient,
-  type NodeSample,
-  operatorTimeoutMs,
-  type RequestOf
-} from '@ringset/server/services/control'
+import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
+import type {
+  ClusterControl,
+  NodeSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
+import type { RequestOf } from '@ringset/server/services/control/control-source.ts'
 
 export interface SettingsChange {
   readonly version: number

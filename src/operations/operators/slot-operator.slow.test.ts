@@ -1,14 +1,9 @@
-import { RingsetError } from '@ringset/core/base'
-import {
-  ownersOf,
-  type Pin,
-  type RoutingTable,
-  runsOf,
-  type SlotMove,
-  slotOfKey,
-  targetOwners
-} from '@ringset/core/protocol/table'
-import type { ClusterSample } from '@ringset/server/services/control'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { targetOwners } from '@ringset/core/protocol/table/ring/ring.ts'
+import { ownersOf, runsOf } from '@ringset/core/protocol/table/runs.ts'
+import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
+import type { Pin, RoutingTable, SlotMove } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { type MoveProgress, type SlotCluster, SlotOperator } from './slot-operator.ts'

@@ -1,23 +1,21 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pinNames, pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
+import { targetOwners } from '@ringset/core/protocol/table/ring/ring.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import { slotsOfRange, slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import {
-  ownersOf,
-  pinNames,
-  pinnedSlots,
   placementAgainst,
   placementText,
-  type RoutingTable,
-  sharedSets,
-  slotsOfRange,
-  slotTotal,
-  targetOwners,
-  tenantNamed
-} from '@ringset/core/protocol/table'
+  sharedSets
+} from '@ringset/core/protocol/table/tenants/placements.ts'
+import { tenantNamed } from '@ringset/core/protocol/table/tenants.ts'
 import {
   ArbiterCalls,
-  type Callable,
   operatorTimeoutMs,
   type TableCluster
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/arbiter-calls.ts'
+import type { Callable } from '@ringset/server/services/control/control-source.ts'
 import { MovePoller } from './move-poller.ts'
 import { bytesOf, type PlannedMove, timeLeftMs, withSizes } from './move-sizes.ts'
 import { MoveWindow } from './move-window.ts'

@@ -1,7 +1,8 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table'
-import type { ClusterControl, ResponseOf } from '@ringset/server/services/control'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
 
 /** A table at one node. */
 export type Adoption = ResponseOf<'listTables'>['tables'][number] & { readonly node: string }

@@ -1,26 +1,26 @@
-import { counted, exactDuration, RingsetError } from '@ringset/core/base'
-import { type Policies, policyFor, stricterPolicy } from '@ringset/core/protocol'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { exactDuration } from '@ringset/core/base/units/units.ts'
+import { type Policies, policyFor, stricterPolicy } from '@ringset/core/protocol/stricter-limits.ts'
+import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import { slotsOfRange } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable, SlotRange, TenantSplit } from '@ringset/core/protocol/table/table.ts'
+import { placementAgainst } from '@ringset/core/protocol/table/tenants/placements.ts'
 import {
   noTenant,
-  ownersOf,
-  pinnedSlots,
-  placementAgainst,
-  type RoutingTable,
-  type SlotRange,
-  slotsOfRange,
-  type TenantSplit,
   tenantNamed,
   tenantRules,
   tenantUnknown
-} from '@ringset/core/protocol/table'
+} from '@ringset/core/protocol/table/tenants.ts'
 import { codeOfRefusal, type TenantOrder, withOrder } from '@ringset/core/roles/arbiter'
 import {
   ArbiterCalls,
-  type Callable,
-  clusterStatus,
   operatorTimeoutMs,
   type TableCluster
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/arbiter-calls.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import type { Callable } from '@ringset/server/services/control/control-source.ts'
 import type { PlannedMove } from './move-sizes.ts'
 import {
   batchesAtOnce,

@@ -1,5 +1,9 @@
-import { RingsetError } from '@ringset/core/base'
-import type { ClusterControl, ClusterSample, TraceEvent } from '@ringset/server/services/control'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import type { TraceEvent } from '@ringset/server/services/control/control-source.ts'
 
 export interface UserTrace {
   /** End of the trace, in ms since 1970; 0 if there is none. */

@@ -1,6 +1,7 @@
-import { RingsetError } from '@ringset/core/base'
-import type { RoutingTable } from '@ringset/core/protocol/table'
-import type { ClusterSample, NodeStatus } from '@ringset/server/services/control'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import {

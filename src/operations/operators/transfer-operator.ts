@@ -1,11 +1,9 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
-import {
-  type Callable,
-  type ClusterSample,
-  type ControlClient,
-  clusterStatus
-} from '@ringset/server/services/control'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
+import type { Callable } from '@ringset/server/services/control/control-source.ts'
 
 /** The part of `ClusterControl` that drains need. */
 export interface DrainedCluster {

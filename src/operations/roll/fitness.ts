@@ -1,12 +1,16 @@
-import { RingsetError } from '@ringset/core/base'
-import { type ClusterConfig, type NodeConfig, withoutRolesOf } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
-  type ClusterSample,
+  type ClusterConfig,
+  type NodeConfig,
+  withoutRolesOf
+} from '@ringset/server/config/schema/schema.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import {
   clusterStatus,
   type GroupView,
   listedSets,
   type ReplicaView
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/cluster-status.ts'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
 
 /** A follower with a larger lag is not up to date. */

@@ -1,8 +1,9 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import type { ClusterControl, NodeStatus } from '@ringset/server/services/control'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import type { RunningCluster } from '../launch/running-cluster.ts'
 
 export interface RestartOptions {

@@ -1,7 +1,15 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { type ClusterConfig, type NodeConfig, setOfRole } from '@ringset/server/config'
-import type { ClusterControl, ClusterSample, NodeStatus } from '@ringset/server/services/control'
+import {
+  type ClusterConfig,
+  type NodeConfig,
+  setOfRole
+} from '@ringset/server/config/schema/schema.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { reportedConfig } from '../launch/reported-config.ts'
 import { type DrainProgress, TransferOperator } from '../operators/transfer-operator.ts'
 import {

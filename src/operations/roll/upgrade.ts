@@ -1,16 +1,20 @@
 /* The versions to which a cluster can change, and the step that makes an upgrade final. */
 
-import { compareVersions, RingsetError, version } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { compareVersions, version } from '@ringset/core/base/version.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { clusterVersionOf, highestLevel, levelFault } from '@ringset/core/protocol/table'
 import {
-  ArbiterCalls,
-  type ClusterControl,
+  clusterVersionOf,
+  highestLevel,
+  levelFault
+} from '@ringset/core/protocol/table/feature-level.ts'
+import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import {
   type ClusterStatus,
   clusterStatus,
-  operatorTimeoutMs,
   pendingLevel
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/cluster-status.ts'
 
 type Versions = Pick<ClusterStatus, 'level'> & {
   readonly nodes: readonly { readonly id: string; readonly version: string }[]

@@ -1,13 +1,15 @@
-import { counted, RingsetError, schemeOf } from '@ringset/core/base'
-import { isDrained } from '@ringset/core/protocol/table'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { schemeOf } from '@ringset/core/base/host-port.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
-  behindEntriesMax,
-  type ClusterSample,
   clusterStatus,
   type GroupView,
   type SetView,
   zonesOf
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/cluster-status.ts'
+import { behindEntriesMax } from '@ringset/server/services/control/problems.ts'
 import { connectionsOf, groupsOf, livingSets, workIn } from './zone-work.ts'
 
 export interface DrainPlan {

@@ -1,15 +1,17 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause, within } from '@ringset/core/base/wait.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import {
   ArbiterCalls,
-  type ClusterControl,
-  type ClusterSample,
-  clusterStatus,
-  type NodeSample,
   operatorTimeoutMs,
   passingErrors
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/arbiter-calls.ts'
+import type {
+  ClusterControl,
+  ClusterSample,
+  NodeSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { secondsSince } from '../operators/transfer-operator.ts'
 import { type DrainPlan, nodesOf, planDrain } from './drain-plan.ts'
 import { workIn } from './zone-work.ts'

@@ -1,12 +1,12 @@
-import { counted } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
-  type ClusterSample,
   type ClusterStatus,
   clusterStatus,
   type GroupView,
   listedSets,
   type SetView
-} from '@ringset/server/services/control'
+} from '@ringset/server/services/control/cluster-status.ts'
 
 /** The sets that serve users. */
 export function livingSets(status: ClusterStatus): SetView[] {

@@ -1,14 +1,11 @@
-import {
-  type Body,
-  contentHeader,
-  defaultWindow,
-  encodeBody,
-  firstKeyId,
-  hardLimits,
-  plainHeader,
-  sentTypes
-} from '@ringset/core/protocol'
 import * as rules from '@ringset/core/protocol/arguments.ts'
+import { contentHeader, encodeBody } from '@ringset/core/protocol/content/content.ts'
+import type { Body } from '@ringset/core/protocol/content/content-types.ts'
+import { sentTypes } from '@ringset/core/protocol/content/message-types.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import { defaultWindow } from '@ringset/core/protocol/message-order.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import type { BackendMessage } from '@ringset/core/roles/route'
 import { sessionOf } from '../client/client-arguments.ts'
 import { encodeAmendment } from '../client/conversations/amendments.ts'

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { addresses, type Rule } from '@ringset/core/protocol/arguments.ts'
-import { parseDialed } from '@ringset/net'
+import { parseDialed } from '@ringset/net/address.ts'
 
 const secretBytes = 32
 

@@ -1,6 +1,7 @@
 import { createHash, randomInt } from 'node:crypto'
-import { type PayloadOf, roomLimits } from '@ringset/core/protocol'
 import * as rules from '@ringset/core/protocol/arguments.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { roomLimits } from '@ringset/core/protocol/packets/room-kinds.ts'
 import type { RoomMessage, RoomSendOptions } from '../client/rooms/room-api.ts'
 import { roomContent, roomMessageType, roomName } from '../client/rooms/room-arguments.ts'
 import { shownMessage } from '../client/rooms/rooms.ts'

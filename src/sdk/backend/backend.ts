@@ -1,7 +1,8 @@
 /** The public API of `ringset`, for back ends. */
-export { type ErrorCode, errorCodes, RingsetError } from '@ringset/core/base'
-export { groupSession, p2pSession } from '@ringset/core/protocol'
-export type { TableArrival } from '@ringset/net/peers'
+export { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+export { RingsetError } from '@ringset/core/base/errors.ts'
+export { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
+export type { TableArrival } from '@ringset/net/peers/hop-trace.ts'
 export type {
   Body,
   Content,

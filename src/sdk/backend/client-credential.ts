@@ -1,14 +1,13 @@
-import { type Log, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { type Current, constant, Reloaded } from '@ringset/net/reloaded.ts'
 import {
   type Credential,
-  type Current,
-  constant,
   type KeyCredential,
   keyCredential,
   parseCredential,
-  Reloaded,
   refuseExpired
-} from '@ringset/net'
+} from '@ringset/net/tls/credential.ts'
 
 interface Given {
   readonly credential: string | undefined

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base'
-import type { DialFailure } from '@ringset/net'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { DialFailure } from '@ringset/net/dial-failure.ts'
 
 /** Lets calls wait for the first routing table, and reports why it does not arrive. */
 export class FirstTable {

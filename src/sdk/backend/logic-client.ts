@@ -1,19 +1,17 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import * as rules from '@ringset/core/protocol/arguments.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
 import {
-  type AnswerKind,
   type Cursor,
   hardLimits,
-  isBotUid,
-  type PayloadOf,
-  packet,
-  parseSession,
-  type RequestKind,
   type Route,
-  type UserChange,
-  type WorkMeter
-} from '@ringset/core/protocol'
-import * as rules from '@ringset/core/protocol/arguments.ts'
-import { slotTotal, type Tenant } from '@ringset/core/protocol/table'
+  type UserChange
+} from '@ringset/core/protocol/packets/layouts.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { isBotUid, parseSession } from '@ringset/core/protocol/session.ts'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
+import type { Tenant } from '@ringset/core/protocol/table/table.ts'
+import type { WorkMeter } from '@ringset/core/protocol/work/work.ts'
 import {
   type BackendMessage,
   findReaders,

@@ -1,31 +1,25 @@
-import { RingsetError } from '@ringset/core/base'
-import {
-  type AnswerKind,
-  decodeBody,
-  EmptySlots,
-  type Encoded,
-  isBreak,
-  isContent,
-  lastBefore,
-  type Message,
-  messageKinds,
-  messageTypes,
-  type PayloadOf,
-  parseRecordKey,
-  parseSession,
-  peerOf,
-  type RequestKind,
-  recordLimits,
-  type StoredRecord,
-  userDataPage
-} from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import * as rules from '@ringset/core/protocol/arguments.ts'
+import { decodeBody, type Encoded } from '@ringset/core/protocol/content/content.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
+import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent, messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
 import {
-  collections,
+  parseRecordKey,
+  recordLimits,
+  type StoredRecord
+} from '@ringset/core/protocol/packets/record-kinds.ts'
+import { userDataPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
+import { collections } from '@ringset/core/protocol/records/collections.ts'
+import {
   type Declaration,
   type ExportedRecords,
   keyIn
-} from '@ringset/core/protocol/records'
+} from '@ringset/core/protocol/records/declaration.ts'
+import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+import { EmptySlots } from '@ringset/core/protocol/work/empty-slots.ts'
 import pRetry from 'p-retry'
 import { statusOf } from '../client/conversations/amendments.ts'
 import { groupEventOf } from '../client/groups/group-state.ts'

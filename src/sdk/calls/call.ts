@@ -1,5 +1,10 @@
 import { pause } from '@ringset/core/base/wait.ts'
-import { type CallInfo, type CallMember, type CallUpdate, callLimits } from '@ringset/core/portable'
+import {
+  type CallInfo,
+  type CallMember,
+  type CallUpdate,
+  callLimits
+} from '@ringset/core/protocol/calls/call-types.ts'
 import pRetry from 'p-retry'
 import type { BasicClient } from '../client/api.ts'
 import { Links } from './links.ts'

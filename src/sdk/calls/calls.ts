@@ -1,9 +1,15 @@
 import { pause } from '@ringset/core/base/wait.ts'
 /** `ringset/calls`: voice and video in browsers. See docs/build/calls.md. */
-import type { CallInfo, CallStatus } from '@ringset/core/portable'
+import type { CallInfo, CallStatus } from '@ringset/core/protocol/calls/call-types.ts'
 import { Call, type CallClient, type CallTarget, newLeg, type StartOptions } from './call.ts'
 
-export type { CallInfo, CallKind, CallMember, CallStatus, EndReason } from '@ringset/core/portable'
+export type {
+  CallInfo,
+  CallKind,
+  CallMember,
+  CallStatus,
+  EndReason
+} from '@ringset/core/protocol/calls/call-types.ts'
 export type { Call, CallProblem, Participant, StartOptions } from './call.ts'
 export type { LocalMedia } from './local-media.ts'
 

@@ -1,4 +1,4 @@
-import { callLimits, type SignallingChunk } from '@ringset/core/portable'
+import { callLimits, type SignallingChunk } from '@ringset/core/protocol/calls/call-types.ts'
 
 /** Of a value that is not complete yet. */
 const bufferedMax = 256 * 1024

@@ -1,6 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import type { Body, DeviceClass, Log, NotifyLevel, RingsetError } from '@ringset/core/portable'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import type { Body } from '@ringset/core/protocol/content/content-types.ts'
+import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
+import type { NotifyLevel } from '@ringset/core/protocol/push/notify-level.ts'
 import type { GroupEvent, GroupSummary } from './groups/group-api.ts'
 import type { ConversationCalls } from './live/live-api.ts'
 import type {
@@ -32,7 +36,7 @@ export type {
   MediaDetails,
   MessageType,
   Thumbnail
-} from '@ringset/core/portable'
+} from '@ringset/core/protocol/content/content-types.ts'
 export type * from './message-api.ts'
 
 /**

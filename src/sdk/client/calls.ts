@@ -1,10 +1,7 @@
-import {
-  errorCodes,
-  type KindName,
-  type Packet,
-  type PayloadOf,
-  RingsetError
-} from '@ringset/core/portable'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { CallOptions } from './api.ts'
 
 /** Requests whose answer has the suffix `_OK`. */

@@ -1,14 +1,11 @@
-import {
-  deviceClasses,
-  encodeBody,
-  groupSession,
-  hardLimits,
-  type PayloadOf,
-  p2pSession,
-  RingsetError,
-  sentTypes
-} from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import * as rules from '@ringset/core/protocol/arguments.ts'
+import { encodeBody } from '@ringset/core/protocol/content/content.ts'
+import { sentTypes } from '@ringset/core/protocol/content/message-types.ts'
+import { deviceClasses } from '@ringset/core/protocol/device-class.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
 import type { ClientOptions, TokenSource } from './api.ts'
 import type { Platform } from './platform.ts'
 import { roomName } from './rooms/room-arguments.ts'

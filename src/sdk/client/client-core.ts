@@ -1,14 +1,9 @@
-import {
-  errorCodeOf,
-  isContent,
-  type MessageOrder,
-  type Packet,
-  type PayloadOf,
-  packet,
-  plainHeader,
-  priorities,
-  RingsetError
-} from '@ringset/core/portable'
+import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { MessageOrder } from '@ringset/core/protocol/message-order.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { isContent, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { type Packet, packet, priorities } from '@ringset/core/protocol/packets/packet.ts'
 import { type CallKind, type CallResult, Calls } from './calls.ts'
 import type { AddressBook } from './connection/address-book.ts'
 import { connectError, isFinal, kickError, refusedTokens } from './connection/final-errors.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /**
  * The result of a request that was not sent, or certainly had no effect, when its client ended with

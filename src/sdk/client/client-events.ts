@@ -1,14 +1,9 @@
-import {
-  disappearanceIn,
-  expiryIn,
-  isContent,
-  isMissedRange,
-  lastBefore,
-  type Message,
-  type Summary,
-  summaryIn
-} from '@ringset/core/portable'
 import { callable, oneOf } from '@ringset/core/protocol/arguments.ts'
+import { type Summary, summaryIn } from '@ringset/core/protocol/content/summary.ts'
+import { isMissedRange, lastBefore } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import { disappearanceIn, expiryIn } from '@ringset/core/protocol/packets/retention-kinds.ts'
 import type { ClientEvents } from './api.ts'
 import type { Call } from './calls.ts'
 import { updateOf } from './conversations/amendments.ts'

@@ -1,6 +1,7 @@
-import { silentLog } from '@ringset/core/base'
-import { breakMessage, p2pSession } from '@ringset/core/protocol'
-import { createToken } from '@ringset/net/clients'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { breakMessage } from '@ringset/core/protocol/eras.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { createToken } from '@ringset/net/clients/token.ts'
 import {
   type GatewayClientOptions,
   GatewayHarness,

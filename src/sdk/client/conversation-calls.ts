@@ -1,13 +1,10 @@
-import {
-  type Body,
-  type ConversationPatch,
-  isContent,
-  type NotifyLevel,
-  notifyLevels,
-  p2pSession,
-  RingsetError
-} from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import * as rules from '@ringset/core/protocol/arguments.ts'
+import type { Body } from '@ringset/core/protocol/content/content-types.ts'
+import type { ConversationPatch } from '@ringset/core/protocol/packets/conversation-layouts.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import { type NotifyLevel, notifyLevels } from '@ringset/core/protocol/push/notify-level.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
 import type { Call } from './calls.ts'
 import { callOptions, requireUid, sessionOf } from './client-arguments.ts'
 import { type AmendmentKind, emojiRule, encodeAmendment } from './conversations/amendments.ts'

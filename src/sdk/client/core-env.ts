@@ -1,4 +1,7 @@
-import type { Clock, DeviceClass, Packet, Random, RingsetError } from '@ringset/core/portable'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock, Random } from '@ringset/core/base/ports.ts'
+import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 
 /**
  * `waiting`: for the next attempt · `kicked`, `failed`, `closed`: final. `failed`: another attempt

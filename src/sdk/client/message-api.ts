@@ -1,4 +1,6 @@
-import type { Content, MessageType, NotifyLevel, RingsetError } from '@ringset/core/portable'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Content, MessageType } from '@ringset/core/protocol/content/content-types.ts'
+import type { NotifyLevel } from '@ringset/core/protocol/push/notify-level.ts'
 
 /** The users who have reacted to a message with one emoji. */
 export interface Reaction {

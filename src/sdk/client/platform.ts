@@ -1,4 +1,5 @@
-import type { DeviceClass, Log } from '@ringset/core/portable'
+import type { Log } from '@ringset/core/base/ports.ts'
+import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
 import type { Fetch, PollingMode } from './api.ts'
 import type { DialEvents, Route } from './core-env.ts'
 import type { ClientStore, StoredValues } from './store/store.ts'

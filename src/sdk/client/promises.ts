@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /** Rejects with `late()` when the promise does not settle within `ms`. */
 export function withTimeout<T>(

@@ -1,4 +1,5 @@
-import { type Log, type LogFacts, visibleJson } from '@ringset/core/portable'
+import type { Log, LogFacts } from '@ringset/core/base/ports.ts'
+import { visibleJson } from '@ringset/core/base/visible-json.ts'
 import { instance, type Rule } from '@ringset/core/protocol/arguments.ts'
 import { isThenable } from './promises.ts'
 

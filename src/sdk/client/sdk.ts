@@ -1,33 +1,37 @@
 /** The part of `ringset/client` that is the same in Node and browsers. */
+export { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+export { RingsetError } from '@ringset/core/base/errors.ts'
+export { withAsciiDomain } from '@ringset/core/base/host-port.ts'
+export { streamAnnouncement } from '@ringset/core/protocol/calls/call-types.ts'
 export {
-  type ErrorCode,
-  errorCodes,
-  type Feature,
-  groupSession,
-  isQuiet,
-  levelInForce,
   type MessageRef,
+  type Scheduled,
+  type ScheduleTime,
+  scheduleNotices
+} from '@ringset/core/protocol/content/schedule-types.ts'
+export { slowModeSeconds } from '@ringset/core/protocol/group-settings.ts'
+export {
+  levelInForce,
   type NotifyLevel,
   notifiedCount,
   notifiedReplies,
-  notifyLevels,
-  type OpenGroup,
-  type OwnProfile,
-  type Profile,
-  type ProfileChange,
-  type PushPayload,
-  p2pSession,
+  notifyLevels
+} from '@ringset/core/protocol/push/notify-level.ts'
+export type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
+export {
+  isQuiet,
   type QuietHours,
-  RingsetError,
-  type Scheduled,
-  type ScheduleTime,
-  scheduleNotices,
-  slowModeSeconds,
-  streamAnnouncement,
   type Weekday,
-  weekdays,
-  withAsciiDomain
-} from '@ringset/core/portable'
+  weekdays
+} from '@ringset/core/protocol/push/quiet-hours.ts'
+export type {
+  Feature,
+  OpenGroup,
+  OwnProfile,
+  Profile,
+  ProfileChange
+} from '@ringset/core/protocol/records/profile.ts'
+export { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
 export * from './accounts/accounts.ts'
 export * from './accounts/second-factor.ts'
 export type * from './api.ts'

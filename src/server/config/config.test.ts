@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { RingsetError } from '@ringset/core/base'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
 import { defaultRouterLimits } from '@ringset/core/roles/router'
 import { defaultTransferLimits, defaultTransferTimes } from '@ringset/core/roles/transfer'
 import fc from 'fast-check'

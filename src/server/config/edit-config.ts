@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { isMap, isSeq, parseDocument, type YAMLSeq } from 'yaml'
 import { describeProblem } from './checked-yaml.ts'
 import { checkConfigText } from './config.ts'

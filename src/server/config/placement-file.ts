@@ -1,4 +1,5 @@
-import { hostPort, parseJson } from '@ringset/core/base'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
 import { z } from 'zod'
 import type { ClusterConfig } from './schema/schema.ts'
 import { textOf } from './text-of.ts'

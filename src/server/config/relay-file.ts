@@ -1,4 +1,5 @@
-import { hostPort, sizeUnits, timeUnits } from '@ringset/core/base'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { sizeUnits, timeUnits } from '@ringset/core/base/units/units.ts'
 import { stringify } from 'yaml'
 import { z } from 'zod'
 import { accepted, checkYaml, readYaml } from './checked-yaml.ts'

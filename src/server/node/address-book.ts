@@ -1,4 +1,4 @@
-import { hostPort } from '@ringset/core/base'
+import { hostPort } from '@ringset/core/base/host-port.ts'
 import {
   arbiterEndpoint,
   type EndpointId,
@@ -8,9 +8,11 @@ import {
   pushEndpoint,
   routerEndpoint,
   transferEndpoint
-} from '@ringset/core/protocol'
-import type { RoutingTable, TableKeeper, TableView } from '@ringset/core/protocol/table'
-import type { PeerNetwork } from '@ringset/net/peers'
+} from '@ringset/core/protocol/endpoint.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Placement } from './placement.ts'
 

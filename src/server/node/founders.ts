@@ -1,4 +1,4 @@
-import { hostPort } from '@ringset/core/base'
+import { hostPort } from '@ringset/core/base/host-port.ts'
 import type { Membership } from '@ringset/core/raft'
 import type { BootstrapPlan } from '@ringset/core/roles/arbiter'
 import { setOfRole } from '#config/schema/schema.ts'

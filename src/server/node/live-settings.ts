@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
-import { type Log, type Metrics, reasonOf } from '@ringset/core/base'
-import type { Settings, TableKeeper } from '@ringset/core/protocol/table'
+import { reasonOf } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import type { Settings } from '@ringset/core/protocol/table/table.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { settableFields, withOverrides } from '#config/settings.ts'
 

@@ -1,11 +1,12 @@
-import { type Log, type Metrics, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import { Reloaded } from '@ringset/net/reloaded.ts'
 import {
   authorityId,
   type Credential,
   parseCredential,
-  Reloaded,
   refuseExpired
-} from '@ringset/net'
+} from '@ringset/net/tls/credential.ts'
 import { dataFolder } from '#config/data-folder.ts'
 import { acceptedKeys, parseSecret, secretFingerprint } from '#config/secrets.ts'
 

@@ -2,29 +2,29 @@ import { randomBytes } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { performance } from 'node:perf_hooks'
-import {
-  type Clock,
-  type Log,
-  type Metrics,
-  Prng,
-  RecurringLag,
-  RingsetError,
-  version
-} from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock, Log, Metrics } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { RecurringLag } from '@ringset/core/base/retry/recurring-lag.ts'
+import { version } from '@ringset/core/base/version.ts'
 import { limiterEnv, noTenant, TenantWork } from '@ringset/core/limits'
-import type { EndpointId, Packet } from '@ringset/core/protocol'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
 import {
-  createTableKeeper,
   hasLevel,
   highestLevel,
   levelFault,
-  oldestLevel,
-  type TableKeeper,
-  type TableView,
-  tenantOf
-} from '@ringset/core/protocol/table'
-import { Certificate, type DialFailure, Periodic } from '@ringset/net'
-import { defaultPeerLimits, type PeerLimits, PeerNetwork } from '@ringset/net/peers'
+  oldestLevel
+} from '@ringset/core/protocol/table/feature-level.ts'
+import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { Certificate } from '@ringset/net/certificate.ts'
+import type { DialFailure } from '@ringset/net/dial-failure.ts'
+import { defaultPeerLimits, type PeerLimits } from '@ringset/net/peers/peer-limits.ts'
+import { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import { Periodic } from '@ringset/net/periodic.ts'
 import { dataFolder } from '#config/data-folder.ts'
 import { shareDescriptors } from '#config/descriptors.ts'
 import { listenHostOf } from '#config/node-ports.ts'

@@ -1,7 +1,8 @@
-import { type Log, RingsetError } from '@ringset/core/base'
-import type { RoutingTable } from '@ringset/core/protocol/table'
-import type { DialFailure } from '@ringset/net'
-import type { PeerNetwork } from '@ringset/net/peers'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { DialFailure } from '@ringset/net/dial-failure.ts'
+import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import {
   configuredPlacement,
   type PlacementRecord,

@@ -1,4 +1,4 @@
-import type { LimitAction, Metrics } from '@ringset/core/base'
+import type { LimitAction, Metrics } from '@ringset/core/base/ports.ts'
 import type { MetricValues } from './observe/metrics.ts'
 
 /**

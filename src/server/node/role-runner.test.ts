@@ -1,7 +1,8 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
-import { noMetrics, silentLog } from '@ringset/core/base'
-import { packet, type Role } from '@ringset/core/protocol'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { Role } from '@ringset/core/protocol/role.ts'
 import { expect, it, vi } from 'vitest'
 import { RoleRunner } from './role-runner.ts'
 

@@ -1,7 +1,11 @@
-import { type Log, type Metrics, Queue } from '@ringset/core/base'
+import { Queue } from '@ringset/core/base/collections/queue.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import { pause } from '@ringset/core/base/wait.ts'
-import { type EndpointId, type Packet, type Role, TickPlan } from '@ringset/core/protocol'
-import type { TurnEnd } from '@ringset/net'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { Role } from '@ringset/core/protocol/role.ts'
+import { TickPlan } from '@ringset/core/protocol/tick-plan.ts'
+import type { TurnEnd } from '@ringset/net/packet-stream.ts'
 
 /** Transports the packets of the roles. They use `RoleRunner.turnEnd` for their writes. */
 export interface TurnLinks {

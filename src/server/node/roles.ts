@@ -1,32 +1,27 @@
 import { availableParallelism } from 'node:os'
 import type { Duplex } from 'node:stream'
-import {
-  hostPort,
-  isMqtt,
-  logWith,
-  type Metrics,
-  Prng,
-  schemeOf,
-  version
-} from '@ringset/core/base'
+import { hostPort, isMqtt, schemeOf } from '@ringset/core/base/host-port.ts'
+import { logWith, type Metrics } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { version } from '@ringset/core/base/version.ts'
+import type { ClientEvents } from '@ringset/core/protocol/client-links.ts'
 import {
   arbiterEndpoint,
   balancerEndpoint,
-  type ClientEvents,
   directoryEndpoint,
   type EndpointId,
-  type Hook,
-  type LeaderHint,
   logicEndpoint,
-  Observer,
   observerEndpoint,
   pushEndpoint,
-  type Role,
-  type RoleEnv,
   routerEndpoint,
   transferEndpoint
-} from '@ringset/core/protocol'
-import { featureLevels, hasLevel, isDrainedReplica } from '@ringset/core/protocol/table'
+} from '@ringset/core/protocol/endpoint.ts'
+import type { Hook } from '@ringset/core/protocol/hook.ts'
+import { Observer } from '@ringset/core/protocol/observer.ts'
+import type { LeaderHint } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { isDrainedReplica } from '@ringset/core/protocol/table/zones.ts'
 import {
   createReplica,
   fittest,
@@ -45,15 +40,11 @@ import {
   signInsPerCore,
   type Transfer
 } from '@ringset/core/roles/transfer'
-import { StreamTransport } from '@ringset/net'
-import {
-  type ClientListener,
-  type ClientPort,
-  hashOfApiKey,
-  readToken,
-  type Translate
-} from '@ringset/net/clients'
-import type { RelayPort } from '@ringset/net/relay'
+import type { ClientListener, ClientPort, Translate } from '@ringset/net/clients/client-listener.ts'
+import { readToken } from '@ringset/net/clients/cluster-tokens.ts'
+import { hashOfApiKey } from '@ringset/net/clients/token.ts'
+import type { RelayPort } from '@ringset/net/relay/relay-port.ts'
+import { StreamTransport } from '@ringset/net/transports/socket-transport.ts'
 import { shareDescriptors } from '#config/descriptors.ts'
 import {
   announcedAddresses,
@@ -385,7 +376,7 @@ class RoleBuilder implements NodeRoles {
 
   async transfer(config: RoleConfigOf<'transfer'>): Promise<void> {
     const { Transfer } = await import('@ringset/core/roles/transfer')
-    const { ClientListener } = await import('@ringset/net/clients')
+    const { ClientListener } = await import('@ringset/net/clients/client-listener.ts')
     const { node, secrets, clock, keeper, log, metrics, runner, faults, settings } = this.#parts
     const { cluster, limits, presence, arbiter, nodes } = this.#parts.config
     const descriptors = shareDescriptors(nodes.length)

@@ -2,14 +2,11 @@ import { readFileSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { silentLog } from '@ringset/core/base'
-import {
-  createTableKeeper,
-  encodeTable,
-  oldestLevel,
-  peekTable
-} from '@ringset/core/protocol/table'
-import { constant } from '@ringset/net'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
+import { oldestLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { encodeTable, peekTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { constant } from '@ringset/net/reloaded.ts'
 import { sampleTable } from '@ringset/test/support/sample-table.ts'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { TableCache } from './table-cache.ts'

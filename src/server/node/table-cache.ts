@@ -3,15 +3,13 @@ import { readFileSync } from 'node:fs'
 import { open, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Log } from '@ringset/core/base'
-import {
-  decodeTable,
-  oldestLevel,
-  type RoutingTable,
-  type TableKeeper,
-  type TableView
-} from '@ringset/core/protocol/table'
-import type { Current } from '@ringset/net'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { oldestLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { decodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
 
 /**
  * Minimum interval between writes. Moves of slots create many tables per second, and each replaced

@@ -1,6 +1,7 @@
 import { open, readdir, readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type Log, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
 import { ignoreMissing } from './recovery/open-level.ts'
 
 /**

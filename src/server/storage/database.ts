@@ -1,6 +1,7 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { assert, type Log, type Metrics, type RingsetError } from '@ringset/core/base'
+import { assert, type RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import { prepareFormat } from './data-format.ts'
 import type { DiskFaults } from './disk-faults.ts'
 import { type BatchSource, DiskWriter, type WriteTimes } from './disk-writer.ts'

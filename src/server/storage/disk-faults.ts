@@ -1,4 +1,4 @@
-import type { Random } from '@ringset/core/base'
+import type { Random } from '@ringset/core/base/ports.ts'
 import type { WriteBatch } from './write-batch.ts'
 
 /** Faults of the disk. */

@@ -1,4 +1,5 @@
-import { noMetrics, type RingsetError, silentLog } from '@ringset/core/base'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
 import { describe, expect, it } from 'vitest'
 import { type BatchSource, DiskWriter } from './disk-writer.ts'
 import type { Level } from './level.ts'

@@ -1,4 +1,5 @@
-import type { Log, Metrics, RingsetError } from '@ringset/core/base'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import type { DiskFaults } from './disk-faults.ts'
 import { superKey } from './keys.ts'
 import type { Level } from './level.ts'

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { putU32, putU48 } from '@ringset/core/base'
+import { putU32, putU48 } from '@ringset/core/base/bytes.ts'
 import type { HardState } from '@ringset/core/raft'
 import type { GroupLog } from './log/group-log.ts'
 

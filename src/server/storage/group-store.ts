@@ -1,4 +1,5 @@
-import { assert, type Log, RingsetError } from '@ringset/core/base'
+import { assert, RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
 import type {
   GroupStore,
   GroupWrite,

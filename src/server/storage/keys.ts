@@ -1,4 +1,4 @@
-import { putU48 } from '@ringset/core/base'
+import { putU48 } from '@ringset/core/base/bytes.ts'
 
 /**
  * The keys of a process's database. Numbers are big-endian, so that keys of one kind are sorted by

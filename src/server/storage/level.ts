@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { type DatabaseOptions, type Iterator, Level as LevelBinding } from 'level'
 
 /**

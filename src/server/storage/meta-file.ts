@@ -11,7 +11,7 @@ import {
 } from 'node:fs'
 import { dirname } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { assert, RingsetError } from '@ringset/core/base'
+import { assert, RingsetError } from '@ringset/core/base/errors.ts'
 import { pack, unpack } from 'msgpackr'
 import type { Identity } from './rows/state-rows.ts'
 

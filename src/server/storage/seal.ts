@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pack } from 'msgpackr'
 
 const sealBytes = 4

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { describe, expect, it } from 'vitest'
 import { superKey } from './keys.ts'
 import type { Level } from './level.ts'

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
-import { type ErrorCode, RingsetError } from '@ringset/core/base'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 
 interface Reason {
   readonly code: ErrorCode

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { putU32, putU48 } from '@ringset/core/base'
+import { putU32, putU48 } from '@ringset/core/base/bytes.ts'
 import { superKey } from './keys.ts'
 import type { WriteBatch } from './write-batch.ts'
 

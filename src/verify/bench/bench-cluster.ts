@@ -2,24 +2,21 @@ import { existsSync, readFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { RingsetError } from '@ringset/core/base'
-import {
-  freePorts,
-  programArguments,
-  type RunningCluster,
-  startCluster
-} from '@ringset/operations/launch'
-import { LogicClient } from '@ringset/sdk/backend'
-import {
-  type ClusterConfigInput,
-  checkConfigText,
-  loadConfig,
-  type NodeInput,
-  packagePath,
-  portsOf,
-  type RoleInput,
-  readSecrets
-} from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { programArguments } from '@ringset/operations/launch/entry.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { startCluster } from '@ringset/operations/launch/launch.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { checkConfigText, loadConfig } from '@ringset/server/config/config.ts'
+import { portsOf } from '@ringset/server/config/node-ports.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
+import type {
+  ClusterConfigInput,
+  NodeInput,
+  RoleInput
+} from '@ringset/server/config/schema/schema.ts'
+import { readSecrets } from '@ringset/server/config/secrets.ts'
 import { parse } from 'yaml'
 import { type DeployedOptions, deployedLayout } from './deployed-layout.ts'
 

@@ -1,4 +1,5 @@
-import { clusterFile, type ProcessLayout } from '@ringset/operations/deploy'
+import type { ProcessLayout } from '@ringset/operations/deploy/processes.ts'
+import { clusterFile } from '@ringset/operations/deploy/templates.ts'
 
 /** Any of these selects the layout of `ringset deploy init` instead of a file. */
 export interface DeployedOptions {

@@ -1,21 +1,21 @@
 import { randomBytes } from 'node:crypto'
-import type { Random, RingsetError } from '@ringset/core/base'
-import { messageTypes, type Packet } from '@ringset/core/protocol'
-import type { ClientTransports } from '@ringset/net/clients'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Random } from '@ringset/core/base/ports.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
+import { ClientCore } from '@ringset/sdk/client/client-core.ts'
+import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
+import { connectFirst } from '@ringset/sdk/client/connection/gateway-race.ts'
+import type { ClientLink, CoreEnv, DialEvents } from '@ringset/sdk/client/core-env.ts'
+import { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
+import { freshStream } from '@ringset/sdk/client/sending/message-key.ts'
 import {
-  AddressBook,
-  ClientCore,
-  type ClientLink,
-  type CoreEnv,
-  connectFirst,
-  type DialEvents,
   defaultOutboxOptions,
-  freshStream,
-  Inbox,
   Outbox,
   Outgoing,
   type SendResult
-} from '@ringset/sdk/client/core'
+} from '@ringset/sdk/client/sending/outbox.ts'
 
 /** A client is busy for this many ticks after an event. */
 const busyTicks = 10

@@ -1,4 +1,5 @@
-import { type ErrorCode, RingsetError } from '@ringset/core/base'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause, waitUntil } from '@ringset/core/base/wait.ts'
 import { Driver } from '../traffic/driver.ts'
 import { LatencyRecorder, type LatencySummary } from './latency.ts'

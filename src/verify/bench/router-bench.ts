@@ -1,4 +1,4 @@
-import { p2pSession } from '@ringset/core/protocol'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
 import {
   type BenchOptions,
   type BenchReport,

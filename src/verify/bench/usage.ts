@@ -1,10 +1,10 @@
-import { textOf } from '@ringset/server/config'
-import {
-  type ClusterControl,
-  type ClusterSample,
-  clusterStatus,
-  type NodeStatus
-} from '@ringset/server/services/control'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 
 /** Resources that the processes of one kind used in the measured period. */
 export interface RoleUsage {

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /** An error as text for the examples of a check. */
 export function failureText(error: unknown): string {

@@ -1,7 +1,8 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { RingsetError } from '@ringset/core/base'
-import { accepted, checkYaml, packagePath, readYaml } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { accepted, checkYaml, readYaml } from '@ringset/server/config/checked-yaml.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
 import { type Scenario, scenarioSchema } from './scenario.ts'
 import { type ClusterKind, violations } from './scenario-rules.ts'
 

@@ -1,5 +1,6 @@
-import { crc32OfString, sizeUnits, timeUnits } from '@ringset/core/base'
-import { withUnits } from '@ringset/server/config'
+import { crc32OfString } from '@ringset/core/base/crc32.ts'
+import { sizeUnits, timeUnits } from '@ringset/core/base/units/units.ts'
+import { withUnits } from '@ringset/server/config/schema/fields.ts'
 import { z } from 'zod'
 
 /**

@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/core/base'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {

@@ -1,4 +1,5 @@
-import { counted, getOrInsert } from '@ringset/core/base'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { counted } from '@ringset/core/base/counted.ts'
 import { Findings, quote } from './findings.ts'
 
 interface Share {

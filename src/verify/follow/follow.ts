@@ -1,5 +1,6 @@
-import { counted, getOrInsert } from '@ringset/core/base'
-import type { MessageHop } from '@ringset/core/protocol'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import type { MessageHop } from '@ringset/core/protocol/content/message-hop.ts'
 import { type HistoryLine, nemesis } from '../check/history.ts'
 import { hopSteps, isOfMessage, storedAs } from './hop-steps.ts'
 import type { Journey, Note, Recording, TimedStep } from './journey.ts'

@@ -1,4 +1,4 @@
-import type { MessageHop } from '@ringset/core/protocol'
+import type { MessageHop } from '@ringset/core/protocol/content/message-hop.ts'
 import type { HistoryLine } from '../check/history.ts'
 
 /** What was recorded of a drill or of a simulation. Each method may be called several times. */

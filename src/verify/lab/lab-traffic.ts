@@ -1,6 +1,6 @@
-import { reasonOf } from '@ringset/core/base'
-import type { Checked, LabState } from '@ringset/operations/console/api'
-import type { RolledCluster } from '@ringset/operations/roll'
+import { reasonOf } from '@ringset/core/base/errors.ts'
+import type { Checked, LabState } from '@ringset/operations/console/api/console-api.ts'
+import type { RolledCluster } from '@ringset/operations/roll/roll.ts'
 import type { MessageSample } from '../traffic/message-sample.ts'
 import { Probe } from '../traffic/probe.ts'
 

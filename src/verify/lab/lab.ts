@@ -1,9 +1,16 @@
 import { pause } from '@ringset/core/base/wait.ts'
-import { LabFiles } from '@ringset/operations/console'
-import type { Incident, LabOrder, LabState } from '@ringset/operations/console/api'
-import { isLaunched, openCluster, placesOf, type RunningCluster } from '@ringset/operations/launch'
-import { dataFolder, readSecrets } from '@ringset/server/config'
-import { ClusterControl, type ClusterStatus, clusterStatus } from '@ringset/server/services/control'
+import type { Incident, LabState } from '@ringset/operations/console/api/console-api.ts'
+import type { LabOrder } from '@ringset/operations/console/api/orders.ts'
+import { LabFiles } from '@ringset/operations/console/lab/lab-files.ts'
+import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
+import { placesOf, type RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { readSecrets } from '@ringset/server/config/secrets.ts'
+import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import {
+  type ClusterStatus,
+  clusterStatus
+} from '@ringset/server/services/control/cluster-status.ts'
 import { type Injected, LabFaults } from './lab-faults.ts'
 import { LabTraffic } from './lab-traffic.ts'
 

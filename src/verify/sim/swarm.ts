@@ -1,4 +1,5 @@
-import { Prng, type Random } from '@ringset/core/base'
+import type { Random } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
 import type { StepKill } from './faults/move-steps.ts'
 import type { ClusterShape } from './topology.ts'
 

@@ -1,5 +1,6 @@
-import type { ClientLinks, Packet } from '@ringset/core/protocol'
-import type { TableKeeper } from '@ringset/core/protocol/table'
+import type { ClientLinks } from '@ringset/core/protocol/client-links.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
 import type { GroupStore, ReplicaApi, StateMachine } from '@ringset/core/raft'
 import type { Transfer } from '@ringset/core/roles/transfer'
 import type { SimNetwork } from './cluster/sim-network.ts'

@@ -1,4 +1,5 @@
-import { type ClusterConfig, parseConfig } from '@ringset/server/config'
+import { parseConfig } from '@ringset/server/config/config.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { describe, expect, it } from 'vitest'
 import { gatewaysAreEqual } from './addresses.ts'
 

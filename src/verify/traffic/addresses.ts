@@ -1,11 +1,7 @@
-import { hostPort, isWebSocket } from '@ringset/core/base'
-import {
-  type ClusterConfig,
-  type ClusterConfigInput,
-  clientAddresses,
-  hasSites,
-  isEncrypted
-} from '@ringset/server/config'
+import { hostPort, isWebSocket } from '@ringset/core/base/host-port.ts'
+import { clientAddresses, isEncrypted } from '@ringset/server/config/node-ports.ts'
+import { hasSites } from '@ringset/server/config/rules/zone-rules.ts'
+import type { ClusterConfig, ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 
 /**
  * Addresses of the gateways for clients: address → gateway.

@@ -1,5 +1,5 @@
-import { typeNumbers } from '@ringset/core/protocol'
-import type { History, Message } from '@ringset/sdk/client/core'
+import { typeNumbers } from '@ringset/core/protocol/content/message-types.ts'
+import type { History, Message } from '@ringset/sdk/client/api.ts'
 import * as content from '../check/message-content.ts'
 import * as page from '../check/page-value.ts'
 

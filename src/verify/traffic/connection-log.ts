@@ -1,4 +1,4 @@
-import type { BasicClient } from '@ringset/sdk/client/core'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 
 /** A period in which a device had no gateway. Times by `performance.now`. */
 export interface Outage {

@@ -1,14 +1,10 @@
-import { silentLog } from '@ringset/core/base'
+import { silentLog } from '@ringset/core/base/ports.ts'
 import { Patience, waitUntil } from '@ringset/core/base/wait.ts'
-import { isGroup, parseSession } from '@ringset/core/protocol'
+import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
 import { createClient } from '@ringset/sdk/client'
-import {
-  type BasicClient,
-  type ClientSettings,
-  MemoryStore,
-  type Message
-} from '@ringset/sdk/client/core'
-import { createWebClient } from '@ringset/sdk/client/node'
+import type { BasicClient, ClientSettings, Message } from '@ringset/sdk/client/api.ts'
+import { createWebClient } from '@ringset/sdk/client/node/web-client.ts'
+import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 import { contentOf, numberIn } from './api-values.ts'
 import { ConnectionLog } from './connection-log.ts'
 import { closeAll, connectPatiently, isConnected } from './driver.ts'

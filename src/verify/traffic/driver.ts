@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
-import { createToken } from '@ringset/sdk/backend'
-import type { BasicClient } from '@ringset/sdk/client/core'
+import { createToken } from '@ringset/sdk/backend/create-token.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import pMap from 'p-map'
 
 /** The code that the scripted users of drills, checks, `roll` and benchmarks share (ADR 281). */

@@ -1,6 +1,6 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { deflateSync, inflateSync } from 'node:zlib'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { type Judgement, type JudgeName, judge } from '../check/check.ts'
 import { formatLine, type HistoryLine, type LineType, parseHistory } from '../check/history.ts'
 

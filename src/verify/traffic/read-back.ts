@@ -1,6 +1,6 @@
-import type { Random } from '@ringset/core/base'
+import type { Random } from '@ringset/core/base/ports.ts'
 import { Patience, waitUntil } from '@ringset/core/base/wait.ts'
-import type { LogicClient } from '@ringset/sdk/backend'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import pMap from 'p-map'
 import type { Devices } from './devices.ts'
 import type { RecordedReads } from './recorded-reads.ts'

@@ -1,5 +1,5 @@
-import type { LogicClient } from '@ringset/sdk/backend'
-import type { BasicClient, History } from '@ringset/sdk/client/core'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { BasicClient, History } from '@ringset/sdk/client/api.ts'
 import pRetry from 'p-retry'
 import { pageValue } from './api-values.ts'
 import type { MessagePath, ReadSample } from './message-sample.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base'
-import type { TableView } from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { TrafficPlan } from './workload-options.ts'
 
 /** No name fits a set that has only the slots of a tenant. */

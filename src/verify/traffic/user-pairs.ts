@@ -1,5 +1,5 @@
-import type { Prng } from '@ringset/core/base'
-import { p2pSession, parseSession } from '@ringset/core/protocol'
+import type { Prng } from '@ringset/core/base/prng.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
 import type { MessagePath } from './message-sample.ts'
 
 /** Distances to the contacts of a user within the group. */

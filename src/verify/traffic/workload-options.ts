@@ -1,5 +1,5 @@
-import type { TableView } from '@ringset/core/protocol/table'
-import type { ClusterConfig } from '@ringset/server/config'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { HistoryRecorder } from './history-recorder.ts'
 
 /** The load of users and logic clients. The scenario of a drill has the limits and defaults. */

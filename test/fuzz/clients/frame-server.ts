@@ -1,14 +1,9 @@
-import { type ErrorCode, errorCodes } from '@ringset/core/base'
-import {
-  decodeFrame,
-  errorPayload,
-  type Frame,
-  FrameReader,
-  hardLimits,
-  type KindName,
-  packet
-} from '@ringset/core/protocol'
-import { encodeTable } from '@ringset/core/protocol/table'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { decodeFrame, type Frame, FrameReader } from '@ringset/core/protocol/packets/frame.ts'
+import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { errorPayload, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import { pongWith } from '../../support/heartbeats.ts'
 import { packetSamples } from '../../support/packet-samples.ts'
 import { frameOf } from '../../support/raw-peer.ts'

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises'
 import { Agent } from 'node:http'
 import { createInterface } from 'node:readline'
-import { silentLog } from '@ringset/core/base'
+import { silentLog } from '@ringset/core/base/ports.ts'
 import { LogicClient } from '../../../src/sdk/backend/backend.ts'
 import * as nodeSdk from '../../../src/sdk/client/node/node.ts'
 import { AppState, loadReactNative, MemoryStorage } from '../../support/react-native.ts'

@@ -10,15 +10,13 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import {
-  type BackupOptions,
-  createBackup,
-  exclusionsOf,
-  planTakeover
-} from '@ringset/operations/backup'
-import { FileMove } from '@ringset/operations/machines'
-import type { Attachment } from '@ringset/sdk/client/core'
-import { loadConfig, storedFilePath } from '@ringset/server/config'
+import { type BackupOptions, createBackup } from '@ringset/operations/backup/create-backup.ts'
+import { planTakeover } from '@ringset/operations/backup/takeover.ts'
+import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
+import { FileMove } from '@ringset/operations/machines/move-files.ts'
+import type { Attachment } from '@ringset/sdk/client/api.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { storedFilePath } from '@ringset/server/config/data-folder.ts'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { parse } from 'yaml'
 import { CommandLine } from '../../support/command-line.ts'

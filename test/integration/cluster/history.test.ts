@@ -1,4 +1,4 @@
-import { p2pSession } from '@ringset/core/protocol'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { speedLimitMs } from '../../support/sample.ts'

@@ -3,14 +3,12 @@ import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { RingsetError } from '@ringset/core/base'
-import {
-  freePorts,
-  openCluster,
-  type RunningCluster,
-  startCluster
-} from '@ringset/operations/launch'
-import { type ClusterConfigInput, dataFolder } from '@ringset/server/config'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { openCluster, startCluster } from '@ringset/operations/launch/launch.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { afterEach, describe, expect, it } from 'vitest'
 import { bundledScript } from '../../support/bundled-script.ts'
 import { builtProgram } from '../../support/test-cluster.ts'

@@ -1,16 +1,16 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { freePorts } from '@ringset/operations/launch'
-import { rolledCluster } from '@ringset/operations/roll'
-import { readSecrets } from '@ringset/server/config'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { rolledCluster } from '@ringset/operations/roll/roll.ts'
+import { readSecrets } from '@ringset/server/config/secrets.ts'
+import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import {
-  ClusterControl,
   type ClusterStatus,
-  clusterStatus,
-  problemsOf
-} from '@ringset/server/services/control'
-import { Probe } from '@ringset/verify/traffic'
+  clusterStatus
+} from '@ringset/server/services/control/cluster-status.ts'
+import { problemsOf } from '@ringset/server/services/control/problems.ts'
+import { Probe } from '@ringset/verify/traffic/probe.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'

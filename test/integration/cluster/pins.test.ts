@@ -1,16 +1,15 @@
-import type { RingsetError } from '@ringset/core/base'
-import { p2pSession, parseSession } from '@ringset/core/protocol'
-import type { Hop, TableArrival } from '@ringset/net/peers'
-import { wholeClusterConfig } from '@ringset/operations/launch'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import type { Hop, TableArrival } from '@ringset/net/peers/hop-trace.ts'
+import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
+import { GreyOperator, type GreyReport } from '@ringset/operations/operators/grey-operator.ts'
 import {
-  GreyOperator,
-  type GreyReport,
   PinOperator,
   type PinReport,
-  type PinView,
-  SlotOperator
-} from '@ringset/operations/operators'
-import type { BasicClient } from '@ringset/sdk/client/core'
+  type PinView
+} from '@ringset/operations/operators/pin-operator.ts'
+import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'

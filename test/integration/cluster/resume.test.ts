@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process'
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { p2pSession } from '@ringset/core/protocol'
-import { dataFolder } from '@ringset/server/config'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { builtProgram, TestCluster } from '../../support/test-cluster.ts'
 

@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/core/base'
+import { Prng } from '@ringset/core/base/prng.ts'
 import { expect, it } from 'vitest'
 import { AccessModel, type Plan } from '../../support/revocations/model.ts'
 import { Site } from '../../support/revocations/site.ts'

@@ -1,4 +1,4 @@
-import type { BasicClient } from '@ringset/sdk/client/core'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'

@@ -1,4 +1,4 @@
-import { Bots } from '@ringset/sdk/client/core'
+import { Bots } from '@ringset/sdk/client/bots/bots.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { entryPointsOf } from '../../../cmd/im-session.ts'
 import { smallNodes, TestCluster, withEntryPoint } from '../../support/test-cluster.ts'

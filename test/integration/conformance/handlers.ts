@@ -1,5 +1,6 @@
 import { join } from 'node:path'
-import { GreyOperator, KeyOperator } from '@ringset/operations/operators'
+import { GreyOperator } from '@ringset/operations/operators/grey-operator.ts'
+import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { isLongRun } from '../../support/sample.ts'

@@ -1,4 +1,4 @@
-import { eraMessages } from '@ringset/core/protocol'
+import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { Adapter, Client, Observation, Setup, Start } from './adapter.ts'
 import type { Stage } from './stage.ts'

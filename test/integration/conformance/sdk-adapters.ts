@@ -1,4 +1,4 @@
-import { LogicClient } from '@ringset/sdk/backend'
+import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { createClient, MemoryStore, type PollingMode } from '@ringset/sdk/client'
 import { cursorKey } from '../../../src/sdk/client/store/device-state.ts'
 import { eventually } from '../../support/eventually.ts'

@@ -1,6 +1,11 @@
 import { randomBytes } from 'node:crypto'
-import { type CallStatus, type CallUpdate, callLimits, p2pSession } from '@ringset/core/protocol'
-import { Push } from '@ringset/sdk/client/core'
+import {
+  type CallStatus,
+  type CallUpdate,
+  callLimits
+} from '@ringset/core/protocol/calls/call-types.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { Push } from '@ringset/sdk/client/push/push.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { allowLoopback, PushEndpoint } from '../../support/push-endpoint.ts'

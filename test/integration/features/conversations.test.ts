@@ -1,4 +1,4 @@
-import type { BasicClient, Conversation } from '@ringset/sdk/client/core'
+import type { BasicClient, Conversation } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LiveConversation, MessageItem } from '../../../src/sdk/client/live/live-api.ts'
 import { CommandLine } from '../../support/command-line.ts'

@@ -1,4 +1,4 @@
-import type { ApiCalls } from '@ringset/net/rpc'
+import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
 import { type BasicClient, connect, Directory, Onboarding, Team } from '@ringset/sdk/client'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'

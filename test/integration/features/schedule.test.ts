@@ -1,5 +1,5 @@
 import { Files, Push, Schedule } from '@ringset/sdk/client'
-import type { BasicClient, Message } from '@ringset/sdk/client/core'
+import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { entryPointsOf } from '../../../cmd/im-session.ts'
 import { allowLoopback, PushEndpoint } from '../../support/push-endpoint.ts'

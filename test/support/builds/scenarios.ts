@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createToken, LogicClient } from '@ringset/sdk/backend'
+import { createToken } from '@ringset/sdk/backend/create-token.ts'
+import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { connect } from '@ringset/sdk/client'
 import pMap from 'p-map'
 import { BuiltCluster } from './built-cluster.ts'

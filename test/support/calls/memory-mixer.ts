@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base'
-import type { EndReason } from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { EndReason } from '@ringset/core/protocol/calls/call-types.ts'
 import type {
   MediaLink,
   MediaServer,

@@ -5,10 +5,11 @@ import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type DescMethod, fromJson, type JsonValue, toBinary } from '@bufbuild/protobuf'
-import { errorCodeOf } from '@ringset/core/base'
-import { type KindName, packet } from '@ringset/core/protocol'
-import { grpcPathOf } from '@ringset/net/rpc'
-import { pathOf } from '@ringset/server/services'
+import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
+import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
+import { pathOf } from '@ringset/server/services/api/dispatcher.ts'
 import {
   encodePollingRequest,
   pollingContentType,

@@ -1,7 +1,7 @@
 /* Writes each kind of data, with a marker in each item. */
 
-import { timeUnits } from '@ringset/core/base'
-import type { CallUpdate } from '@ringset/core/protocol'
+import { timeUnits } from '@ringset/core/base/units/units.ts'
+import type { CallUpdate } from '@ringset/core/protocol/calls/call-types.ts'
 import {
   type BasicClient,
   Bots,

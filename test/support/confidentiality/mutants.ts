@@ -3,14 +3,11 @@
  * runs from the sources. test/long/confidentiality-mutants.test.ts runs them.
  */
 
-import { RingsetError } from '@ringset/core/base'
-import {
-  decodeBody,
-  encodeBody,
-  type MessageRef,
-  type PayloadOf,
-  parseSession
-} from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { decodeBody, encodeBody } from '@ringset/core/protocol/content/content.ts'
+import type { MessageRef } from '@ringset/core/protocol/content/schedule-types.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
 import { RouteClient } from '@ringset/core/roles/route'
 import { AccessChecks } from '../../../src/core/roles/transfer/connections/access-checks.ts'
 import { GuestScopes } from '../../../src/server/services/foundation/callers/guest-scopes.ts'

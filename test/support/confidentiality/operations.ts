@@ -1,7 +1,7 @@
 /* The operations of all ports, as their declarations describe them. */
 
 import type { DescMethod } from '@bufbuild/protobuf'
-import type { KindName } from '@ringset/core/protocol'
+import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { consoleCalls, kindsOfUsers } from '../access-probes.ts'
 import {

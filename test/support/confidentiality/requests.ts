@@ -3,7 +3,8 @@
  * each field takes. A field that none of them has fails the test.
  */
 
-import { p2pSession, wholeShare } from '@ringset/core/protocol'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { wholeShare } from '@ringset/core/protocol/share.ts'
 import { groupActions } from '../../../src/core/protocol/packets/group-layouts.ts'
 import type { Shape } from '../costs/shapes.ts'
 import { commonEmoji, commonWord, spareGuest, victimDevice, victimLeg } from './fill.ts'

@@ -1,4 +1,4 @@
-import { collections } from '@ringset/core/protocol/records'
+import { collections } from '@ringset/core/protocol/records/collections.ts'
 import { replayRows, rowKinds } from '../../releases/stored-kinds.ts'
 import type { Markers } from './markers.ts'
 import { clusterName } from './world.ts'

@@ -3,23 +3,18 @@ import { Agent, request as httpRequest } from 'node:http'
 import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2'
 import { connect, type Socket } from 'node:net'
 import { fromJson, type JsonValue, toBinary } from '@bufbuild/protobuf'
-import { errorCodeOf } from '@ringset/core/base'
-import {
-  blankChange,
-  decodeFrame,
-  encodeBody,
-  FrameReader,
-  type KindName,
-  kinds,
-  messageKinds,
-  type Packet,
-  packet,
-  plainHeader,
-  withBase64
-} from '@ringset/core/protocol'
-import { grpcPathOf } from '@ringset/net/rpc'
+import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
+import { encodeBody } from '@ringset/core/protocol/content/content.ts'
+import { withBase64 } from '@ringset/core/protocol/content/content-json.ts'
+import { decodeFrame, FrameReader } from '@ringset/core/protocol/packets/frame.ts'
+import { blankChange } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { type KindName, kinds } from '@ringset/core/protocol/packets/kinds.ts'
+import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { pathOf, principalsOf } from '@ringset/server/services'
+import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
+import { pathOf } from '@ringset/server/services/api/dispatcher.ts'
+import { principalsOf } from '@ringset/server/services/api/user-rules.ts'
 import { generate, type Packet as MqttPacket, parser } from 'mqtt-packet'
 import { kindsOfUsers, unansweredKinds } from '../access-probes.ts'
 import { packetSamples } from '../packet-samples.ts'

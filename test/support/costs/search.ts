@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { dataFolder } from '@ringset/server/config'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { botLimits } from '../../../src/server/services/features/bots/bots.ts'
 import {
   allocatedBytes,

@@ -1,7 +1,7 @@
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
-import { ByteReader, ByteWriter } from '@ringset/core/base'
-import { type KindName, kinds } from '@ringset/core/protocol'
-import { isStruct } from '@ringset/net/rpc'
+import { ByteReader, ByteWriter } from '@ringset/core/base/bytes.ts'
+import { type KindName, kinds } from '@ringset/core/protocol/packets/kinds.ts'
+import { isStruct } from '@ringset/net/rpc/plain.ts'
 import type { Field } from '../../../src/core/base/fields.ts'
 import { rulesOf } from '../../../src/server/services/api/admission.ts'
 

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { BasicClient } from '@ringset/sdk/client/core'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { expect } from 'vitest'
 import { writeZip } from '../zip.ts'
 import type { Site } from './site.ts'

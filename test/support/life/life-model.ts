@@ -1,4 +1,5 @@
-import { type BasicClient, Files, type Message } from '@ringset/sdk/client/core'
+import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
+import { Files } from '@ringset/sdk/client/files/files.ts'
 import { expect } from 'vitest'
 import { expectImported, type Imported } from './life-imports.ts'
 

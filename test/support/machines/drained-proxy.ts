@@ -6,7 +6,7 @@ import { request } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { dirname, join } from 'node:path'
 import { text as readAll } from 'node:stream/consumers'
-import { freePorts } from '@ringset/operations/launch'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { expect, onTestFinished } from 'vitest'
 import { programPath } from '../programs.ts'
 

@@ -7,10 +7,10 @@ import { execFileSync, spawn } from 'node:child_process'
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { dirname, join, resolve } from 'node:path'
-import { silentLog } from '@ringset/core/base'
-import { createToken } from '@ringset/net/clients'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { createToken } from '@ringset/net/clients/token.ts'
 import { createClient } from '@ringset/sdk/client'
-import { readSecrets } from '@ringset/server/config'
+import { readSecrets } from '@ringset/server/config/secrets.ts'
 import { eventually } from '../eventually.ts'
 
 const [haproxy, nginx, keepalived] = process.argv.slice(2) as [string, string, string]

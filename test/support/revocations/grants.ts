@@ -1,4 +1,5 @@
-import { KeyOperator, SettingsOperator } from '@ringset/operations/operators'
+import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
+import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import { TOTP } from 'otpauth'
 import { expect } from 'vitest'
 import { get } from '../entry-harness.ts'

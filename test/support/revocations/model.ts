@@ -1,4 +1,4 @@
-import { Prng } from '@ringset/core/base'
+import { Prng } from '@ringset/core/base/prng.ts'
 import { expect } from 'vitest'
 import { type Grant, type GrantKind, grantKinds } from './grants.ts'
 import type { Site } from './site.ts'

@@ -1,5 +1,6 @@
-import type { CollectionFormat, Revocation } from '@ringset/core/protocol/records'
-import { isClosedTo } from '@ringset/core/protocol/table'
+import type { CollectionFormat } from '@ringset/core/protocol/records/declaration.ts'
+import type { Revocation } from '@ringset/core/protocol/records/revocations.ts'
+import { isClosedTo } from '@ringset/core/protocol/table/access/access-rules.ts'
 import { type ClusterState, setOf } from './cluster-state.ts'
 import type { Found, SetState } from './set-state.ts'
 

@@ -1,5 +1,6 @@
-import { type GroupSettings, isGroup, parseSession } from '@ringset/core/protocol'
-import { isPresent, type Member } from '@ringset/core/roles/router/state'
+import type { GroupSettings } from '@ringset/core/protocol/group-settings.ts'
+import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
+import { isPresent, type Member } from '@ringset/core/roles/router/state/groups/member.ts'
 import type { Comparison, Ending } from './comparison.ts'
 import type { SetState } from './set-state.ts'
 

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import { isClosed, type RoutingTable } from '@ringset/core/protocol/table'
+import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { Comparison, Ending } from './comparison.ts'
 
 /** Settings that are lists, in which each item gives somebody access. */

@@ -2,14 +2,14 @@ import {
   type Account,
   accountChangesMax,
   accountRecords,
-  botRecords,
   credentialsOf,
-  pushRecords,
-  teamRecords,
   type UserRole,
   userRoles,
   voidLink
-} from '@ringset/core/protocol/records'
+} from '@ringset/core/protocol/records/account-records.ts'
+import { botRecords } from '@ringset/core/protocol/records/bot-records.ts'
+import { pushRecords } from '@ringset/core/protocol/records/device-records.ts'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
 import { type Comparison, type Ending, recordStep } from './comparison.ts'
 import type { Found } from './set-state.ts'
 

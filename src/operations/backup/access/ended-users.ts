@@ -1,12 +1,9 @@
-import { signInLimits } from '@ringset/core/protocol'
-import {
-  type AuditEntry,
-  accountRecords,
-  type Revocation,
-  teamRecords,
-  type UserRole
-} from '@ringset/core/protocol/records'
-import { isSignedOut } from '@ringset/core/protocol/table'
+import { signInLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { accountRecords, type UserRole } from '@ringset/core/protocol/records/account-records.ts'
+import type { AuditEntry } from '@ringset/core/protocol/records/operator-records.ts'
+import type { Revocation } from '@ringset/core/protocol/records/revocations.ts'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { isSignedOut } from '@ringset/core/protocol/table/access/credentials.ts'
 import type { Comparison, Ending } from './comparison.ts'
 import { keptGroups } from './ended-conversations.ts'
 import { lockedAccount, loweredRole } from './ended-secrets.ts'

@@ -1,14 +1,14 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { RingsetError } from '@ringset/core/base'
-import type { Revocation } from '@ringset/core/protocol/records'
-import { familyOf, hasSlot, ownersOf, type RoutingTable } from '@ringset/core/protocol/table'
-import {
-  ArbiterCalls,
-  type ClusterControl,
-  operatorTimeoutMs
-} from '@ringset/server/services/control'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Revocation } from '@ringset/core/protocol/records/revocations.ts'
+import { hasSlot } from '@ringset/core/protocol/table/access/access-rules.ts'
+import { familyOf } from '@ringset/core/protocol/table/lineage.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { SettingsOperator } from '../../operators/settings-operator.ts'
 import { repeated } from '../cut.ts'
 import { type ClusterState, readBackup, readRunning } from './cluster-state.ts'

@@ -12,15 +12,13 @@
  * This file and the `ended-*` files do no I/O. open-cluster.ts reads the states and runs the plan.
  */
 
-import {
-  type AuditEntry,
-  accountRecords,
-  botRecords,
-  type CollectionFormat,
-  type Revocation,
-  teamRecords
-} from '@ringset/core/protocol/records'
-import { isClosed } from '@ringset/core/protocol/table'
+import { accountRecords } from '@ringset/core/protocol/records/account-records.ts'
+import { botRecords } from '@ringset/core/protocol/records/bot-records.ts'
+import type { CollectionFormat } from '@ringset/core/protocol/records/declaration.ts'
+import type { AuditEntry } from '@ringset/core/protocol/records/operator-records.ts'
+import type { Revocation } from '@ringset/core/protocol/records/revocations.ts'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
 import type { Comparison, Ending } from './comparison.ts'
 import { closedGroups, endedInGroups, endedInRooms, missedRecalls } from './ended-conversations.ts'
 import {

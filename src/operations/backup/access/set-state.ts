@@ -1,26 +1,23 @@
-import { getOrInsert } from '@ringset/core/base'
-import { type Message, messageKinds, parseRecordKey } from '@ringset/core/protocol'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
+import { parseRecordKey } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { accountRecords } from '@ringset/core/protocol/records/account-records.ts'
+import { botRecords } from '@ringset/core/protocol/records/bot-records.ts'
 import {
-  accountRecords,
-  botRecords,
   type CollectionFormat,
   decodeValue,
-  keyIn,
-  operatorRecords,
-  pushRecords,
-  teamRecords
-} from '@ringset/core/protocol/records'
-import { slotOfKey } from '@ringset/core/protocol/table'
-import {
-  decodeRecord,
-  kindInHeader,
-  messageIn,
-  RouterMachine,
-  type RowReader,
-  recordSeparator,
-  slotRowName,
-  sortable
-} from '@ringset/core/roles/router/state'
+  keyIn
+} from '@ringset/core/protocol/records/declaration.ts'
+import { pushRecords } from '@ringset/core/protocol/records/device-records.ts'
+import { operatorRecords } from '@ringset/core/protocol/records/operator-records.ts'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
+import { decodeRecord, recordSeparator } from '@ringset/core/roles/router/state/records/records.ts'
+import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
+import { slotRowName, sortable } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+import type { RowReader } from '@ringset/core/roles/router/state/rows/row-table.ts'
+import { kindInHeader, messageIn } from '@ringset/core/roles/router/state/sessions/timelines.ts'
 
 /** The kinds of rows that say who has access, and those that are needed to find them. */
 const comparedRows: ReadonlySet<string> = new Set([

@@ -1,9 +1,11 @@
 import { mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, statSync } from 'node:fs'
 import { lchown } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { RingsetError } from '@ringset/core/base'
-import { S3Client, type S3Failure } from '@ringset/net'
-import { type BackupSettings, readKeyFile, replaceFile, syncFolder } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { S3Client, type S3Failure } from '@ringset/net/s3-client.ts'
+import type { BackupSettings } from '@ringset/server/config/schema/backup-schema.ts'
+import { readKeyFile } from '@ringset/server/config/secrets.ts'
+import { replaceFile, syncFolder } from '@ringset/server/config/whole-file.ts'
 import { mustHaveRoom } from '../backup-folder.ts'
 
 /** Objects that fit into memory. Names consist of letters, digits and `._-/`. */

@@ -1,7 +1,7 @@
 import { chmodSync, chownSync, mkdtempSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { backup } from '@ringset/server/config'
+import { backup } from '@ringset/server/config/schema/backup-schema.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { findBackup } from './fetch-backup.ts'
 import { openObjectStore } from './object-store.ts'

@@ -1,4 +1,4 @@
-import type { BackupSettings } from '@ringset/server/config'
+import type { BackupSettings } from '@ringset/server/config/schema/backup-schema.ts'
 import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repository.ts'
 
 const dayMs = 86_400_000

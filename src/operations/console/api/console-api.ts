@@ -3,9 +3,15 @@
  * release, so this is no stable interface. Times that end in `AtMs` are in ms since 1970.
  */
 
-import type { Alert, ApiKey, AuditEntry } from '@ringset/core/portable'
-import type { ApiResponse } from '@ringset/net/portable'
-import type { HandlerView, RelayView, SinkView, TraceEvent } from '@ringset/server/portable'
+import type { Alert, AuditEntry } from '@ringset/core/protocol/records/operator-records.ts'
+import type { ApiKey } from '@ringset/core/protocol/table/api-keys.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import type { TraceEvent } from '@ringset/server/services/control/control-source.ts'
+import type {
+  HandlerView,
+  RelayView,
+  SinkView
+} from '@ringset/server/services/control/service-views.ts'
 import type { DiskOutlook, Finding } from '../../doctor/finding.ts'
 import type { Action, ApiAction, Fault, Issue } from './orders.ts'
 

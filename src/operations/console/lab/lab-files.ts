@@ -10,8 +10,10 @@ import {
   writeFileSync
 } from 'node:fs'
 import { join } from 'node:path'
-import { parseJson, RingsetError } from '@ringset/core/base'
-import { type DataFolder, textOf } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import type { DataFolder } from '@ringset/server/config/data-folder.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
 import { programArguments } from '../../launch/entry.ts'
 import { holderLives, tryLock } from '../../launch/launch-lock.ts'
 import type { LabState } from '../api/console-api.ts'

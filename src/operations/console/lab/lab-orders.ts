@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Plan } from '../api/console-api.ts'
 import type { LabOrder } from '../api/orders.ts'
 import type { ConsoleHost } from '../console-host.ts'

@@ -1,13 +1,13 @@
-import { RingsetError, reasonOf } from '@ringset/core/base'
-import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records/operator-records.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import {
-  type ClusterConfig,
   checkSettable,
   settableFields,
   settingOfYaml,
   withOverrides
-} from '@ringset/server/config'
-import { refuseDeletion } from '@ringset/server/node'
+} from '@ringset/server/config/settings.ts'
+import { refuseDeletion } from '@ringset/server/node/control/deleting-settings.ts'
 import { KeyOperator } from '../../operators/key-operator.ts'
 import { type SettingsChange, SettingsOperator } from '../../operators/settings-operator.ts'
 import type { SettingsAction } from '../api/orders.ts'

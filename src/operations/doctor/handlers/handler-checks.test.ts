@@ -1,4 +1,4 @@
-import type { ClusterSample } from '@ringset/server/services/control'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { expect, it } from 'vitest'
 import { handlerProblems } from './handler-checks.ts'
 

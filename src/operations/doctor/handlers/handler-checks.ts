@@ -1,12 +1,11 @@
-import { counted, getOrInsert, Tally } from '@ringset/core/base'
-import type { HandlerOutcome } from '@ringset/core/protocol'
-import { serviceOfHandler } from '@ringset/core/protocol/table'
-import {
-  type ClusterSample,
-  type HandlerFigureView,
-  handlerFigureViews,
-  handlerViews
-} from '@ringset/server/services/control'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { Tally } from '@ringset/core/base/collections/tally.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import type { HandlerOutcome } from '@ringset/core/protocol/handlers/handler-outcomes.ts'
+import { serviceOfHandler } from '@ringset/core/protocol/table/handlers/rejected-versions.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { handlerFigureViews, handlerViews } from '@ringset/server/services/control/handler-views.ts'
+import type { HandlerFigureView } from '@ringset/server/services/control/service-views.ts'
 import { type Finding, fail, orOk, warn } from '../finding.ts'
 
 const check = 'handlers'

@@ -1,5 +1,5 @@
-import { handlerLimits, isHandlerReason } from '@ringset/core/protocol'
 import * as rules from '@ringset/core/protocol/arguments.ts'
+import { handlerLimits, isHandlerReason } from '@ringset/core/protocol/handlers/handler-kinds.ts'
 
 /** A request of a client. The cluster has verified `uid`, and has derived `tenant` from it. */
 // biome-ignore lint/suspicious/noExplicitAny: a handler may declare the type of its data.

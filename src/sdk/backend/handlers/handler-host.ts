@@ -1,21 +1,16 @@
-import { errorCodeOf, errorCodes, type Log, RingsetError, silentLog } from '@ringset/core/base'
+import { errorCodeOf, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type Log, silentLog } from '@ringset/core/base/ports.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import {
-  answer,
-  type EndpointId,
-  type HandlerRuns,
-  handlerLimits,
-  isFrom,
-  offerMs,
-  type Packet,
-  type PayloadOf,
-  packet,
-  transferEndpoint
-} from '@ringset/core/protocol'
 import * as rules from '@ringset/core/protocol/arguments.ts'
+import { type EndpointId, isFrom, transferEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import { handlerLimits } from '@ringset/core/protocol/handlers/handler-kinds.ts'
+import { type HandlerRuns, offerMs } from '@ringset/core/protocol/handlers/handler-runs.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { RouteEnv } from '@ringset/core/roles/route'
-import { isDialable } from '@ringset/net'
-import type { PeerNetwork } from '@ringset/net/peers'
+import { isDialable } from '@ringset/net/address.ts'
+import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import { handlerName } from '../../client/connection/handler-requests.ts'
 import { freshId48 } from '../fresh-ids.ts'
 import type { Handler, ServeOptions } from './handler-api.ts'

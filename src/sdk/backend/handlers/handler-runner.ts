@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto'
-import { type Log, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { handlerLimits } from '@ringset/core/protocol/handlers/handler-kinds.ts'
 import {
-  admitJson,
-  exactJson,
   type Handle,
   HandlerRuns,
-  handlerLimits,
   plainResult,
-  type RunResult,
-  resultShape
-} from '@ringset/core/protocol'
+  type RunResult
+} from '@ringset/core/protocol/handlers/handler-runs.ts'
+import { exactJson, resultShape } from '@ringset/core/protocol/handlers/handler-values.ts'
+import { admitJson } from '@ringset/core/protocol/work/json-shape.ts'
 import { type Handler, HandlerError, TryAgain } from './handler-api.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { withTimeout } from '../promises.ts'
 import type { ClientStore, StoredValues } from '../store/store.ts'
 

@@ -1,11 +1,9 @@
-import {
-  type ErrorCode,
-  groupLimits,
-  hardLimits,
-  type KindName,
-  type Packet,
-  RingsetError
-} from '@ringset/core/portable'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { ClientLink, DialEvents, Route } from '../core-env.ts'
 import type { Network, NetworkEvents } from '../platform.ts'
 import type { StoredValues } from '../store/store.ts'

@@ -1,4 +1,4 @@
-import { type Packet, packet } from '@ringset/core/portable'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 
 /** The tabs of a browser share a connection, which stays in a room until the last tab leaves it. */
 export class TabRooms {

@@ -1,4 +1,5 @@
-import { preferringTcp, type Random } from '@ringset/core/portable'
+import { preferringTcp } from '@ringset/core/base/host-port.ts'
+import type { Random } from '@ringset/core/base/ports.ts'
 
 const maxPreferred = 64
 

@@ -1,6 +1,8 @@
 /* A proxy or a node may refuse any HTTP request with 429 or 503, also a WebSocket upgrade. */
-import { backoffMs, RingsetError, withJitter } from '@ringset/core/portable'
-import { retryAfterMsOf } from '@ringset/net/portable'
+
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
+import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
 
 const retriesMax = 4
 const firstDelayMs = 250

@@ -1,4 +1,6 @@
-import { type ErrorCode, type PayloadOf, RingsetError } from '@ringset/core/portable'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import type { ConnectionStatus, DeviceClass } from '../api.ts'
 
 const finalErrors = new Set<ErrorCode>([

@@ -1,5 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
-import { type ClientTransports, gatewaySockets } from '@ringset/net/clients'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
+import { gatewaySockets } from '@ringset/net/clients/gateway-sockets.ts'
 import { FakeGateway } from '@ringset/test/support/fake-gateway.ts'
 import { until } from '@ringset/test/support/until.ts'
 import { expect, it } from 'vitest'

@@ -1,5 +1,6 @@
-import { packet, RingsetError } from '@ringset/core/portable'
-import { ClientConnection, type ClientTransports } from '@ringset/net/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { ClientConnection, type ClientTransports } from '@ringset/net/clients/client-connection.ts'
 import { asRingsetError } from '../client-ended.ts'
 import type { ClientLink, DialEvents, Route } from '../core-env.ts'
 import { StallWatch } from './stall-watch.ts'

@@ -1,4 +1,5 @@
-import { type ErrorCode, RingsetError } from '@ringset/core/base'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { type Attempt, AttemptWindow, requestHandler } from './handler-requests.ts'
 

@@ -1,10 +1,13 @@
-import { backoffMs, platformBytes, RingsetError, withJitter } from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
+import type { WriteTurn } from '@ringset/net/packet-stream.ts'
+import { isBusyStatus, retryAfterMsOf } from '@ringset/net/retry-after.ts'
 import {
   dropBytes,
   encodePollingRequest,
   exchangeFields,
   firstBytes,
-  isBusyStatus,
   offsetBytes,
   pollingContentType,
   pollingDataBytes,
@@ -14,12 +17,9 @@ import {
   pollingParameter,
   pollingStatuses,
   readOffset,
-  retryAfterMsOf,
-  secretBytes,
-  type Transport,
-  type TransportOwner,
-  type WriteTurn
-} from '@ringset/net/portable'
+  secretBytes
+} from '@ringset/net/transports/polling-protocol.ts'
+import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
 import { busyDelayMs, refusedDial } from './busy-server.ts'
 
 export interface PollingRequest {

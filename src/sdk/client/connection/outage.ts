@@ -1,4 +1,4 @@
-import type { Clock } from '@ringset/core/portable'
+import type { Clock } from '@ringset/core/base/ports.ts'
 import type { EntryApi } from './entry-api.ts'
 
 /** After this number of failed attempts, the entry point is asked first. */

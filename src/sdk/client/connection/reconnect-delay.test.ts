@@ -1,4 +1,6 @@
-import { type ErrorCode, Prng, RingsetError } from '@ringset/core/base'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
 import { describe, expect, it } from 'vitest'
 import { ReconnectDelay } from './reconnect-delay.ts'
 

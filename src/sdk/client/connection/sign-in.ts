@@ -1,4 +1,7 @@
-import { type Clock, claimedUid, type Log, parseJson, RingsetError } from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import type { Clock, Log } from '@ringset/core/base/ports.ts'
+import { claimedUid } from '@ringset/core/protocol/token-claim.ts'
 import type { HttpMethod, RequestOptions, TokenSource } from '../api.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'

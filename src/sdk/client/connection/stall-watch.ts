@@ -1,4 +1,4 @@
-import { type Packet, packet } from '@ringset/core/portable'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 
 /** Silence after a message before the gateway is asked for a sign of life. */
 const silenceMs = 700

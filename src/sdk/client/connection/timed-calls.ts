@@ -1,4 +1,5 @@
-import { type PayloadOf, RingsetError } from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import type { CallOptions } from '../api.ts'
 import type { CallAnswer, CallKind } from '../calls.ts'
 import { callOptions } from '../client-arguments.ts'

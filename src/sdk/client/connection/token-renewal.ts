@@ -1,4 +1,5 @@
-import { type Packet, packet, RingsetError } from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { CoreEnv } from '../core-env.ts'
 
 /** Delay after a failed fetch or a rejected token. */

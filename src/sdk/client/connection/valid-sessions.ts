@@ -1,4 +1,4 @@
-import { readSession } from '@ringset/core/portable'
+import { readSession } from '@ringset/core/protocol/session.ts'
 
 /**
  * Whether all session ids in the payload of a received packet are well-formed. The decoder checks

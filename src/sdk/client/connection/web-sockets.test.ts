@@ -1,6 +1,6 @@
 import { deflateSync } from 'node:zlib'
-import type { RingsetError } from '@ringset/core/base'
-import type { TransportOwner } from '@ringset/net'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { TransportOwner } from '@ringset/net/transports/transport.ts'
 import { until } from '@ringset/test/support/until.ts'
 import { expect, it } from 'vitest'
 import { openWebSocket, type StandardWebSocket } from './web-sockets.ts'

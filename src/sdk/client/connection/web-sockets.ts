@@ -1,5 +1,7 @@
-import { headerBytes, platformBytes, RingsetError } from '@ringset/core/portable'
-import type { Transport, TransportOwner } from '@ringset/net/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import { headerBytes } from '@ringset/core/protocol/packets/frame.ts'
+import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
 
 /** The used part of the standard `WebSocket`, which browsers and some libraries for Node have. */
 export interface StandardWebSocket {

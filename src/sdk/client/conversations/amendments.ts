@@ -1,21 +1,25 @@
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import * as rules from '@ringset/core/protocol/arguments.ts'
 import {
   contentHeader,
-  conversationLimits,
   decodeBody,
   type Encoded,
+  encodeBody
+} from '@ringset/core/protocol/content/content.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
+import { textOf } from '@ringset/core/protocol/content/message-types.ts'
+import {
+  conversationLimits,
+  type MessageStatus
+} from '@ringset/core/protocol/packets/conversation-layouts.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import {
   editTimeOf,
-  encodeBody,
   isContent,
-  type Message,
   type MessageHeader,
-  type MessageStatus,
   messageKinds,
-  messageTypes,
-  plainHeader,
-  platformBytes,
-  textOf
-} from '@ringset/core/portable'
-import * as rules from '@ringset/core/protocol/arguments.ts'
+  plainHeader
+} from '@ringset/core/protocol/packets/message-header.ts'
 import type { MessageUpdate } from '../message-api.ts'
 
 export type AmendmentKind = MessageUpdate['kind']

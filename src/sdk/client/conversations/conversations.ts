@@ -1,20 +1,19 @@
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { summaryIn } from '@ringset/core/protocol/content/summary.ts'
+import { chosenLevel } from '@ringset/core/protocol/packets/conversation-layouts.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type {
+  Message as ProtocolMessage,
+  ReadState
+} from '@ringset/core/protocol/packets/layouts.ts'
 import {
-  type Clock,
-  chosenLevel,
-  getOrInsert,
   isContent,
-  isCrowded,
-  isGroup,
   isThreadOnly,
-  levelInForce,
-  messageKinds,
-  type PayloadOf,
-  type Message as ProtocolMessage,
-  parseSession,
-  peerOf,
-  type ReadState,
-  summaryIn
-} from '@ringset/core/portable'
+  messageKinds
+} from '@ringset/core/protocol/packets/message-header.ts'
+import { isCrowded, levelInForce } from '@ringset/core/protocol/push/notify-level.ts'
+import { isGroup, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 import type {
   CallOptions,
   ClientEvents,

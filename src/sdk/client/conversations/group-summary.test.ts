@@ -1,11 +1,7 @@
-import {
-  blankChange,
-  encodeGroupEvent,
-  type Message,
-  messageKinds,
-  type PayloadOf,
-  plainHeader
-} from '@ringset/core/protocol'
+import { blankChange, encodeGroupEvent } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import { expect, it } from 'vitest'
 import type { ClientEvents, Conversation } from '../api.ts'
 import type { Call } from '../calls.ts'

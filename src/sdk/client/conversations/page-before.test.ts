@@ -1,13 +1,12 @@
-import { ByteWriter } from '@ringset/core/base'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { breakMessage, eraMessages } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import {
-  breakMessage,
-  disappearance,
-  eraMessages,
   isContent,
-  type Message,
   messageKinds,
   plainHeader
-} from '@ringset/core/protocol'
+} from '@ringset/core/protocol/packets/message-header.ts'
+import { disappearance } from '@ringset/core/protocol/packets/retention-kinds.ts'
 import { describe, expect, it, vi } from 'vitest'
 import { msgidAt, pageBefore, pageFrom, type Range, type ReadPage } from './page-before.ts'
 

@@ -1,13 +1,11 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
+import type { HistoryPage, Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
 import {
   type Disappearance,
-  disappearanceIn,
-  type HistoryPage,
-  isBreak,
-  isContent,
-  lastBefore,
-  type Message,
-  RingsetError
-} from '@ringset/core/portable'
+  disappearanceIn
+} from '@ringset/core/protocol/packets/retention-kinds.ts'
 
 /** Reads one page from `from`. It may have fewer messages than `limit` when they are large. */
 export type ReadPage = (from: number, limit: number) => Promise<HistoryPage>

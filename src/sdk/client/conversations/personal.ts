@@ -1,4 +1,5 @@
-import type { LinkPreview, QuietHours } from '@ringset/core/portable'
+import type { LinkPreview } from '@ringset/core/protocol/content/content-types.ts'
+import type { QuietHours } from '@ringset/core/protocol/push/quiet-hours.ts'
 import type { BasicClient } from '../api.ts'
 import type { CallOptions } from '../message-api.ts'
 

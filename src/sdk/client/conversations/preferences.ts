@@ -1,15 +1,12 @@
-import {
-  type ConversationPatch,
-  isGroup,
-  type NotifyLevel,
-  notifyLevels,
-  parseSession,
-  peerOf,
-  type ReadState,
-  RingsetError,
-  type UserLevel
-} from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { fields, flag, integer, oneOf, optional } from '@ringset/core/protocol/arguments.ts'
+import type {
+  ConversationPatch,
+  UserLevel
+} from '@ringset/core/protocol/packets/conversation-layouts.ts'
+import type { ReadState } from '@ringset/core/protocol/packets/layouts.ts'
+import { type NotifyLevel, notifyLevels } from '@ringset/core/protocol/push/notify-level.ts'
+import { isGroup, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 import type { Call, CallAnswer } from '../calls.ts'
 import type { CallOptions, Privacy } from '../message-api.ts'
 

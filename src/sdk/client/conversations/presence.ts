@@ -1,4 +1,6 @@
-import { type PayloadOf, RingsetError, type Visibility } from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Visibility } from '@ringset/core/protocol/packets/layouts.ts'
 import type { CallOptions, ClientEvents } from '../api.ts'
 import type { ClientCore } from '../client-core.ts'
 import type { Emitter } from '../emitter.ts'

@@ -1,12 +1,8 @@
-import {
-  backoffMs,
-  type Clock,
-  type HistoryPage,
-  isGroup,
-  type ReadState,
-  type RingsetError,
-  withJitter
-} from '@ringset/core/portable'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
+import type { HistoryPage, ReadState } from '@ringset/core/protocol/packets/layouts.ts'
+import { isGroup } from '@ringset/core/protocol/session.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
 

@@ -1,14 +1,13 @@
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import { fields, integer, invalid, optional } from '@ringset/core/protocol/arguments.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import {
   disappearanceIn,
   expiryIn,
-  type Message,
-  messageKinds,
-  type PayloadOf,
-  plainHeader,
-  platformBytes,
   retentionLimits
-} from '@ringset/core/portable'
-import { fields, integer, invalid, optional } from '@ringset/core/protocol/arguments.ts'
+} from '@ringset/core/protocol/packets/retention-kinds.ts'
 import type { Patch, Retention, RetentionPolicy } from '../message-api.ts'
 
 type Ask = (

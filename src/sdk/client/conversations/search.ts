@@ -1,12 +1,8 @@
-import {
-  compare,
-  groupSession,
-  type PayloadOf,
-  parsePlace,
-  placeText,
-  searchLimits
-} from '@ringset/core/portable'
 import * as rules from '@ringset/core/protocol/arguments.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { searchLimits } from '@ringset/core/protocol/packets/user-data-kinds.ts'
+import { compare, parsePlace, placeText } from '@ringset/core/protocol/search/position.ts'
+import { groupSession } from '@ringset/core/protocol/session.ts'
 import type { Call } from '../calls.ts'
 import { sessionOf } from '../client-arguments.ts'
 import type { CallOptions, SearchPage, SearchRange } from '../message-api.ts'

@@ -1,4 +1,5 @@
-import { type Message, plainHeader } from '@ringset/core/protocol'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import { expect, it, vi } from 'vitest'
 import type { ClientEvents } from '../api.ts'
 import type { Call } from '../calls.ts'

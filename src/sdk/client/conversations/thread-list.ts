@@ -1,10 +1,6 @@
-import {
-  type Message,
-  type MessageHeader,
-  type ReadState,
-  type Summary,
-  summaryIn
-} from '@ringset/core/portable'
+import { type Summary, summaryIn } from '@ringset/core/protocol/content/summary.ts'
+import type { Message, ReadState } from '@ringset/core/protocol/packets/layouts.ts'
+import type { MessageHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import type { ClientEvents } from '../api.ts'
 import type { Call } from '../calls.ts'
 import type { Emitter } from '../emitter.ts'

@@ -1,9 +1,5 @@
-import {
-  type OwnProfile,
-  type Profile,
-  type ProfileChange,
-  RingsetError
-} from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { OwnProfile, Profile, ProfileChange } from '@ringset/core/protocol/records/profile.ts'
 import type { EntryClient } from '../api.ts'
 import type { CallOptions } from '../message-api.ts'
 

@@ -1,4 +1,5 @@
-import { type Attachment, attachments } from '@ringset/core/portable'
+import { attachments } from '@ringset/core/protocol/content/attachments.ts'
+import type { Attachment } from '@ringset/core/protocol/content/content-types.ts'
 import type { BasicClient } from '../api.ts'
 import { sessionOf } from '../client-arguments.ts'
 import type { CallOptions, ConversationId } from '../message-api.ts'

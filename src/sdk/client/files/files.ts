@@ -1,18 +1,17 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 import { pause, signalWithTimeout } from '@ringset/core/base/wait.ts'
+import * as rules from '@ringset/core/protocol/arguments.ts'
 import {
-  type Attachment,
   attachment,
   fileId,
   fileIdsOf,
-  fileLimits,
-  isFileId,
   mediaDetails,
-  pictureSize,
-  platformBytes,
-  RingsetError
-} from '@ringset/core/portable'
-import * as rules from '@ringset/core/protocol/arguments.ts'
-import { retryAfterMsOf } from '@ringset/net/portable'
+  pictureSize
+} from '@ringset/core/protocol/content/attachments.ts'
+import type { Attachment } from '@ringset/core/protocol/content/content-types.ts'
+import { fileLimits, isFileId } from '@ringset/core/protocol/files.ts'
+import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
 import pRetry, { AbortError } from 'p-retry'
 import type { BasicClient, Fetch, HttpSender } from '../api.ts'
 import { callOptions, sessionOf } from '../client-arguments.ts'

@@ -1,13 +1,13 @@
+import type { Summary } from '@ringset/core/protocol/content/summary.ts'
 import {
   decodeGroupEvent,
   groupRoles,
-  type Message,
   memberCountChange,
-  messageKinds,
-  parseSession,
-  type GroupInfo as StoredInfo,
-  type Summary
-} from '@ringset/core/portable'
+  type GroupInfo as StoredInfo
+} from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
 import type {
   GroupEvent,
   GroupInfo,

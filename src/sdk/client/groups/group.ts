@@ -1,18 +1,20 @@
+import * as rules from '@ringset/core/protocol/arguments.ts'
 import {
-  afterEffect,
-  blankChange,
-  type GroupChange,
   type GroupChoice,
   type GroupSettings,
+  mapChoices
+} from '@ringset/core/protocol/group-settings.ts'
+import { matcherOf } from '@ringset/core/protocol/packets/group-kinds.ts'
+import {
+  blankChange,
+  type GroupChange,
   groupLimits,
-  groupSession,
-  hardLimits,
-  mapChoices,
-  matcherOf,
-  memberClasses,
-  type PayloadOf
-} from '@ringset/core/portable'
-import * as rules from '@ringset/core/protocol/arguments.ts'
+  memberClasses
+} from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { groupSession } from '@ringset/core/protocol/session.ts'
+import { afterEffect } from '@ringset/core/protocol/work/effects.ts'
 import type { CallAnswer } from '../calls.ts'
 import type { CallOptions } from '../message-api.ts'
 import { freshStream } from '../sending/message-key.ts'

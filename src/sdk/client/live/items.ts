@@ -1,11 +1,8 @@
-import {
-  isBreak,
-  isContent,
-  isThreadOnly,
-  type Message as ProtocolMessage,
-  policyIn,
-  RingsetError
-} from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isBreak } from '@ringset/core/protocol/eras.ts'
+import type { Message as ProtocolMessage } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent, isThreadOnly } from '@ringset/core/protocol/packets/message-header.ts'
+import { policyIn } from '@ringset/core/protocol/packets/retention-kinds.ts'
 import type { Conversation } from '../api.ts'
 import { groupEventOf } from '../groups/group-state.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'

@@ -1,4 +1,6 @@
-import type { Body, Content, MessageType, NotifyLevel, RingsetError } from '@ringset/core/portable'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Body, Content, MessageType } from '@ringset/core/protocol/content/content-types.ts'
+import type { NotifyLevel } from '@ringset/core/protocol/push/notify-level.ts'
 import type { Group, GroupEvent, GroupInfo, GroupMember, MemberQuery } from '../groups/group-api.ts'
 import type {
   CallOptions,

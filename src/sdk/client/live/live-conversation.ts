@@ -1,12 +1,4 @@
-import {
-  type Body,
-  groupLimits,
-  isGroup,
-  type Message,
-  parseSession,
-  peerOf,
-  RingsetError
-} from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   callable,
   flag,
@@ -15,6 +7,10 @@ import {
   oneOf,
   optional
 } from '@ringset/core/protocol/arguments.ts'
+import type { Body } from '@ringset/core/protocol/content/content-types.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isGroup, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 import type { Signal } from '../api.ts'
 import { sendArguments } from '../client-arguments.ts'
 import { Emitter } from '../emitter.ts'

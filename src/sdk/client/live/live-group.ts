@@ -1,4 +1,5 @@
-import { groupLimits, type Summary } from '@ringset/core/portable'
+import type { Summary } from '@ringset/core/protocol/content/summary.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import type { Group, GroupEvent, GroupInfo, GroupMember, MemberQuery } from '../groups/group-api.ts'
 import {
   changesMembership,

@@ -1,12 +1,7 @@
-import {
-  blankChange,
-  breakAt,
-  encodeGroupEvent,
-  eraMessages,
-  type Message,
-  messageKinds,
-  plainHeader
-} from '@ringset/core/protocol'
+import { breakAt, eraMessages } from '@ringset/core/protocol/eras.ts'
+import { blankChange, encodeGroupEvent } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import { afterEach, expect, it, vi } from 'vitest'
 import { amended, encodeAmendment } from '../conversations/amendments.ts'
 import type { Group } from '../groups/group-api.ts'

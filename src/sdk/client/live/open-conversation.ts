@@ -1,14 +1,13 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { summaryIn } from '@ringset/core/protocol/content/summary.ts'
+import { isBreak, isGap } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
 import {
   expiryIn,
-  isBreak,
-  isContent,
-  isGap,
-  type Message,
   policyIn,
-  type RetentionPolicy,
-  RingsetError,
-  summaryIn
-} from '@ringset/core/portable'
+  type RetentionPolicy
+} from '@ringset/core/protocol/packets/retention-kinds.ts'
 import type { BasicClient } from '../api.ts'
 import type { Call } from '../calls.ts'
 import { type Pins, pinsAfter } from '../conversations/amendments.ts'

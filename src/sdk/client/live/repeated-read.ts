@@ -1,4 +1,5 @@
-import { errorCodes, type RingsetError } from '@ringset/core/portable'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
 import { asRingsetError } from '../client-ended.ts'
 
 type Read = () => Promise<void>

@@ -1,12 +1,11 @@
+import { omitsContent } from '@ringset/core/protocol/content/summary.ts'
+import { isBreak, isNext } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import {
-  isBreak,
   isContent,
-  isNext,
   isThreadOnly,
-  type Message,
-  messageKinds,
-  omitsContent
-} from '@ringset/core/portable'
+  messageKinds
+} from '@ringset/core/protocol/packets/message-header.ts'
 import { amended, withReply } from '../conversations/amendments.ts'
 import type { Range } from '../conversations/page-before.ts'
 

@@ -1,4 +1,4 @@
-import { groupLimits } from '@ringset/core/portable'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 
 /** A user counts as typing for this time after each signal. */
 export const typingMs = 5_000

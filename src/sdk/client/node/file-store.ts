@@ -1,6 +1,6 @@
 import { mkdir, open, readFile, readlink, realpath, rename, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { text } from '@ringset/core/protocol/arguments.ts'
 import { redundantEntries, salvage } from '../store/damage.ts'
 import { applyChanges, type ClientStore, type StoredValues } from '../store/store.ts'

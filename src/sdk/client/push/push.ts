@@ -1,10 +1,8 @@
-import {
-  decodeBody,
-  messageTypes,
-  type PushPayload,
-  platformBytes,
-  RingsetError
-} from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import { decodeBody } from '@ringset/core/protocol/content/content.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
+import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
 import type { BasicClient } from '../api.ts'
 import type { CallOptions } from '../message-api.ts'
 import type {

@@ -1,6 +1,6 @@
 /** `ringset/react-native`. It has the exports of `ringset/client`. */
 import './globals.ts'
-import { RingsetError } from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { BasicClient, CallOptions, ClientOptions, PollingMode } from '../api.ts'
 import { connectOn, MessengerClient } from '../client.ts'
 import { sendByFetch } from '../connection/long-polling.ts'

@@ -1,12 +1,8 @@
-import {
-  backoffMs,
-  type Cursor,
-  type PayloadOf,
-  type Position,
-  type Random,
-  shareAfter,
-  wholeShare
-} from '@ringset/core/portable'
+import type { Random } from '@ringset/core/base/ports.ts'
+import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Cursor, Position } from '@ringset/core/protocol/packets/layouts.ts'
+import { shareAfter, wholeShare } from '@ringset/core/protocol/share.ts'
 import { Heartbeat } from '../connection/heartbeat.ts'
 import type { Inbox } from './inbox.ts'
 

@@ -1,5 +1,6 @@
-import { type LogFacts, silentLog } from '@ringset/core/base'
-import { type Message, plainHeader } from '@ringset/core/protocol'
+import { type LogFacts, silentLog } from '@ringset/core/base/ports.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import { until } from '@ringset/test/support/until.ts'
 import { describe, expect, it, vi } from 'vitest'
 import { type Consumer, Deliveries, type DeliveriesOptions, unsavedMax } from './deliveries.ts'

@@ -1,4 +1,7 @@
-import { backoffMs, isContent, type Log, type LogFacts, type Message } from '@ringset/core/portable'
+import type { Log, LogFacts } from '@ringset/core/base/ports.ts'
+import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
 import type { Delivery } from '../api.ts'
 import { isThenable } from '../promises.ts'
 import { ReceivedMessage } from './received-message.ts'

@@ -1,4 +1,4 @@
-import type { Cursor, Position } from '@ringset/core/portable'
+import type { Cursor, Position } from '@ringset/core/protocol/packets/layouts.ts'
 
 /** A position that can be stored when the device is done with these messages. */
 interface Candidate {

@@ -1,4 +1,5 @@
-import type { PayloadOf, Position } from '@ringset/core/portable'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Position } from '@ringset/core/protocol/packets/layouts.ts'
 
 /** What a device keeps of its high-water mark. */
 export interface Mark {

@@ -1,13 +1,11 @@
+import { summaryIn, summaryMessage } from '@ringset/core/protocol/content/summary.ts'
 import {
   breakMessage,
   eraMessages,
   isMissedRange,
-  lastBefore,
-  type Message,
-  type Page,
-  summaryIn,
-  summaryMessage
-} from '@ringset/core/protocol'
+  lastBefore
+} from '@ringset/core/protocol/eras.ts'
+import type { Message, Page } from '@ringset/core/protocol/packets/layouts.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { HighWaterMark } from './high-water-mark.ts'

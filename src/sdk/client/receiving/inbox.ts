@@ -1,20 +1,11 @@
-import {
-  type Cursor,
-  eraMessages,
-  getOrInsert,
-  isGroup,
-  isInShare,
-  isNext,
-  isSummary,
-  Link,
-  LinkedSet,
-  type Message,
-  missedRange,
-  nextEra,
-  type Page,
-  type Position,
-  platformBytes
-} from '@ringset/core/portable'
+import { Link, LinkedSet } from '@ringset/core/base/collections/linked-set.ts'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import { eraMessages, isNext, missedRange, nextEra } from '@ringset/core/protocol/eras.ts'
+import type { Cursor, Message, Page, Position } from '@ringset/core/protocol/packets/layouts.ts'
+import { isSummary } from '@ringset/core/protocol/packets/message-header.ts'
+import { isGroup } from '@ringset/core/protocol/session.ts'
+import { isInShare } from '@ringset/core/protocol/share.ts'
 import { DevicePosition } from './device-position.ts'
 import { HighWaterMark } from './high-water-mark.ts'
 

@@ -1,13 +1,9 @@
-import {
-  decodeBody,
-  type Encoded,
-  isContent,
-  type MessageStatus,
-  messageTypes,
-  type Message as ProtocolMessage,
-  textOf,
-  typeName
-} from '@ringset/core/portable'
+import { decodeBody, type Encoded } from '@ringset/core/protocol/content/content.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
+import { textOf, typeName } from '@ringset/core/protocol/content/message-types.ts'
+import type { MessageStatus } from '@ringset/core/protocol/packets/conversation-layouts.ts'
+import type { Message as ProtocolMessage } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
 import type { Content, Delivery, History, MessageType, Reaction } from '../api.ts'
 import { statusOf } from '../conversations/amendments.ts'
 import { msgidAt, pageBefore, pageFrom, type ReadPage } from '../conversations/page-before.ts'

@@ -1,4 +1,5 @@
-import type { Clock, Log, RingsetError } from '@ringset/core/portable'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock, Log } from '@ringset/core/base/ports.ts'
 import type { Delivery } from '../api.ts'
 import { withTimeout } from '../promises.ts'
 import {

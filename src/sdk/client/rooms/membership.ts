@@ -1,14 +1,10 @@
-import {
-  backoffMs,
-  errorCodeOf,
-  errorCodes,
-  type Packet,
-  type PayloadOf,
-  packet,
-  type Random,
-  RingsetError,
-  type RoomMessage
-} from '@ringset/core/portable'
+import { errorCodeOf, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Random } from '@ringset/core/base/ports.ts'
+import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { RoomMessage } from '@ringset/core/protocol/packets/room-kinds.ts'
 import type { ClientCore } from '../client-core.ts'
 import type { RoomSnapshot } from './room-api.ts'
 

@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/core/portable'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
 
 /** A message of a room, including the user's own messages. */
 export interface RoomMessage {

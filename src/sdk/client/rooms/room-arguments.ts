@@ -1,5 +1,6 @@
-import { checkRoom, checkRoomMessage, typeOf } from '@ringset/core/portable'
 import * as rules from '@ringset/core/protocol/arguments.ts'
+import { typeOf } from '@ringset/core/protocol/content/message-types.ts'
+import { checkRoom, checkRoomMessage } from '@ringset/core/protocol/room.ts'
 import type { RoomSendOptions } from './room-api.ts'
 
 export const roomName: rules.Rule<string> = (value, name) => {

@@ -1,13 +1,10 @@
-import {
-  getOrInsert,
-  type Log,
-  type Packet,
-  type RoomMessage as ProtocolMessage,
-  RingsetError,
-  textOf,
-  typeName
-} from '@ringset/core/portable'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
 import * as rules from '@ringset/core/protocol/arguments.ts'
+import { textOf, typeName } from '@ringset/core/protocol/content/message-types.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { RoomMessage as ProtocolMessage } from '@ringset/core/protocol/packets/room-kinds.ts'
 import type { Call } from '../calls.ts'
 import { aborted, notSent } from '../client-ended.ts'
 import { Emitter } from '../emitter.ts'

@@ -1,5 +1,10 @@
-import type { Content, MessageRef, Scheduled, ScheduleTime } from '@ringset/core/portable'
 import * as rules from '@ringset/core/protocol/arguments.ts'
+import type { Content } from '@ringset/core/protocol/content/content-types.ts'
+import type {
+  MessageRef,
+  Scheduled,
+  ScheduleTime
+} from '@ringset/core/protocol/content/schedule-types.ts'
 import type { BasicClient } from '../api.ts'
 import { sessionOf } from '../client-arguments.ts'
 import type { CallOptions, Recipient } from '../message-api.ts'

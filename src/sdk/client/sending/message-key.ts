@@ -1,5 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js'
-import { firstKeyId, platformBytes } from '@ringset/core/portable'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
 
 /** The clientMsgId of an idempotency key. It is the same in every process. */
 export function idOfKey(key: string): number {

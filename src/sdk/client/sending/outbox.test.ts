@@ -1,5 +1,6 @@
-import { type ErrorCode, RingsetError } from '@ringset/core/base'
-import { firstKeyId } from '@ringset/core/protocol'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
 import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import {

@@ -1,22 +1,15 @@
-import {
-  backoffMs,
-  type ErrorCode,
-  errorCodes,
-  hardLimits,
-  isOutage,
-  Link,
-  LinkedSet,
-  type MessageHeader,
-  type MessageOrder,
-  OrderedMessage,
-  type PayloadOf,
-  RingsetError,
-  refusal,
-  SendWindow,
-  SmallMap,
-  TimerWheel,
-  type WheelEntry
-} from '@ringset/core/portable'
+import { Link, LinkedSet } from '@ringset/core/base/collections/linked-set.ts'
+import { SmallMap } from '@ringset/core/base/collections/small-map.ts'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
+import { TimerWheel, type WheelEntry } from '@ringset/core/base/timer-wheel.ts'
+import type { MessageOrder } from '@ringset/core/protocol/message-order.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import type { MessageHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { isOutage, refusal } from '@ringset/core/roles/route/message-refusal.ts'
+import { OrderedMessage, SendWindow } from '@ringset/core/roles/route/send-window.ts'
 import { notSent } from '../client-ended.ts'
 import { Throttle } from './throttle.ts'
 

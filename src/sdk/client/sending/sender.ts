@@ -1,13 +1,10 @@
-import {
-  type Clock,
-  contentHeader,
-  decodeBody,
-  firstKeyId,
-  type PayloadOf,
-  RingsetError,
-  refusal
-} from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
 import { invalid } from '@ringset/core/protocol/arguments.ts'
+import { contentHeader, decodeBody } from '@ringset/core/protocol/content/content.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { refusal } from '@ringset/core/roles/route/message-refusal.ts'
 import type {
   BasicClient,
   CallOptions,

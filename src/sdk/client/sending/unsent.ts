@@ -1,10 +1,7 @@
-import {
-  type ErrorCode,
-  errorCodes,
-  messageTypes,
-  platformBytes,
-  RingsetError
-} from '@ringset/core/portable'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
 import { binaryText, bytesOf } from '../store/wire-text.ts'

@@ -1,4 +1,5 @@
-import { type Cursor, type Position, RingsetError } from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Cursor, Position } from '@ringset/core/protocol/packets/layouts.ts'
 import { type Mark, markOf } from '../receiving/high-water-mark.ts'
 import type { StoredValues } from './store.ts'
 

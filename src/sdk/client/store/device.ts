@@ -1,4 +1,6 @@
-import { eraMessages, type Log, RingsetError } from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import type { ClientEvents } from '../api.ts'
 import type { Conversations } from '../conversations/conversations.ts'
 import type { ConnectedCluster, Start } from '../core-env.ts'

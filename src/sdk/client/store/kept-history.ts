@@ -1,14 +1,9 @@
-import {
-  assert,
-  disappearanceIn,
-  expiryIn,
-  isBreak,
-  isContent,
-  message as layout,
-  type Message,
-  plainHeader,
-  platformBytes
-} from '@ringset/core/portable'
+import { assert } from '@ringset/core/base/errors.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import { isBreak } from '@ringset/core/protocol/eras.ts'
+import { message as layout, type Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { disappearanceIn, expiryIn } from '@ringset/core/protocol/packets/retention-kinds.ts'
 import { amended, statusOf, withReply } from '../conversations/amendments.ts'
 import { endOfLifeMs } from '../conversations/retention.ts'
 import { isItem } from '../live/timeline.ts'

@@ -1,4 +1,4 @@
-import { platformBytes } from '@ringset/core/portable'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 import type { StoredValues } from './store.ts'
 
 /** The beginning of the keys of all that `MessageStore` keeps. */

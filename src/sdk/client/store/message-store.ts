@@ -1,15 +1,13 @@
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { assert, type RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { omitsContent } from '@ringset/core/protocol/content/summary.ts'
+import { isBreak, isMissedRange } from '@ringset/core/protocol/eras.ts'
 import {
-  assert,
-  type Clock,
-  getOrInsert,
-  isBreak,
-  isCrowded,
-  isMissedRange,
   conversation as listedLayout,
-  type Message,
-  omitsContent,
-  type RingsetError
-} from '@ringset/core/portable'
+  type Message
+} from '@ringset/core/protocol/packets/layouts.ts'
+import { isCrowded } from '@ringset/core/protocol/push/notify-level.ts'
 import type { ClientEvents, FollowedThread, StoredState } from '../api.ts'
 import type { Call } from '../calls.ts'
 import type { Conversations, Listed } from '../conversations/conversations.ts'

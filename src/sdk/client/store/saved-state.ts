@@ -1,4 +1,5 @@
-import { type Clock, RingsetError } from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
 import { withTimeout } from '../promises.ts'
 import type { ClientStore, StoredValues } from './store.ts'
 

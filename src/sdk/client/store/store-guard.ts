@@ -1,4 +1,6 @@
-import { type Log, parseJson, RingsetError } from '@ringset/core/portable'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
 import type { StoreDamage } from '../api.ts'
 import { signInKey } from '../connection/sign-in.ts'
 import { unsentIdOf } from '../sending/unsent.ts'

@@ -1,4 +1,6 @@
-import { ByteReader, ByteWriter, type Codec, platformBytes } from '@ringset/core/portable'
+import { ByteReader, ByteWriter } from '@ringset/core/base/bytes.ts'
+import type { Codec } from '@ringset/core/base/fields.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 
 /** Encodes each byte as one character, because a store has only texts. */
 export function binaryText(bytes: Uint8Array): string {

@@ -1,11 +1,8 @@
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import {
-  declaredTenants,
-  featureLevels,
-  type RoutingTable,
-  reserveSlots
-} from '@ringset/core/protocol/table'
+import { featureLevels } from '@ringset/core/protocol/table/feature-level.ts'
+import { declaredTenants, reserveSlots } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { parse } from 'yaml'
 import { missingFileStore } from '../rules/file-rules.ts'
 import { sinksOf } from '../schema/events-schema.ts'

@@ -1,4 +1,5 @@
-import { counted, isLoopback } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
+import { isLoopback } from '@ringset/core/base/host-port.ts'
 import { missingFileStore } from '../rules/file-rules.ts'
 import { hasSites } from '../rules/zone-rules.ts'
 import { type ClusterConfig, setOfRole } from '../schema/schema.ts'

@@ -1,4 +1,5 @@
-import type { EndpointId, Packet } from '@ringset/core/protocol'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 
 type Send = (to: EndpointId, packet: Packet) => boolean
 

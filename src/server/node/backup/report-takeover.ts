@@ -1,5 +1,6 @@
-import { arbitersOf, packet } from '@ringset/core/protocol'
-import { isProduction } from '@ringset/core/protocol/table'
+import { arbitersOf } from '@ringset/core/protocol/announcer.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
 import type { NodeParts } from '../node-parts.ts'
 
 /**

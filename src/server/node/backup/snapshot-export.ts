@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { ReplicaApi, SnapshotMeta, SnapshotSource } from '@ringset/core/raft'
 import type { OutputGate } from './output-gate.ts'
 

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { setOfRole } from '#config/schema/schema.ts'
 import type { Database } from '#storage/database.ts'
 import type { NodeParts } from '../node-parts.ts'

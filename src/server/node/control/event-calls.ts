@@ -1,6 +1,10 @@
-import { RingsetError } from '@ringset/core/base'
-import { eventLimits, type SetAsideEvent, type SlotPosition } from '@ringset/core/protocol'
-import { slotTotal } from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  eventLimits,
+  type SetAsideEvent,
+  type SlotPosition
+} from '@ringset/core/protocol/packets/event-kinds.ts'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import { JournalReader } from '#services/adapters/events/journal-reader.ts'
 import type { ControlCalls } from '#services/control/control-source.ts'
 import {

@@ -1,5 +1,6 @@
-import { clientSchemes, RingsetError } from '@ringset/core/base'
-import { checkUid } from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { clientSchemes } from '@ringset/core/base/host-port.ts'
+import { checkUid } from '@ringset/core/protocol/session.ts'
 import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
 import { ChoiceRules } from '#services/entry/choice-rules.ts'
 import { chooseGateways, type RankedGateway } from '#services/entry/gateway-choice.ts'

@@ -1,12 +1,10 @@
-import { emptyHash, errorCodeOf, extendHash, hashValue, RingsetError } from '@ringset/core/base'
+import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { emptyHash, extendHash, hashValue } from '@ringset/core/base/text-hash.ts'
 import { gatewayRank, gatewayRanks } from '@ringset/core/limits'
-import {
-  type EndpointId,
-  type Packet,
-  type PayloadOf,
-  packet,
-  transferEndpoint
-} from '@ringset/core/protocol'
+import { type EndpointId, transferEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { RouteEnv } from '@ringset/core/roles/route'
 
 /** The gateway ends a request at its deadline. Its answer may take this much longer. */

@@ -1,4 +1,4 @@
-import type { RingsetError } from '@ringset/core/base'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
 import { ReplicaGroup } from '@ringset/test/support/replica-group.ts'
 import { describe, expect, it } from 'vitest'
 import { GroupOperator } from './group-operator.ts'

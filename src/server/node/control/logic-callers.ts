@@ -1,5 +1,9 @@
-import { getOrInsert, noMetrics } from '@ringset/core/base'
-import { type EndpointId, noteEffect, type Packet, type PayloadOf } from '@ringset/core/protocol'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { noMetrics } from '@ringset/core/base/ports.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { noteEffect } from '@ringset/core/protocol/work/effects.ts'
 import type { RequestOptions, RouteEnv } from '@ringset/core/roles/route'
 import { LogicCaller, type LogicRequest } from '@ringset/core/roles/transfer'
 

@@ -1,14 +1,9 @@
-import { hostPort } from '@ringset/core/base'
-import {
-  type EndpointId,
-  observerEndpoint,
-  type Packet,
-  type PayloadOf,
-  packet,
-  type Role,
-  type RoleEnv
-} from '@ringset/core/protocol'
-import { nodesInUse } from '@ringset/core/protocol/table'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { type EndpointId, observerEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
+import { nodesInUse } from '@ringset/core/protocol/table/table.ts'
 import type { NodeStatus } from '#services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 

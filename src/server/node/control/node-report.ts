@@ -1,5 +1,6 @@
-import { hostPort, version } from '@ringset/core/base'
-import { peekTable } from '@ringset/core/protocol/table'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { version } from '@ringset/core/base/version.ts'
+import { peekTable } from '@ringset/core/protocol/table/table-codec.ts'
 import type { RaftStatus, ReplicaApi } from '@ringset/core/raft'
 import { clientPorts, entriesOf, relayAddresses } from '#config/node-ports.ts'
 import { homeZoneOf } from '#config/rules/zone-rules.ts'

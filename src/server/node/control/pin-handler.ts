@@ -1,22 +1,17 @@
-import { type ErrorCode, RingsetError } from '@ringset/core/base'
-import { checkUid } from '@ringset/core/protocol'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { checkUid } from '@ringset/core/protocol/session.ts'
+import { pinNames, pinnedSlots, slotsOfPin } from '@ringset/core/protocol/table/pins.ts'
+import type { GreyRule, RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import {
-  type GreyRule,
-  pinNames,
-  pinnedSlots,
-  placementAgainst,
-  placementText,
-  type RoutingTable,
-  slotsOfPin,
-  type TableView,
   tableLimits,
-  tenantNamed,
-  tenantRules,
-  tenantUnknown,
   validGreyRule,
   validId,
   validPrefix
-} from '@ringset/core/protocol/table'
+} from '@ringset/core/protocol/table/table-rules.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { placementAgainst, placementText } from '@ringset/core/protocol/table/tenants/placements.ts'
+import { tenantNamed, tenantRules, tenantUnknown } from '@ringset/core/protocol/table/tenants.ts'
 import type { Order, Pinned } from '@ringset/core/roles/arbiter'
 import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
 

@@ -1,15 +1,10 @@
-import { getOrInsert, Prng, RingsetError } from '@ringset/core/base'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import {
-  type AnswerKind,
-  arbiterEndpoint,
-  type EndpointId,
-  isFrom,
-  type Packet,
-  type PayloadOf,
-  packet,
-  type RequestKind
-} from '@ringset/core/protocol'
+import { arbiterEndpoint, type EndpointId, isFrom } from '@ringset/core/protocol/endpoint.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import {
   keyInSet,
   outageError,

@@ -1,13 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/core/base'
-import {
-  featureLevels,
-  hasLevel,
-  type Setting,
-  type Settings,
-  tableLimits,
-  validSettings
-} from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { Setting, Settings } from '@ringset/core/protocol/table/table.ts'
+import { tableLimits, validSettings } from '@ringset/core/protocol/table/table-rules.ts'
 import { commentBytes, type SettingsRevision } from '@ringset/core/roles/arbiter'
 import { changedFields, idleChanges } from '#config/promises/configuration.ts'
 import { isDeployment } from '#config/promises/promises.ts'

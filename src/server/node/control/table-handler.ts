@@ -1,16 +1,13 @@
-import { type ErrorCode, firstWhere, RingsetError } from '@ringset/core/base'
-import {
-  type ApiKey,
-  decodeTable,
-  encodeTable,
-  featureLevels,
-  hasLevel,
-  type RoutingTable,
-  slotTotal,
-  stableChangesMax,
-  validApiKey,
-  validStableVersion
-} from '@ringset/core/protocol/table'
+import { firstWhere } from '@ringset/core/base/collections/lookup.ts'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ApiKey, validApiKey } from '@ringset/core/protocol/table/api-keys.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { stableChangesMax } from '@ringset/core/protocol/table/handlers/stable-changes.ts'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { decodeTable, encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { validStableVersion } from '@ringset/core/protocol/table/table-rules.ts'
 import {
   type AccessOrder,
   type Arbiter,

@@ -1,5 +1,6 @@
-import { type Log, RingsetError } from '@ringset/core/base'
-import type { LinkFault } from '@ringset/net/peers'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import type { LinkFault } from '@ringset/net/faults/link-faults.ts'
 import { processFaultMaxMs, type RequestOf } from '#services/control/control-source.ts'
 import type { DiskFault } from '#storage/disk-faults.ts'
 import type { NodeFaults } from './node-faults.ts'

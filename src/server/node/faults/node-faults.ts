@@ -1,6 +1,7 @@
-import { type Clock, Prng } from '@ringset/core/base'
-import type { EndpointId } from '@ringset/core/protocol'
-import { LinkFaults } from '@ringset/net/peers'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import { LinkFaults } from '@ringset/net/faults/link-faults.ts'
 import { DiskFaults } from '#storage/disk-faults.ts'
 import { PressureFaults, type PressurePorts } from './pressure-faults.ts'
 

@@ -1,4 +1,4 @@
-import { silentLog } from '@ringset/core/base'
+import { silentLog } from '@ringset/core/base/ports.ts'
 import type { RaftStatus } from '@ringset/core/raft'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { RepairGuard } from './repair-guard.ts'

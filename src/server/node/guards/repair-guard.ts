@@ -1,4 +1,4 @@
-import type { Log } from '@ringset/core/base'
+import type { Log } from '@ringset/core/base/ports.ts'
 import type { RaftStatus } from '@ringset/core/raft'
 
 export interface RepairGuardOptions {

@@ -1,4 +1,4 @@
-import type { Log } from '@ringset/core/base'
+import type { Log } from '@ringset/core/base/ports.ts'
 import type { Congestion } from '@ringset/core/limits'
 import type { Shortage } from '#services/control/control-source.ts'
 import type { WriteTimes } from '#storage/disk-writer.ts'

@@ -1,5 +1,7 @@
 import { rename, writeFile } from 'node:fs/promises'
-import { type Log, reasonOf, timeUnits } from '@ringset/core/base'
+import { reasonOf } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { timeUnits } from '@ringset/core/base/units/units.ts'
 import { textOf } from '#config/text-of.ts'
 
 interface UpgradeTimerOptions {

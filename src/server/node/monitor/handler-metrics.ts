@@ -1,5 +1,6 @@
-import { handlerOutcomes, isHttpEndpoint } from '@ringset/core/protocol'
-import type { StableVersion } from '@ringset/core/protocol/table'
+import { isHttpEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import { handlerOutcomes } from '@ringset/core/protocol/handlers/handler-outcomes.ts'
+import type { StableVersion } from '@ringset/core/protocol/table/table.ts'
 import type { HandlerInstance, HandlerRequests } from '@ringset/core/roles/transfer'
 import type { NodeStatus } from '#services/control/control-source.ts'
 import type { Exposition, Labels } from '../observe/exposition.ts'

@@ -1,8 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Clock, Log } from '@ringset/core/base'
-import { featureLevels, hasLevel, type RoutingTable } from '@ringset/core/protocol/table'
-import { type HostPort, listenOn } from '@ringset/net'
-import { HttpServer, type HttpTimeouts } from '@ringset/net/clients'
+import type { Clock, Log } from '@ringset/core/base/ports.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { type HostPort, listenOn } from '@ringset/net/address.ts'
+import type { HttpTimeouts } from '@ringset/net/clients/http-protocol.ts'
+import { HttpServer } from '@ringset/net/clients/http-server.ts'
 import { expositionContentType } from '../observe/exposition.ts'
 
 export interface MonitorPortOptions {

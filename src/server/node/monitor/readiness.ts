@@ -1,4 +1,6 @@
-import { isDrained, type RoutingTable, type TableView } from '@ringset/core/protocol/table'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import type { Shortage } from '#services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'

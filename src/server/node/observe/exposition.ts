@@ -1,4 +1,5 @@
-import { type Buckets, getOrInsert } from '@ringset/core/base'
+import type { Buckets } from '@ringset/core/base/collections/buckets.ts'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 
 export type Labels = Readonly<Record<string, string | number>>
 export type MetricType = 'counter' | 'gauge' | 'histogram'

@@ -11,7 +11,7 @@ import {
   statSync
 } from 'node:fs'
 import { copyFile } from 'node:fs/promises'
-import type { Log } from '@ringset/core/base'
+import type { Log } from '@ringset/core/base/ports.ts'
 
 export interface LogRotationOptions {
   /** The file is rotated only if `output` writes to it. */

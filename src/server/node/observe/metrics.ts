@@ -1,4 +1,5 @@
-import { Buckets, type Distribution, type Metrics } from '@ringset/core/base'
+import { Buckets, type Distribution } from '@ringset/core/base/collections/buckets.ts'
+import type { Metrics } from '@ringset/core/base/ports.ts'
 import { LimitedCallers } from '@ringset/core/limits'
 
 export interface MetricValues {

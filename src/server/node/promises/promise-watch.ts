@@ -1,5 +1,6 @@
-import type { Clock, Log } from '@ringset/core/base'
-import type { ReplicaEntry, RoutingTable, TableKeeper } from '@ringset/core/protocol/table'
+import type { Clock, Log } from '@ringset/core/base/ports.ts'
+import type { ReplicaEntry, RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
 import { differenceText, fixedDifferences } from '#config/promises/configuration.ts'
 import {
   filesOf,

@@ -1,8 +1,9 @@
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { get } from 'node:https'
-import { parseJson, RingsetError } from '@ringset/core/base'
-import { nodeServerName } from '@ringset/net'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { nodeServerName } from '@ringset/net/tls/credential.ts'
 import { installed } from '#config/data-folder.ts'
 import { machinesOf, type StoreMember, storeDataCentres } from '#config/promises/losses.ts'
 import {

@@ -1,5 +1,5 @@
 import { limiterEnv } from '@ringset/core/limits'
-import { PublicHttpClient } from '@ringset/net'
+import { PublicHttpClient } from '@ringset/net/http-client.ts'
 import { botService } from '#services/features/bots/bot-service.ts'
 import { Bots } from '#services/features/bots/bots.ts'
 import { callService } from '#services/features/calls/call-service.ts'

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/core/base'
-import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records'
-import { isProduction, mustBeProduction } from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records/operator-records.ts'
+import { isProduction, mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
 import { requestTypesOf, type SinkConfig, sinksOf } from '#config/schema/events-schema.ts'
 import { type Attempt, Exporter, reasonOf } from '#services/adapters/events/exporter.ts'
 import { RequestLog } from '#services/adapters/events/request-log.ts'
@@ -153,7 +153,7 @@ export class EventExports {
   async #openWebhook(config: SinkConfig): Promise<Sink> {
     const { WebhookSink } = await import('#services/adapters/events/webhook-sink.ts')
     if (config.record === undefined) return new WebhookSink(config)
-    const { PublicHttpClient } = await import('@ringset/net')
+    const { PublicHttpClient } = await import('@ringset/net/http-client.ts')
     const webhooks = this.#routes!.records.collection(operatorRecords.webhook)
     let stored: Awaited<ReturnType<typeof webhooks.get>>
     return new WebhookSink(config, new PublicHttpClient(this.#parts.config.outbound), async () => {

@@ -1,4 +1,4 @@
-import { isDrained } from '@ringset/core/protocol/table'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import { postSignal } from '@ringset/core/roles/route'
 import { hookWants } from '#config/schema/hook-schema.ts'
 import type { HookService } from '#services/adapters/hooks/hooks.ts'

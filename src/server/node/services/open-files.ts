@@ -1,5 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
-import { decodeValue, fileRecords, keyIn } from '@ringset/core/protocol/records'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { decodeValue, keyIn } from '@ringset/core/protocol/records/declaration.ts'
+import { fileRecords } from '@ringset/core/protocol/records/file-records.ts'
 import { entriesOf } from '#config/node-ports.ts'
 import type { ApiFiles } from '#services/api/method.ts'
 import type { FileRef } from '#services/features/files/file-catalog.ts'

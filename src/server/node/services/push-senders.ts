@@ -1,5 +1,6 @@
-import { answer, type EndpointId, isFrom, type Packet, pushEndpoint } from '@ringset/core/protocol'
-import { isProduction } from '@ringset/core/protocol/table'
+import { type EndpointId, isFrom, pushEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import { answer, type Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
 import { PushService } from '#services/features/push/push.ts'
 import type { EntryService } from '#services/foundation/routes/service.ts'
 import type { RouteHandler } from '../control/route-handler.ts'

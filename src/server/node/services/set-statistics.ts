@@ -1,13 +1,11 @@
-import { reasonOf } from '@ringset/core/base'
-import { escapeUid, partitionsOf } from '@ringset/core/protocol'
-import {
-  type RoutingTable,
-  type SetEntry,
-  slotsOfRange,
-  type Tenant
-} from '@ringset/core/protocol/table'
-import { slotRowKey, timelineRows } from '@ringset/core/roles/router/state'
-import { FailureLog } from '@ringset/net'
+import { reasonOf } from '@ringset/core/base/errors.ts'
+import { escapeUid } from '@ringset/core/protocol/session.ts'
+import { partitionsOf } from '@ringset/core/protocol/statistics/set-figures.ts'
+import { slotsOfRange } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable, SetEntry, Tenant } from '@ringset/core/protocol/table/table.ts'
+import { slotRowKey } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+import { timelineRows } from '@ringset/core/roles/router/state/sessions/timelines.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
 import { archiveOf } from '#config/schema/events-schema.ts'
 import { StatisticsRecorder } from '#services/features/statistics/recorder.ts'
 import type { MeasuredStore } from '#storage/group-store.ts'

@@ -1,10 +1,11 @@
 import { type DescField, type DescMessage, getOption, ScalarType } from '@bufbuild/protobuf'
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 import { ValueSchema } from '@bufbuild/protobuf/wkt'
-import { getOrInsert, RingsetError } from '@ringset/core/base'
-import { checkShape, type ShapeLimits } from '@ringset/core/protocol'
-import { isStruct } from '@ringset/net/rpc'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { checkShape, type ShapeLimits } from '@ringset/core/protocol/work/json-shape.ts'
 import { max_items, required, values } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { isStruct } from '@ringset/net/rpc/plain.ts'
 
 /* What is checked of a request before it is converted, which takes much longer (ADR 310). */
 

@@ -1,16 +1,12 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { type Account, Limiter, limiterEnv } from '@ringset/core/limits'
-import type { StoredBot } from '@ringset/core/protocol/records'
-import {
-  type ApiKey,
-  type RoutingTable,
-  requireOpen,
-  rolesScope,
-  type Tenant
-} from '@ringset/core/protocol/table'
-import type { Current } from '@ringset/net'
-import { hashOfApiKey } from '@ringset/net/clients'
-import type { ApiOperator } from '@ringset/net/rpc'
+import type { StoredBot } from '@ringset/core/protocol/records/bot-records.ts'
+import { requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
+import { type ApiKey, rolesScope } from '@ringset/core/protocol/table/api-keys.ts'
+import type { RoutingTable, Tenant } from '@ringset/core/protocol/table/table.ts'
+import { hashOfApiKey } from '@ringset/net/clients/token.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
+import type { ApiOperator } from '@ringset/net/rpc/api-calls.ts'
 import { LRUCache } from 'lru-cache'
 import { Bots, botLimits, uidOfBotKey } from '../features/bots/bots.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'

@@ -1,23 +1,25 @@
 import { createHash } from 'node:crypto'
 import { type DescMethod, getOption } from '@bufbuild/protobuf'
 import { MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt'
-import { type Log, type Metrics, RingsetError, reasonOf } from '@ringset/core/base'
-import { afterEffect, isUid, prices, type RecordRequest } from '@ringset/core/protocol'
-import { probePrefix } from '@ringset/core/protocol/records'
-import { tenantOf } from '@ringset/core/protocol/table'
-import { FailureLog } from '@ringset/net'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import type { RecordRequest } from '@ringset/core/protocol/handlers/request-record.ts'
+import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
+import { isUid } from '@ringset/core/protocol/session.ts'
+import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
+import { afterEffect } from '@ringset/core/protocol/work/effects.ts'
+import { prices } from '@ringset/core/protocol/work/work.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
 import {
   type ApiCalls,
   type ApiOperator,
   apiCalls,
-  decodePlain,
   type EncodedCall,
-  encodePlain,
   idempotencyHeader,
-  type MethodName,
-  type Plain
-} from '@ringset/net/rpc'
+  type MethodName
+} from '@ringset/net/rpc/api-calls.ts'
 import { type Problem, ServerApi, scope } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { decodePlain, encodePlain, type Plain } from '@ringset/net/rpc/plain.ts'
 import { LRUCache } from 'lru-cache'
 import { botKeyPrefix } from '../features/bots/bots.ts'
 import type { AuditLog } from '../foundation/audit/audit-log.ts'

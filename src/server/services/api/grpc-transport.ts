@@ -10,23 +10,18 @@ import {
   type sendUnaryData,
   status
 } from '@grpc/grpc-js'
-import { RingsetError } from '@ringset/core/base'
-import { ignoreError } from '@ringset/net'
-import {
-  type ClientOrigin,
-  ClientOrigins,
-  type HttpServerOptions,
-  SocketPacer,
-  stopPacing
-} from '@ringset/net/clients'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ClientOrigin, ClientOrigins } from '@ringset/net/clients/client-origins.ts'
+import type { HttpServerOptions } from '@ringset/net/clients/http-server.ts'
+import { SocketPacer, stopPacing } from '@ringset/net/clients/paced-socket.ts'
+import { type Problem, ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import {
   closingWhenDead,
   droppingEndedStreams,
-  grpcPathOf,
-  keepaliveOptions,
-  type Plain
-} from '@ringset/net/rpc'
-import { type Problem, ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+  keepaliveOptions
+} from '@ringset/net/rpc/grpc-guards.ts'
+import { grpcPathOf, type Plain } from '@ringset/net/rpc/plain.ts'
+import { ignoreError } from '@ringset/net/transports/socket-transport.ts'
 import { binaryAnswers } from './answers/answer-pieces.ts'
 import { requestBytes } from './callers.ts'
 import type { Dispatcher } from './dispatcher.ts'

@@ -1,6 +1,6 @@
 /** The checks that keep the administrators from ending their own access (ADR 253). */
-import { RingsetError } from '@ringset/core/base'
-import { operatorRecords } from '@ringset/core/protocol/records'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { operatorRecords } from '@ringset/core/protocol/records/operator-records.ts'
 import type { Caller } from './callers.ts'
 import type { Call, Method } from './method.ts'
 

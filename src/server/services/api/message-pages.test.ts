@@ -1,5 +1,10 @@
-import { isContent, type Message, messageKinds, plainHeader } from '@ringset/core/protocol'
-import type { ReadPage } from '@ringset/sdk/client/core'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import {
+  isContent,
+  messageKinds,
+  plainHeader
+} from '@ringset/core/protocol/packets/message-header.ts'
+import type { ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { contentAfter, contentBefore, type MessagePage } from './message-pages.ts'

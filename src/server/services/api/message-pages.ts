@@ -1,5 +1,7 @@
-import { eraMessages, isContent, type Message, ordinalOf } from '@ringset/core/protocol'
-import { pageBefore, type ReadPage } from '@ringset/sdk/client/core'
+import { eraMessages, ordinalOf } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import { pageBefore, type ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
 
 /** The content messages of one page of a history, oldest first. */
 export interface MessagePage {

@@ -1,14 +1,9 @@
-import { RingsetError } from '@ringset/core/base'
-import {
-  type AnswerKind,
-  groupSession,
-  namesOfSession,
-  type PayloadOf,
-  p2pSession
-} from '@ringset/core/protocol'
-import type { FileRecord } from '@ringset/core/protocol/records'
-import type { Current } from '@ringset/net'
-import type { ApiRequest, ApiResponse, MethodName } from '@ringset/net/rpc'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { AnswerKind, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { FileRecord } from '@ringset/core/protocol/records/file-records.ts'
+import { groupSession, namesOfSession, p2pSession } from '@ringset/core/protocol/session.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
+import type { ApiRequest, ApiResponse, MethodName } from '@ringset/net/rpc/api-calls.ts'
 import type { SmsGateway } from '../adapters/sms/sms-gateway.ts'
 import type { CallStore } from '../features/calls/call-store.ts'
 import type { DialOuts } from '../features/calls/dial-outs.ts'

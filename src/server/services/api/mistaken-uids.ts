@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
-import { checkUid } from '@ringset/core/protocol'
-import type { ApiResponse } from '@ringset/net/rpc'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { checkUid } from '@ringset/core/protocol/session.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { accountUid } from '../foundation/accounts/accounts.ts'
 import type { Call } from './method.ts'
 

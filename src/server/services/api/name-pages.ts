@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
-import { namesPage } from '@ringset/core/protocol'
-import { slotTotal } from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { namesPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { Call } from './method.ts'
 import { pageTokenOf, positionOf } from './page-token.ts'
 

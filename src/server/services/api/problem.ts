@@ -1,6 +1,7 @@
-import { type ErrorCode, errorCodes, RingsetError } from '@ringset/core/base'
-import type { Plain } from '@ringset/net/rpc'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Problem } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
 
 /** The codes by their HTTP status. Other codes follow from their entries: see `statusOf`. */
 export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {

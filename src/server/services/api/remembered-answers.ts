@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /** Limits of the answers that one server remembers. */
 export const answerLimits = { bytes: 32 * 1024 * 1024, ageMs: 86_400_000 } as const

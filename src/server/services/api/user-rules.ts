@@ -1,7 +1,7 @@
 import type { DescMethod } from '@bufbuild/protobuf'
-import { RingsetError } from '@ringset/core/base'
-import { groupSession, p2pSession } from '@ringset/core/protocol'
-import type { MethodName } from '@ringset/net/rpc'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
+import type { MethodName } from '@ringset/net/rpc/api-calls.ts'
 import type { ConversationFields } from './method.ts'
 
 /** The holder of a connect token, or of the key of a bot. */

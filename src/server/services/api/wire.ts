@@ -12,11 +12,13 @@ import {
   toJson
 } from '@bufbuild/protobuf'
 import { type Value, ValueSchema } from '@bufbuild/protobuf/wkt'
-import { parseExactJson, RingsetError, withSortedKeys } from '@ringset/core/base'
-import { admitJson, type ShapeLimits, withBase64 } from '@ringset/core/protocol'
-import { textOfBody } from '@ringset/net'
-import { type Fields, isStruct, isValue } from '@ringset/net/rpc'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseExactJson, withSortedKeys } from '@ringset/core/base/parse-json.ts'
+import { withBase64 } from '@ringset/core/protocol/content/content-json.ts'
+import { admitJson, type ShapeLimits } from '@ringset/core/protocol/work/json-shape.ts'
+import { textOfBody } from '@ringset/net/body-text.ts'
 import { StreamMessageRequestSchema } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { type Fields, isStruct, isValue } from '@ringset/net/rpc/plain.ts'
 import { admitBinary, admitParsed, checkItems, rulesOf } from './admission.ts'
 
 /** Values for the texts that a request omits, by their names. */

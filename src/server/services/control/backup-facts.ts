@@ -1,4 +1,5 @@
-import { modeOf, type RoutingTable } from '@ringset/core/protocol/table'
+import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { BackupFacts, BackupPlace } from '#config/promises/backups.ts'
 import type { NodeStatus } from './control-source.ts'
 

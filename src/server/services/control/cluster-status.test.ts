@@ -1,4 +1,4 @@
-import type { RoutingTable } from '@ringset/core/protocol/table'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import type { ClusterSample, NodeSample } from './cluster-control.ts'

@@ -1,16 +1,16 @@
-import { compareVersions } from '@ringset/core/base'
-import {
-  type ClusterMode,
-  clusterVersionOf,
-  isDrained,
-  modeOf,
-  ownersOf,
-  type ProcessEntry,
-  type ReplicaEntry,
-  type RouterEntry,
-  type RoutingTable,
-  type SetEntry
-} from '@ringset/core/protocol/table'
+import { compareVersions } from '@ringset/core/base/version.ts'
+import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
+import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import type {
+  ClusterMode,
+  ProcessEntry,
+  ReplicaEntry,
+  RouterEntry,
+  RoutingTable,
+  SetEntry
+} from '@ringset/core/protocol/table/table.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import type { ClusterSample, NodeSample } from './cluster-control.ts'
 import type {
   ArbiterStatus,

@@ -5,22 +5,25 @@ import {
   type StatusObject,
   type UntypedServiceImplementation
 } from '@grpc/grpc-js'
-import { type Log, RingsetError } from '@ringset/core/base'
-import { tableLimits } from '@ringset/core/protocol/table'
-import { type Credential, type Current, TlsListener } from '@ringset/net'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { tableLimits } from '@ringset/core/protocol/table/table-rules.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
 import {
   type ApiOperator,
-  closingWhenDead,
-  decodePlain,
-  droppingEndedStreams,
   type EncodedCall,
-  encodePlain,
-  grpcPathOf,
-  idempotencyHeader,
-  keepaliveOptions
-} from '@ringset/net/rpc'
+  idempotencyHeader
+} from '@ringset/net/rpc/api-calls.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
+import {
+  closingWhenDead,
+  droppingEndedStreams,
+  keepaliveOptions
+} from '@ringset/net/rpc/grpc-guards.ts'
+import { decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc/plain.ts'
+import type { Credential } from '@ringset/net/tls/credential.ts'
+import { TlsListener } from '@ringset/net/tls/tls-listener.ts'
 import { type CallName, type ControlSource, forEachCall, type RequestOf } from './control-source.ts'
 import { refusalFrames } from './control-tls.ts'
 import { toGrpcError } from './grpc-errors.ts'

@@ -6,7 +6,8 @@ import {
   setLogVerbosity,
   status
 } from '@grpc/grpc-js'
-import { type ErrorCode, errorCodes, RingsetError } from '@ringset/core/base'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 
 // The library would write to stderr, but it also returns all errors to the caller.
 setLogVerbosity(logVerbosity.NONE)

@@ -1,11 +1,9 @@
-import { Buckets, getOrInsert } from '@ringset/core/base'
-import {
-  type GreyRule,
-  InstanceChoice,
-  isRejected,
-  poolIdOf,
-  type StableVersion
-} from '@ringset/core/protocol/table'
+import { Buckets } from '@ringset/core/base/collections/buckets.ts'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { InstanceChoice } from '@ringset/core/protocol/table/handlers/instance-choice.ts'
+import { isRejected } from '@ringset/core/protocol/table/handlers/rejected-versions.ts'
+import type { GreyRule, StableVersion } from '@ringset/core/protocol/table/table.ts'
+import { poolIdOf } from '@ringset/core/protocol/table/table-rules.ts'
 import type { ClusterSample } from './cluster-control.ts'
 import type { NodeStatus } from './control-source.ts'
 import type { HandlerFigureView, HandlerView } from './service-views.ts'

@@ -1,4 +1,4 @@
-import type { RoutingTable } from '@ringset/core/protocol/table'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { expect, it } from 'vitest'
 import { type Copy, messagesLacking, type NodeHistories, stoppedGroups } from './histories.ts'
 

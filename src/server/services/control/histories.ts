@@ -2,8 +2,9 @@
  * Finds the groups that have stopped because replicas went back in time, and says which copy has
  * what. `status`, `doctor`, the console and `ringset resume` all use this one analysis.
  */
-import { counted } from '@ringset/core/base'
-import { type RoutingTable, resumptionOf } from '@ringset/core/protocol/table'
+import { counted } from '@ringset/core/base/counted.ts'
+import { resumptionOf } from '@ringset/core/protocol/table/lineage.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { commonIndex, type LogLineage, relationOf } from '@ringset/core/raft'
 import type { ArbiterStatus, NodeStatus, ReplicaStatus, RouterStatus } from './control-source.ts'
 

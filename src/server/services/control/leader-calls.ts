@@ -1,4 +1,5 @@
-import { type ErrorCode, RingsetError } from '@ringset/core/base'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import pRetry from 'p-retry'
 import type { GroupView } from './cluster-status.ts'
 

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { NetworkBlock } from '@ringset/net/clients'
+import { NetworkBlock } from '@ringset/net/clients/network-block.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 
 /** Why a change would make the gateways of a deployment refuse its nginx, if it would. */

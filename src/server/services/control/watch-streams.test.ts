@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
-import { silentLog } from '@ringset/core/base'
-import { constant } from '@ringset/net'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { constant } from '@ringset/net/reloaded.ts'
 import { sightWith } from '@ringset/test/support/control-messages.ts'
 import { credentialText, testCredential } from '@ringset/test/support/credentials.ts'
 import { speedLimitMs } from '@ringset/test/support/sample.ts'

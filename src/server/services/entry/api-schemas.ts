@@ -1,4 +1,4 @@
-import { type ClientScheme, clientSchemes } from '@ringset/core/base'
+import { type ClientScheme, clientSchemes } from '@ringset/core/base/host-port.ts'
 import type { FastifySchema } from 'fastify'
 import { z } from 'zod'
 import { answers, deviceKey, jsonSchema } from '../foundation/routes/route-schemas.ts'

@@ -1,5 +1,6 @@
-import { compareVersions, silentLog } from '@ringset/core/base'
-import { NetworkBlock } from '@ringset/net/clients'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { compareVersions } from '@ringset/core/base/version.ts'
+import { NetworkBlock } from '@ringset/net/clients/network-block.ts'
 import { relayAddresses } from '#config/node-ports.ts'
 import { homeZoneOf } from '#config/rules/zone-rules.ts'
 import type { ClusterConfig, RoleConfigOf } from '#config/schema/schema.ts'

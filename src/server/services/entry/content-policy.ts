@@ -1,4 +1,4 @@
-import type { TableView } from '@ringset/core/protocol/table'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 
 /** Beyond this number of hosts, the header would be too large. */
 const hostsMax = 50

@@ -1,6 +1,6 @@
-import type { Log, Metrics } from '@ringset/core/base'
-import { FailureLog } from '@ringset/net'
-import { withoutPort } from '@ringset/net/clients'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import { withoutPort } from '@ringset/net/clients/client-origins.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { FastifyInstance } from 'fastify'
 
 /** Reads the address of a client behind a proxy. Fastify decides which proxies are trusted. */

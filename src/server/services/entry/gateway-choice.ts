@@ -1,11 +1,9 @@
-import { type ClientScheme, emptyHash, extendHash, hashValue, hasScheme } from '@ringset/core/base'
+import { type ClientScheme, hasScheme } from '@ringset/core/base/host-port.ts'
+import { emptyHash, extendHash, hashValue } from '@ringset/core/base/text-hash.ts'
 import { gatewayRank, gatewayRanks } from '@ringset/core/limits'
-import {
-  type SetEntry,
-  type TableView,
-  type TransferEntry,
-  tenantOf
-} from '@ringset/core/protocol/table'
+import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
+import type { SetEntry, TransferEntry } from '@ringset/core/protocol/table/table.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { ChoiceRules, ClientTraits } from './choice-rules.ts'
 import type { GatewayLoad } from './gateway-loads.ts'
 

@@ -1,13 +1,8 @@
 import { within } from '@ringset/core/base/wait.ts'
-import {
-  type EndpointId,
-  type Packet,
-  type PayloadOf,
-  packet,
-  type Role,
-  type RoleEnv,
-  transferEndpoint
-} from '@ringset/core/protocol'
+import { type EndpointId, transferEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
 
 /** Open client connections of a gateway, and how many it accepts. */
 export type GatewayLoad = PayloadOf<'LOAD_OK'>

@@ -1,7 +1,13 @@
 import cors from '@fastify/cors'
-import { isLoopback, type Log, type Metrics, RingsetError } from '@ringset/core/base'
-import { FailureLog } from '@ringset/net'
-import { type AllowedPages, isAllowedPage, originRefusal } from '@ringset/net/clients'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isLoopback } from '@ringset/core/base/host-port.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import {
+  type AllowedPages,
+  isAllowedPage,
+  originRefusal
+} from '@ringset/net/clients/allowed-pages.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { FastifyInstance } from 'fastify'
 
 /**

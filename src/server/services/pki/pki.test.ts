@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { issuerOf, parseCredential } from '@ringset/net'
+import { issuerOf, parseCredential } from '@ringset/net/tls/credential.ts'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { acceptedKeys, readSecret, readSecrets } from '#config/secrets.ts'

@@ -1,6 +1,6 @@
 import { randomBytes, X509Certificate } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base'
-import { authorityId } from '@ringset/net'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { authorityId } from '@ringset/net/tls/credential.ts'
 import {
   acceptedKeys,
   type Rotating,

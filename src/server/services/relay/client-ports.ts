@@ -1,24 +1,18 @@
 import { createServer, type Server, type Socket } from 'node:net'
-import { ByteWriter, type Instruments, RingsetError } from '@ringset/core/base'
-import {
-  decodeFrame,
-  encodeFrame,
-  errorPayload,
-  linkIndex,
-  type Packet,
-  packet
-} from '@ringset/core/protocol'
-import {
-  AcceptedConnections,
-  type Certificate,
-  type HostPort,
-  listenOn,
-  SocketTransport,
-  type Transport,
-  WebSocketAcceptor,
-  WebSocketTransport
-} from '@ringset/net'
-import { ClientOrigins, defaultClientLimits, type OriginLimits } from '@ringset/net/clients'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Instruments } from '@ringset/core/base/ports.ts'
+import { decodeFrame, encodeFrame, linkIndex } from '@ringset/core/protocol/packets/frame.ts'
+import { errorPayload, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { type HostPort, listenOn } from '@ringset/net/address.ts'
+import type { Certificate } from '@ringset/net/certificate.ts'
+import { defaultClientLimits } from '@ringset/net/clients/client-limits.ts'
+import { ClientOrigins, type OriginLimits } from '@ringset/net/clients/client-origins.ts'
+import { AcceptedConnections } from '@ringset/net/tls/accepted-connections.ts'
+import { SocketTransport } from '@ringset/net/transports/socket-transport.ts'
+import type { Transport } from '@ringset/net/transports/transport.ts'
+import { WebSocketAcceptor } from '@ringset/net/transports/web-socket-acceptor.ts'
+import { WebSocketTransport } from '@ringset/net/transports/web-socket-transport.ts'
 import { closeSoon, joinTunnel } from './tunnel.ts'
 import type { Upstreams } from './upstreams.ts'
 

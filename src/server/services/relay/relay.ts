@@ -1,13 +1,11 @@
 import { join } from 'node:path'
-import { type Instruments, RingsetError } from '@ringset/core/base'
-import {
-  Certificate,
-  type Credential,
-  parseCredential,
-  Reloaded,
-  refuseExpired
-} from '@ringset/net'
-import { encodeDirectory, RelayPort } from '@ringset/net/relay'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Instruments } from '@ringset/core/base/ports.ts'
+import { Certificate } from '@ringset/net/certificate.ts'
+import { encodeDirectory } from '@ringset/net/relay/link-protocol.ts'
+import { RelayPort } from '@ringset/net/relay/relay-port.ts'
+import { Reloaded } from '@ringset/net/reloaded.ts'
+import { type Credential, parseCredential, refuseExpired } from '@ringset/net/tls/credential.ts'
 import { shareDescriptors } from '#config/descriptors.ts'
 import { loadRelayFile, type RelayFile, relayFiles } from '#config/relay-file.ts'
 import { ClientPorts } from './client-ports.ts'

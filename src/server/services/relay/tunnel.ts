@@ -1,6 +1,9 @@
-import { RingsetError, TokenBucket } from '@ringset/core/base'
-import { FrameReader, hardLimits, kinds } from '@ringset/core/protocol'
-import type { Transport, TransportOwner } from '@ringset/net'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { TokenBucket } from '@ringset/core/base/token-bucket.ts'
+import { FrameReader } from '@ringset/core/protocol/packets/frame.ts'
+import { kinds } from '@ringset/core/protocol/packets/kinds.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
 
 /** Time for a client to read its last data. */
 const closingMs = 1_000

@@ -1,7 +1,11 @@
 import { randomInt } from 'node:crypto'
-import { backoffMs, type Log, type Metrics } from '@ringset/core/base'
-import { type Credential, type Current, FailureLog } from '@ringset/net'
-import { type Directory, type ListedGateway, RelayLink } from '@ringset/net/relay'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import type { Directory, ListedGateway } from '@ringset/net/relay/link-protocol.ts'
+import { RelayLink } from '@ringset/net/relay/relay-link.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
+import type { Credential } from '@ringset/net/tls/credential.ts'
 
 export interface UpstreamsOptions {
   /** `name@host:port` of gateways to start with, or of the relays to connect through. */

@@ -1,4 +1,5 @@
-import { assert, ByteArena } from '@ringset/core/base'
+import { ByteArena } from '@ringset/core/base/byte-arena.ts'
+import { assert } from '@ringset/core/base/errors.ts'
 import type { LogEntry } from '@ringset/core/raft'
 import type { GroupKeys } from '../keys.ts'
 import type { LogStart } from '../rows/state-rows.ts'

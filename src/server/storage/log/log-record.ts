@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { getU32, putU32, putU48 } from '@ringset/core/base'
+import { getU32, putU32, putU48 } from '@ringset/core/base/bytes.ts'
 import type { EntryKind, LogEntry } from '@ringset/core/raft'
 import { Scratch } from '../rows/scratch.ts'
 

@@ -1,4 +1,4 @@
-import { assert } from '@ringset/core/base'
+import { assert } from '@ringset/core/base/errors.ts'
 import type {
   GroupStore,
   GroupWrite,

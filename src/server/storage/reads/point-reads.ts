@@ -1,5 +1,7 @@
 import { closeSync, openSync, readSync } from 'node:fs'
-import { getOrInsert, type Metrics, RingsetError } from '@ringset/core/base'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Metrics } from '@ringset/core/base/ports.ts'
 import type { HeldFiles } from '../held-files.ts'
 import { superKey } from '../keys.ts'
 import type { Level } from '../level.ts'

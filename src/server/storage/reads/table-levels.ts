@@ -1,4 +1,4 @@
-import { firstWhere } from '@ringset/core/base'
+import { firstWhere } from '@ringset/core/base/collections/lookup.ts'
 import type { ManifestEdit, PlacedTable } from '../recovery/level-manifest.ts'
 import { compareTo } from './table-search.ts'
 

@@ -1,4 +1,5 @@
-import { ByteReader, RingsetError } from '@ringset/core/base'
+import { ByteReader } from '@ringset/core/base/bytes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { keySuffixBytes, type LiveTable, type PlacedTable } from '../recovery/level-manifest.ts'
 import {
   compressedBlock,

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
-import { ByteReader, RingsetError } from '@ringset/core/base'
+import { ByteReader } from '@ringset/core/base/bytes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { isSuperKey, sequenceOfSuperKey, superRange } from '../keys.ts'
 import { decodeSuper, type SuperRecord } from '../super-codec.ts'
 import { readLogRecords } from './level-log.ts'

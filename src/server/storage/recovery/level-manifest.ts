@@ -1,6 +1,7 @@
 import { open, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ByteReader, RingsetError } from '@ringset/core/base'
+import { ByteReader } from '@ringset/core/base/bytes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { logBlockBytes, nextRecordAt, readLogRecords } from './level-log.ts'
 
 /**

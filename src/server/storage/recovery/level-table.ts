@@ -1,5 +1,6 @@
 import { type FileHandle, open } from 'node:fs/promises'
-import { ByteReader, RingsetError } from '@ringset/core/base'
+import { ByteReader } from '@ringset/core/base/bytes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { crc32c, unmasked } from './crc32c.ts'
 import { keySuffixBytes, type LiveTable } from './level-manifest.ts'
 

@@ -1,5 +1,6 @@
 import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
-import { type Log, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
 import { createLevel, type Level } from '../level.ts'
 import { readMetaFile } from '../meta-file.ts'
 import { checkDurableEnd } from './durable-end.ts'

@@ -1,4 +1,5 @@
-import { type Log, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
 import { groupOfHardStateKey, hardStateRange, identityKey } from '../keys.ts'
 import type { Level } from '../level.ts'
 import { type MetaFound, type MetaState, readMetaFile } from '../meta-file.ts'

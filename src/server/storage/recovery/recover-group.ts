@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { assert, RingsetError } from '@ringset/core/base'
+import { assert, RingsetError } from '@ringset/core/base/errors.ts'
 import type { HardState, Membership, StandingRecord } from '@ringset/core/raft'
 import { unpack } from 'msgpackr'
 import { GroupChecksum } from '../group-checksum.ts'

@@ -1,6 +1,7 @@
 import { open, readFile, stat, writeFile } from 'node:fs/promises'
 import { basename } from 'node:path'
-import { type Log, type Metrics, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import { isLogKey } from '../keys.ts'
 import type { Level } from '../level.ts'
 import { decodeRecord } from '../log/log-record.ts'

@@ -1,4 +1,5 @@
-import { ByteReader, ByteWriter, RingsetError } from '@ringset/core/base'
+import { ByteReader, ByteWriter } from '@ringset/core/base/bytes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /**
  * A chunk of a snapshot: a sequence of rows, each with varint length and key, varint length and

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { putU32 } from '@ringset/core/base'
+import { putU32 } from '@ringset/core/base/bytes.ts'
 import type { PointReads } from '../reads/point-reads.ts'
 import { hashOf } from '../reads/table-search.ts'
 import { rowDamaged, unseal } from '../seal.ts'

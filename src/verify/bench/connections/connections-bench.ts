@@ -1,13 +1,13 @@
-import { grouped, RingsetError } from '@ringset/core/base'
+import { grouped } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
-import { freePorts } from '@ringset/operations/launch'
-import {
-  type ClusterConfigInput,
-  descriptorLimit,
-  type NodeInput,
-  type RoleInput,
-  shareDescriptors
-} from '@ringset/server/config'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { descriptorLimit, shareDescriptors } from '@ringset/server/config/descriptors.ts'
+import type {
+  ClusterConfigInput,
+  NodeInput,
+  RoleInput
+} from '@ringset/server/config/schema/schema.ts'
 import {
   type BenchOptions,
   type BenchReport,

@@ -1,6 +1,6 @@
-import { grouped } from '@ringset/core/base'
+import { grouped } from '@ringset/core/base/counted.ts'
 import { pause } from '@ringset/core/base/wait.ts'
-import { dataFolder } from '@ringset/server/config'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { BenchOptions, BenchRun } from '../bench.ts'
 import { type LayoutOptions, startLayout } from '../bench-cluster.ts'
 import { type ChatLoad, ChattingUsers } from './chatting-users.ts'

@@ -1,4 +1,4 @@
-import type { LogicClient } from '@ringset/sdk/backend'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import {
   type BenchOptions,
   type BenchReport,

@@ -1,16 +1,14 @@
-import { Prng } from '@ringset/core/base'
-import {
-  decodeFrame,
-  type FrameReader,
-  headerBytes,
-  isContent,
-  kinds,
-  messageTypes,
-  type Packet,
-  type Page,
-  packet
-} from '@ringset/core/protocol'
-import { CatchUp, groupAckDelayMs, Inbox, readIntervalMs } from '@ringset/sdk/client/core'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
+import { decodeFrame, type FrameReader, headerBytes } from '@ringset/core/protocol/packets/frame.ts'
+import { kinds } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Page } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { groupAckDelayMs } from '@ringset/sdk/client/client-core.ts'
+import { readIntervalMs } from '@ringset/sdk/client/conversations/read-marks.ts'
+import { CatchUp } from '@ringset/sdk/client/receiving/catch-up.ts'
+import { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
 import { Driver } from '../../traffic/driver.ts'
 import { type FanOutMeter, sampleEvery } from './fan-out-meter.ts'
 import { kindAt, type Listener, type ListenerScript, listenerUid } from './listeners.ts'

@@ -1,15 +1,17 @@
 import { connect } from 'node:net'
-import { ByteWriter, errorCodeOf, isWebSocket, RingsetError } from '@ringset/core/base'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isWebSocket } from '@ringset/core/base/host-port.ts'
 import {
   decodeFrame,
   encodeFrame,
   FrameReader,
-  hardLimits,
-  linkIndex,
-  type Packet,
-  packet,
-  wholeShare
-} from '@ringset/core/protocol'
+  linkIndex
+} from '@ringset/core/protocol/packets/frame.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { wholeShare } from '@ringset/core/protocol/share.ts'
 import { WebSocket } from 'ws'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
 import { Driver, lastingToken, signInAll } from '../../traffic/driver.ts'

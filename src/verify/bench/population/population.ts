@@ -1,4 +1,5 @@
-import { grouped, RingsetError } from '@ringset/core/base'
+import { grouped } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
 import {
   type BenchOptions,

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
-import type { ClusterConfig } from '@ringset/server/config'
-import { processFaultMaxMs } from '@ringset/server/services/control'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { processFaultMaxMs } from '@ringset/server/services/control/control-source.ts'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
 import { namesOf, parseTarget, selectionsOf, targetFields } from '../faults/targets.ts'
 import {

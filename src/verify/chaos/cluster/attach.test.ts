@@ -1,5 +1,5 @@
-import { clusterFile } from '@ringset/operations/deploy'
-import { loadConfig, parseConfig } from '@ringset/server/config'
+import { clusterFile } from '@ringset/operations/deploy/templates.ts'
+import { loadConfig, parseConfig } from '@ringset/server/config/config.ts'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { gatewayAddresses } from '../../traffic/addresses.ts'

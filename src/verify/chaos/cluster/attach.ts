@@ -1,17 +1,17 @@
 import { randomBytes } from 'node:crypto'
 import { resolve } from 'node:path'
-import { RingsetError } from '@ringset/core/base'
-import { probePrefix } from '@ringset/core/protocol/records'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
+import { withRollLock } from '@ringset/operations/launch/launch-lock.ts'
 import {
   changesText,
   drillLives,
   OpenChanges,
-  type RunningCluster,
-  readDrill,
-  withRollLock
-} from '@ringset/operations/launch'
-import { createToken } from '@ringset/sdk/backend'
-import { dataFolder } from '@ringset/server/config'
+  readDrill
+} from '@ringset/operations/launch/open-changes.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { createToken } from '@ringset/sdk/backend/create-token.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Arena, DrillCluster } from './arena.ts'
 import { consentText, damaging, fitted, lastingObstacle, obstacle } from './attach-rules.ts'

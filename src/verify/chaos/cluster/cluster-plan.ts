@@ -1,10 +1,11 @@
-import { freePorts, wholeClusterConfig } from '@ringset/operations/launch'
-import {
-  type ClusterConfigInput,
-  type NodeInput,
-  portsOf,
-  type RoleInput
-} from '@ringset/server/config'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
+import { portsOf } from '@ringset/server/config/node-ports.ts'
+import type {
+  ClusterConfigInput,
+  NodeInput,
+  RoleInput
+} from '@ringset/server/config/schema/schema.ts'
 import { tenantPrefix } from '../../traffic/user-names.ts'
 import type { ClusterNames, Target } from '../faults/targets.ts'
 import type { Scenario } from '../scenario.ts'

@@ -1,11 +1,11 @@
-import { freePorts } from '@ringset/operations/launch'
-import {
-  type ClusterConfig,
-  type ClusterConfigInput,
-  type NodeInput,
-  portsOf,
-  type RoleInput
-} from '@ringset/server/config'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { portsOf } from '@ringset/server/config/node-ports.ts'
+import type {
+  ClusterConfig,
+  ClusterConfigInput,
+  NodeInput,
+  RoleInput
+} from '@ringset/server/config/schema/schema.ts'
 import type { Scenario } from '../scenario.ts'
 import { configObstacle, fitted } from './attach-rules.ts'
 import { plannedTenants } from './cluster-plan.ts'

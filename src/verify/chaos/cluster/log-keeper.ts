@@ -9,7 +9,7 @@ import {
   writeFileSync
 } from 'node:fs'
 import { join } from 'node:path'
-import { type DataFolder, dataFolder } from '@ringset/server/config'
+import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
 import { logFolder } from '../report/report-folder.ts'
 
 /** Only the end of each log is kept, because a log may be larger than memory. */

@@ -1,12 +1,10 @@
-import {
-  isLaunched,
-  localNodes,
-  openCluster,
-  reportedConfig,
-  secretsFolder
-} from '@ringset/operations/launch'
-import { type ClusterConfig, readCredential, readSecrets } from '@ringset/server/config'
-import { ClusterControl, type ControlClient } from '@ringset/server/services/control'
+import { isLaunched, localNodes, openCluster } from '@ringset/operations/launch/launch.ts'
+import { reportedConfig } from '@ringset/operations/launch/reported-config.ts'
+import { secretsFolder } from '@ringset/operations/launch/supervised.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { readCredential, readSecrets } from '@ringset/server/config/secrets.ts'
+import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
 import type { Arena, DrillCluster } from './arena.ts'
 import type { Abilities } from './attach-rules.ts'
 import { RemoteCluster } from './remote-cluster.ts'

@@ -1,8 +1,10 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { readiness, type WaitOptions } from '@ringset/operations/launch'
-import type { ClusterConfig } from '@ringset/server/config'
-import type { ClusterControl, ControlClient } from '@ringset/server/services/control'
+import { readiness } from '@ringset/operations/launch/readiness.ts'
+import type { WaitOptions } from '@ringset/operations/launch/running-cluster.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
 import type { DrillCluster } from './arena.ts'
 
 const readyTimeoutMs = 60_000

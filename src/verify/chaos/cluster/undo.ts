@@ -1,13 +1,13 @@
 import { rmSync } from 'node:fs'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   type DrillRecord,
   drillLives,
   OpenChanges,
-  type RunningCluster,
   readDrill
-} from '@ringset/operations/launch'
-import { dataFolder } from '@ringset/server/config'
+} from '@ringset/operations/launch/open-changes.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { copiesFolder } from '../faults/fault-injector.ts'
 import { putBack } from '../faults/put-back.ts'
 import { alone } from './attach.ts'

@@ -1,6 +1,7 @@
-import { hostPort } from '@ringset/core/base'
-import { type ClusterConfig, zonesIn } from '@ringset/server/config'
-import type { RequestOf } from '@ringset/server/services/control'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { zonesIn } from '@ringset/server/config/rules/zone-rules.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { RequestOf } from '@ringset/server/services/control/control-source.ts'
 import { type LinkAction, type NodeAction, plainFault, type ScenarioFault } from '../scenario.ts'
 
 type LinkFault = RequestOf<'setFaults'>['links'][number]

@@ -1,14 +1,10 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Prng } from '@ringset/core/base'
-import {
-  OpenChanges,
-  type RunningCluster,
-  readDrill,
-  type StopReport
-} from '@ringset/operations/launch'
-import { dataFolder } from '@ringset/server/config'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { OpenChanges, readDrill } from '@ringset/operations/launch/open-changes.ts'
+import type { RunningCluster, StopReport } from '@ringset/operations/launch/running-cluster.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { afterEach, describe, expect, it } from 'vitest'
 import type { ProcessAction } from '../scenario.ts'
 import { FaultInjector } from './fault-injector.ts'

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events'
-import { type Prng, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Prng } from '@ringset/core/base/prng.ts'
 import { pause } from '@ringset/core/base/wait.ts'
 import type { Arena, DrillCluster } from '../cluster/arena.ts'
 import { failureText } from '../failure-text.ts'

@@ -1,4 +1,4 @@
-import type { Callable } from '@ringset/server/services/control'
+import type { Callable } from '@ringset/server/services/control/control-source.ts'
 import { type Disturbance, type Disturbances, orderOf } from './disturbances.ts'
 
 const leaseMs = 5_000

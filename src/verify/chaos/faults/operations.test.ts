@@ -1,5 +1,6 @@
-import { Prng, RingsetError } from '@ringset/core/base'
-import { OpenChanges } from '@ringset/operations/launch'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { parseScenario } from '../scenario-files.ts'

@@ -1,14 +1,15 @@
-import { counted, type Prng, RingsetError } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Prng } from '@ringset/core/base/prng.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { ownersOf, pinnedSlots } from '@ringset/core/protocol/table'
-import type { OpenChanges, RunningCluster } from '@ringset/operations/launch'
-import {
-  arbiterGroup,
-  ReplicaOperator,
-  SlotOperator,
-  TransferOperator
-} from '@ringset/operations/operators'
-import { ZoneOperator } from '@ringset/operations/zones'
+import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import type { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { arbiterGroup, ReplicaOperator } from '@ringset/operations/operators/replica-operator.ts'
+import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
+import { TransferOperator } from '@ringset/operations/operators/transfer-operator.ts'
+import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import type { ScenarioFault } from '../scenario.ts'
 import { drainedIn, undrain, undrainZones } from './put-back.ts'

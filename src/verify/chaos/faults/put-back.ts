@@ -1,10 +1,11 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { ownersOf } from '@ringset/core/protocol/table'
-import type { OpenChanges } from '@ringset/operations/launch'
-import { SlotOperator, TransferOperator } from '@ringset/operations/operators'
-import { ZoneOperator } from '@ringset/operations/zones'
-import type { ClusterControl } from '@ringset/server/services/control'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import type { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
+import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
+import { TransferOperator } from '@ringset/operations/operators/transfer-operator.ts'
+import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 
 const patienceMs = 60_000
 const pollMs = 200

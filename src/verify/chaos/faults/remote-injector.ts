@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil, within } from '@ringset/core/base/wait.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import type { ProcessAction, ScenarioFault } from '../scenario.ts'

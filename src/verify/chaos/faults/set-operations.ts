@@ -1,15 +1,10 @@
-import { RingsetError } from '@ringset/core/base'
-import {
-  enlistSet,
-  freeSetId,
-  newSetLayout,
-  placeSet,
-  type RunningCluster,
-  retireSet,
-  startSet
-} from '@ringset/operations/launch'
-import { type CarriedSlots, type MovePace, SetOperator } from '@ringset/operations/operators'
-import { dataFolder } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { enlistSet, placeSet, retireSet, startSet } from '@ringset/operations/launch/set-change.ts'
+import { freeSetId, newSetLayout } from '@ringset/operations/launch/set-layout.ts'
+import { type CarriedSlots, SetOperator } from '@ringset/operations/operators/set-operator.ts'
+import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 
 const patienceMs = 60_000
 

@@ -1,6 +1,7 @@
-import { type Prng, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Prng } from '@ringset/core/base/prng.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import type { ClusterConfig } from '@ringset/server/config'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { ScenarioFault } from '../scenario.ts'
 
 const drawAgainMs = 50

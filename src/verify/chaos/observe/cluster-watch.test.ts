@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base'
-import type { NodeSight } from '@ringset/server/services/control'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { NodeSight } from '@ringset/server/services/control/control-source.ts'
 import { sightWith } from '@ringset/test/support/control-messages.ts'
 import { until } from '@ringset/test/support/until.ts'
 import { describe, expect, it } from 'vitest'

@@ -1,4 +1,4 @@
-import type { NodeSight } from '@ringset/server/services/control'
+import type { NodeSight } from '@ringset/server/services/control/control-source.ts'
 
 /** A period in which a leader had entries, and did not commit any. Times by `performance.now`. */
 export interface CommitWait {

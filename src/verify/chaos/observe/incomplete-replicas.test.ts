@@ -1,4 +1,8 @@
-import type { ClusterStatus, GroupView, ReplicaView } from '@ringset/server/services/control'
+import type {
+  ClusterStatus,
+  GroupView,
+  ReplicaView
+} from '@ringset/server/services/control/cluster-status.ts'
 import { describe, expect, it } from 'vitest'
 import { commitsOf, incompleteReplicas } from './incomplete-replicas.ts'
 

@@ -1,4 +1,4 @@
-import type { ClusterStatus, GroupView } from '@ringset/server/services/control'
+import type { ClusterStatus, GroupView } from '@ringset/server/services/control/cluster-status.ts'
 
 /** Group → position in its log. */
 export type Positions = ReadonlyMap<string, number>

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
-import type { RunningCluster } from '@ringset/operations/launch'
-import { dataFolder } from '@ringset/server/config'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 
 /** How much the nodes have logged. */
 export interface LogGrowth {

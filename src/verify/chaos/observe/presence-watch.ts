@@ -1,5 +1,5 @@
 import { pause } from '@ringset/core/base/wait.ts'
-import { LogicClient } from '@ringset/sdk/backend'
+import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { PresenceLog } from './presence-log.ts'
 
 const everyMs = 250

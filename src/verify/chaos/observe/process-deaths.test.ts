@@ -1,4 +1,4 @@
-import type { NodeProcess } from '@ringset/operations/launch'
+import type { NodeProcess } from '@ringset/operations/launch/node-process.ts'
 import { until } from '@ringset/test/support/until.ts'
 import { describe, expect, it } from 'vitest'
 import { causeOfDeath, ProcessDeaths } from './process-deaths.ts'

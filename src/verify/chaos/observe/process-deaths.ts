@@ -1,6 +1,7 @@
-import { parseJson } from '@ringset/core/base'
-import { logTail, type NodeProcess, type RunningCluster } from '@ringset/operations/launch'
-import { dataFolder } from '@ringset/server/config'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { logTail, type NodeProcess } from '@ringset/operations/launch/node-process.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 
 const tailBytes = 64 * 1024
 const causeMaxLength = 400

@@ -1,6 +1,6 @@
 import { cpus, totalmem } from 'node:os'
-import { counted } from '@ringset/core/base'
-import { textOf } from '@ringset/server/config'
+import { counted } from '@ringset/core/base/counted.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
 import { type Processors, processorTimes } from '../../traffic/calibration.ts'
 
 /** Use of the CPUs of the machine on which the drill runs. */

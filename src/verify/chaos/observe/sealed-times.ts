@@ -1,5 +1,6 @@
-import type { RunningCluster } from '@ringset/operations/launch'
-import { dataFolder, type NodeConfig } from '@ringset/server/config'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import type { Arena } from '../cluster/arena.ts'
 import { linesOf } from './file-lines.ts'
 

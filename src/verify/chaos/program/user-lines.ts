@@ -1,5 +1,6 @@
-import { counted, getOrInsert } from '@ringset/core/base'
-import { p2pSession } from '@ringset/core/protocol'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
 import type { LineType } from '../../check/history.ts'
 import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
 import { examplesMax, type ReportCheck } from '../report/report-checks.ts'

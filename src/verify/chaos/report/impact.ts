@@ -1,4 +1,4 @@
-import { counted, grouped } from '@ringset/core/base'
+import { counted, grouped } from '@ringset/core/base/counted.ts'
 import {
   type MessageSample,
   type OperationSample,

@@ -1,7 +1,8 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseJson, RingsetError } from '@ringset/core/base'
-import { textUpTo } from '@ringset/server/config'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { textUpTo } from '@ringset/server/config/text-of.ts'
 import { z } from 'zod'
 import { type ChaosReport, reportFormat } from './report.ts'
 

@@ -1,4 +1,5 @@
-import { counted, type ErrorCode, errorCodes } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import type { Judgement } from '../../check/check.ts'
 import type { Check } from '../../check/findings.ts'
 import type { Outage } from '../../traffic/connection-log.ts'

@@ -1,4 +1,4 @@
-import { counted, grouped } from '@ringset/core/base'
+import { counted, grouped } from '@ringset/core/base/counted.ts'
 import type { JudgeName } from '../../check/check.ts'
 import { useText } from '../observe/processor-use.ts'
 import { isFailure } from './checks/verdicts.ts'

@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/core/base'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { Findings, quote } from '../findings.ts'
 
 /** The check `handlers`: a request runs once, or with a key once at each start of an instance. */

@@ -1,11 +1,10 @@
-import { ByteWriter, errorCodes, type Prng, RingsetError } from '@ringset/core/base'
-import {
-  answer,
-  decodeFrame,
-  type EndpointId,
-  encodeFrame,
-  type Packet
-} from '@ringset/core/protocol'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Prng } from '@ringset/core/base/prng.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import { decodeFrame, encodeFrame } from '@ringset/core/protocol/packets/frame.ts'
+import { answer, type Packet } from '@ringset/core/protocol/packets/packet.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import type { SimProcess } from './sim-process.ts'
 

@@ -1,4 +1,4 @@
-import type { Prng } from '@ringset/core/base'
+import type { Prng } from '@ringset/core/base/prng.ts'
 import type { ReplicaApi } from '@ringset/core/raft'
 import { MemoryDisk } from '@ringset/server/storage'
 import type { SimContext } from '../context.ts'

@@ -1,12 +1,8 @@
 import type { LinkWindow } from '@ringset/core/limits'
-import {
-  type CarryMode,
-  type EndpointId,
-  observerEndpoint,
-  type Packet,
-  TableCarrier
-} from '@ringset/core/protocol'
-import { LinkUse } from '@ringset/core/protocol/table'
+import { type CarryMode, TableCarrier } from '@ringset/core/protocol/carrier.ts'
+import { type EndpointId, observerEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { LinkUse } from '@ringset/core/protocol/table/link-use.ts'
 import type { SimProcess } from './sim-process.ts'
 
 /** A packet on a link. Without endpoints it is for the link itself. */

@@ -1,14 +1,10 @@
-import { ByteWriter, backoffMs, Prng, withJitter } from '@ringset/core/base'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
 import { LinkWindow } from '@ringset/core/limits'
-import {
-  answer,
-  decodeFrame,
-  type EndpointId,
-  encodeFrame,
-  isUrgent,
-  type Packet,
-  packet
-} from '@ringset/core/protocol'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import { decodeFrame, encodeFrame } from '@ringset/core/protocol/packets/frame.ts'
+import { answer, isUrgent, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { type Envelope, Link, type Side } from './sim-link.ts'

@@ -1,11 +1,8 @@
-import { RingsetError } from '@ringset/core/base'
-import type {
-  EndpointId,
-  PayloadOf,
-  RequestKind,
-  RoleEnv,
-  UserChange
-} from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import type { UserChange } from '@ringset/core/protocol/packets/layouts.ts'
+import type { RoleEnv } from '@ringset/core/protocol/role.ts'
 import { RouteRole, UserChanges } from '@ringset/core/roles/route'
 
 export const operatorEndpoint = (nodeId: string): EndpointId => `control/${nodeId}`

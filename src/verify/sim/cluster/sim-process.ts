@@ -1,19 +1,15 @@
-import { type Log, type Metrics, Prng } from '@ringset/core/base'
-import {
-  type CarryMode,
-  type EndpointId,
-  type Packet,
-  type Role,
-  type RoleEnv,
-  TickPlan
-} from '@ringset/core/protocol'
-import {
-  createTableKeeper,
-  highestLevel,
-  type SharedTables,
-  type TableKeeper,
-  type TableView
-} from '@ringset/core/protocol/table'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import type { CarryMode } from '@ringset/core/protocol/carrier.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
+import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
+import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { SharedTables } from '@ringset/core/protocol/table/shared-tables.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { TickPlan } from '@ringset/core/protocol/tick-plan.ts'
 import type { ReplicaApi } from '@ringset/core/raft'
 import type { MemoryDisk } from '@ringset/server/storage'
 import type { SimContext } from '../context.ts'

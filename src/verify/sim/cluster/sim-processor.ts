@@ -1,4 +1,5 @@
-import { type Prng, RecurringLag } from '@ringset/core/base'
+import type { Prng } from '@ringset/core/base/prng.ts'
+import { RecurringLag } from '@ringset/core/base/retry/recurring-lag.ts'
 import type { Kernel } from '../kernel.ts'
 
 /** The CPU time of an event, such as a packet or a tick. */

@@ -1,13 +1,14 @@
-import { Prng } from '@ringset/core/base'
+import { Prng } from '@ringset/core/base/prng.ts'
 import {
   arbiterEndpoint,
   type EndpointId,
   endpointOf,
-  Observer,
-  observerEndpoint,
-  type RoleEnv
-} from '@ringset/core/protocol'
-import { featureLevels, hasLevel, isDrainedReplica } from '@ringset/core/protocol/table'
+  observerEndpoint
+} from '@ringset/core/protocol/endpoint.ts'
+import { Observer } from '@ringset/core/protocol/observer.ts'
+import type { RoleEnv } from '@ringset/core/protocol/role.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { isDrainedReplica } from '@ringset/core/protocol/table/zones.ts'
 import {
   createReplica,
   type RaftConfig,

@@ -1,4 +1,4 @@
-import type { Prng } from '@ringset/core/base'
+import type { Prng } from '@ringset/core/base/prng.ts'
 import { Transfer } from '@ringset/core/roles/transfer'
 import type { MemoryDisk } from '@ringset/server/storage'
 import type { HostedReplica, SimProcess } from '../cluster/sim-process.ts'

@@ -1,4 +1,5 @@
-import { type Random, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Random } from '@ringset/core/base/ports.ts'
 import {
   type MembershipTarget,
   type RaftStatus,

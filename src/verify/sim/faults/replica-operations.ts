@@ -1,5 +1,5 @@
-import type { Prng } from '@ringset/core/base'
-import type { ReplicaEntry, RouterEntry } from '@ringset/core/protocol/table'
+import type { Prng } from '@ringset/core/base/prng.ts'
+import type { ReplicaEntry, RouterEntry } from '@ringset/core/protocol/table/table.ts'
 import { type RaftStatus, withLearner, without, withVoter } from '@ringset/core/raft'
 import { arbiterGroupId } from '@ringset/core/roles/arbiter'
 import { isMember } from '../invariants/member-watch.ts'

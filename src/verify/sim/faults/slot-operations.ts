@@ -1,5 +1,6 @@
-import type { Prng } from '@ringset/core/base'
-import { parseSession, routerEndpoint } from '@ringset/core/protocol'
+import type { Prng } from '@ringset/core/base/prng.ts'
+import { routerEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
 import { Arbiter } from '@ringset/core/roles/arbiter'
 import { Router } from '@ringset/core/roles/router'
 import type { SimProcess } from '../cluster/sim-process.ts'

@@ -1,4 +1,4 @@
-import type { Prng } from '@ringset/core/base'
+import type { Prng } from '@ringset/core/base/prng.ts'
 import type { TenantOrder } from '@ringset/core/roles/arbiter'
 import type { Mark } from '../marks.ts'
 import { pick } from '../swarm.ts'

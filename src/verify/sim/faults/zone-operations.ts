@@ -1,5 +1,5 @@
-import type { Prng } from '@ringset/core/base'
-import { isDrained } from '@ringset/core/protocol/table'
+import type { Prng } from '@ringset/core/base/prng.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import { Arbiter } from '@ringset/core/roles/arbiter'
 import { Transfer } from '@ringset/core/roles/transfer'
 import { pick } from '../swarm.ts'

@@ -1,36 +1,34 @@
-import { getOrInsert, Prng, type RingsetError } from '@ringset/core/base'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { summaryIn } from '@ringset/core/protocol/content/summary.ts'
+import { isBreak, isMissedRange, lastBefore } from '@ringset/core/protocol/eras.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import type { ThreadLink } from '@ringset/core/protocol/packets/conversation-layouts.ts'
 import {
   blankChange,
-  type Cursor,
   decodeGroupEvent,
-  firstKeyId,
-  type GroupChange,
-  isBreak,
+  type GroupChange
+} from '@ringset/core/protocol/packets/group-layouts.ts'
+import type {
+  Cursor,
+  Message,
+  Position,
+  ReadState
+} from '@ringset/core/protocol/packets/layouts.ts'
+import {
   isContent,
-  isMissedRange,
-  lastBefore,
-  type Message,
   type MessageHeader,
   messageKinds,
-  type Packet,
-  type Position,
-  plainHeader,
-  type ReadState,
-  summaryIn,
-  type ThreadLink
-} from '@ringset/core/protocol'
-import {
-  AddressBook,
-  type CallAnswer,
-  type CallKind,
-  ClientCore,
-  type CoreEnv,
-  defaultInboxOptions,
-  defaultOutboxOptions,
-  Inbox,
-  Outbox,
-  Outgoing
-} from '@ringset/sdk/client/core'
+  plainHeader
+} from '@ringset/core/protocol/packets/message-header.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { CallAnswer, CallKind } from '@ringset/sdk/client/calls.ts'
+import { ClientCore } from '@ringset/sdk/client/client-core.ts'
+import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
+import type { CoreEnv } from '@ringset/sdk/client/core-env.ts'
+import { defaultInboxOptions, Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
+import { defaultOutboxOptions, Outbox, Outgoing } from '@ringset/sdk/client/sending/outbox.ts'
 import type { GroupEntry } from '../../check/groups/group-values.ts'
 import type { ClientEnd, SimGates } from '../cluster/sim-gates.ts'
 import { issueToken } from '../cluster/sim-tokens.ts'

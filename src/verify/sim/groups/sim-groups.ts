@@ -1,20 +1,13 @@
-import { Prng } from '@ringset/core/base'
-import {
-  type Cursor,
-  decodeMessage,
-  eraMessages,
-  groupSession,
-  messageKinds,
-  parseSession
-} from '@ringset/core/protocol'
-import type { TableView } from '@ringset/core/protocol/table'
-import {
-  getMessage,
-  latestFor,
-  type Member,
-  msgidsOf,
-  type RowReader
-} from '@ringset/core/roles/router/state'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import { eraMessages } from '@ringset/core/protocol/eras.ts'
+import type { Cursor } from '@ringset/core/protocol/packets/layouts.ts'
+import { messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
+import { groupSession, parseSession } from '@ringset/core/protocol/session.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { latestFor, type Member } from '@ringset/core/roles/router/state/groups/member.ts'
+import type { RowReader } from '@ringset/core/roles/router/state/rows/row-table.ts'
+import { getMessage, msgidsOf } from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import type { ClusterContext } from '../cluster/sim-process.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { freshState, rowsOf } from '../invariants/router-rows.ts'

@@ -1,11 +1,13 @@
-import { hasDisappeared, isContent, isGroup, parseSession } from '@ringset/core/protocol'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import { hasDisappeared } from '@ringset/core/protocol/packets/retention-kinds.ts'
+import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
+import { PairParticipant } from '@ringset/core/roles/router/state/participants/pair-participant.ts'
+import { readStateOf } from '@ringset/core/roles/router/state/participants/participant.ts'
 import {
   getMessage,
   msgidsOf,
-  PairParticipant,
-  readMessage,
-  readStateOf
-} from '@ringset/core/roles/router/state'
+  readMessage
+} from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import type { World } from '../world.ts'
 import { freshState, rowsOf } from './router-rows.ts'
 

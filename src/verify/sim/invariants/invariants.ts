@@ -1,5 +1,7 @@
-import { crc32, crc32OfString, getOrInsert } from '@ringset/core/base'
-import { pinnedSlots, type TableView } from '@ringset/core/protocol/table'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { crc32, crc32OfString } from '@ringset/core/base/crc32.ts'
+import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import {
   type Attempt,
   jointVote,

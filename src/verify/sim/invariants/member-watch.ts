@@ -1,4 +1,4 @@
-import { getOrInsert } from '@ringset/core/base'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import {
   decodeMembership,
   entryKinds,

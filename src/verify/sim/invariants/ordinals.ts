@@ -1,5 +1,8 @@
-import { decodeMessage, isContent, ordinalOf } from '@ringset/core/protocol'
-import { getMessage, type RowReader } from '@ringset/core/roles/router/state'
+import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import { ordinalOf } from '@ringset/core/protocol/eras.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import type { RowReader } from '@ringset/core/roles/router/state/rows/row-table.ts'
+import { getMessage } from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import { SimFailure } from './invariants.ts'
 
 /** Checks that the ordinal of a stored message follows from that of the message before it. */

@@ -1,4 +1,5 @@
-import { crc32, getOrInsert } from '@ringset/core/base'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { crc32 } from '@ringset/core/base/crc32.ts'
 import type { GroupStore, RaftMessage, ReplicaApi, ReplicaId } from '@ringset/core/raft'
 import type { ClusterContext, SimProcess } from '../cluster/sim-process.ts'
 import type { Site } from '../tampering.ts'

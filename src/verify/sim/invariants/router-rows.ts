@@ -1,11 +1,9 @@
-import { type SlotSpace, slotOfKey, type TableView } from '@ringset/core/protocol/table'
+import { type SlotSpace, slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { ReplicaApi } from '@ringset/core/raft'
-import {
-  groupPrefix,
-  RouterState,
-  type RowReader,
-  slotRowName
-} from '@ringset/core/roles/router/state'
+import { RouterState } from '@ringset/core/roles/router/state/router-state.ts'
+import { groupPrefix, slotRowName } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+import type { RowReader } from '@ringset/core/roles/router/state/rows/row-table.ts'
 import { slotCount } from '../topology.ts'
 import { SimFailure } from './invariants.ts'
 

@@ -1,4 +1,5 @@
-import type { RouterMachine, SlotState } from '@ringset/core/roles/router/state'
+import type { SlotState } from '@ringset/core/roles/router/state/ownership.ts'
+import type { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
 import type { SimContext } from '../context.ts'
 import type { MoveStep } from '../faults/move-steps.ts'
 import type { StepKiller } from '../faults/step-killer.ts'

@@ -1,11 +1,8 @@
-import { crc32 } from '@ringset/core/base'
-import {
-  type EndpointId,
-  isFrom,
-  type Message,
-  messageBytes,
-  type Packet
-} from '@ringset/core/protocol'
+import { crc32 } from '@ringset/core/base/crc32.ts'
+import { type EndpointId, isFrom } from '@ringset/core/protocol/endpoint.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { messageBytes } from '@ringset/core/protocol/packets/message-header.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { RaftMessage } from '@ringset/core/raft'
 import { SimFailure } from './invariants.ts'
 

@@ -1,5 +1,5 @@
-import type { Prng } from '@ringset/core/base'
-import { eraMessages } from '@ringset/core/protocol'
+import type { Prng } from '@ringset/core/base/prng.ts'
+import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import { Arbiter } from '@ringset/core/roles/arbiter'
 import { Router } from '@ringset/core/roles/router'
 import {
@@ -7,9 +7,9 @@ import {
   type GroupPlan,
   planResume,
   resumeOrderOf
-} from '@ringset/operations/operators'
-import { replicaStatus } from '@ringset/server/node'
-import type { NodeHistories } from '@ringset/server/services/control'
+} from '@ringset/operations/operators/resume-plan.ts'
+import { replicaStatus } from '@ringset/server/node/control/node-report.ts'
+import type { NodeHistories } from '@ringset/server/services/control/histories.ts'
 import { atArbiter } from '../faults/slot-operations.ts'
 import { pick } from '../swarm.ts'
 import { arbiterGroup } from '../topology.ts'

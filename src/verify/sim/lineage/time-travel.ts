@@ -1,7 +1,11 @@
-import { Prng } from '@ringset/core/base'
-import type { Message } from '@ringset/core/protocol'
-import { isProduction } from '@ringset/core/protocol/table'
-import { type StoppedGroup, stoppedGroups, stoppedText } from '@ringset/server/services/control'
+import { Prng } from '@ringset/core/base/prng.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import {
+  type StoppedGroup,
+  stoppedGroups,
+  stoppedText
+} from '@ringset/server/services/control/histories.ts'
 import type { SimProcess } from '../cluster/sim-process.ts'
 import type { Rollback } from '../context.ts'
 import { atArbiter, moveSlots, slotsOnTheirWay } from '../faults/slot-operations.ts'

@@ -1,5 +1,5 @@
-import { Prng } from '@ringset/core/base'
-import type { ClientCore } from '@ringset/sdk/client/core'
+import { Prng } from '@ringset/core/base/prng.ts'
+import type { ClientCore } from '@ringset/sdk/client/client-core.ts'
 import type { UserContext } from '../context.ts'
 import { isFailure, recordedPage } from '../history.ts'
 import { SimFailure } from '../invariants/invariants.ts'

@@ -1,5 +1,5 @@
-import type { Packet } from '@ringset/core/protocol'
-import type { Inbox } from '@ringset/sdk/client/core'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 
 /** What the set of a user has applied. */

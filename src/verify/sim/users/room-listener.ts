@@ -1,6 +1,10 @@
-import { Prng, RingsetError } from '@ringset/core/base'
-import { messageTypes, type Packet, type RoomMessage } from '@ringset/core/protocol'
-import { type ClientCore, Membership } from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { RoomMessage } from '@ringset/core/protocol/packets/room-kinds.ts'
+import type { ClientCore } from '@ringset/sdk/client/client-core.ts'
+import { Membership } from '@ringset/sdk/client/rooms/membership.ts'
 import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 

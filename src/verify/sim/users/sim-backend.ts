@@ -1,12 +1,8 @@
-import type { RingsetError } from '@ringset/core/base'
-import {
-  type AnswerKind,
-  firstKeyId,
-  type PayloadOf,
-  parseSession,
-  type RequestKind,
-  type RoleEnv
-} from '@ringset/core/protocol'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import type { RoleEnv } from '@ringset/core/protocol/role.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
 import {
   HistoryReads,
   OrderedAppends,

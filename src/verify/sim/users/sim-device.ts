@@ -1,29 +1,27 @@
-import { Prng, type Random, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Random } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
+import { isBreak, isMissedRange, isNext } from '@ringset/core/protocol/eras.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import type { Cursor, Message, Position } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { expiryIn } from '@ringset/core/protocol/packets/retention-kinds.ts'
+import { ClientCore } from '@ringset/sdk/client/client-core.ts'
+import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
+import type { ClientLink } from '@ringset/sdk/client/core-env.ts'
 import {
-  type Cursor,
-  type DeviceClass,
-  expiryIn,
-  firstKeyId,
-  isBreak,
-  isMissedRange,
-  isNext,
-  type Message,
-  type Packet,
-  type Position
-} from '@ringset/core/protocol'
-import {
-  AddressBook,
-  ClientCore,
-  type ClientLink,
   type Deliver,
   defaultInboxOptions,
-  defaultOutboxOptions,
   Inbox,
-  type InboxOptions,
+  type InboxOptions
+} from '@ringset/sdk/client/receiving/inbox.ts'
+import {
+  defaultOutboxOptions,
   Outbox,
   Outgoing,
   type SendResult
-} from '@ringset/sdk/client/core'
+} from '@ringset/sdk/client/sending/outbox.ts'
 import { contentOf, numberIn } from '../../check/message-content.ts'
 import type { ClientEnd, SimGates } from '../cluster/sim-gates.ts'
 import { issueToken } from '../cluster/sim-tokens.ts'

@@ -1,10 +1,7 @@
-import { RingsetError } from '@ringset/core/base'
-import {
-  decodeMessage,
-  type JournalEvent,
-  type RoleEnv,
-  type SinkProgress
-} from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import type { JournalEvent, SinkProgress } from '@ringset/core/protocol/packets/event-kinds.ts'
+import type { RoleEnv } from '@ringset/core/protocol/role.ts'
 import { RouteRole } from '@ringset/core/roles/route'
 import type { EventOptions } from '@ringset/core/roles/router'
 import { SimFailure } from '../invariants/invariants.ts'

@@ -1,15 +1,11 @@
-import { Prng, RingsetError } from '@ringset/core/base'
-import {
-  answer,
-  type EndpointId,
-  HandlerRuns,
-  isFrom,
-  offerMs,
-  type Packet,
-  packet
-} from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { type EndpointId, isFrom } from '@ringset/core/protocol/endpoint.ts'
+import { HandlerRuns, offerMs } from '@ringset/core/protocol/handlers/handler-runs.ts'
+import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import { RouteRole } from '@ringset/core/roles/route'
-import { type CallResult, Retries } from '@ringset/sdk/client/core'
+import type { CallResult } from '@ringset/sdk/client/calls.ts'
+import { Retries } from '@ringset/sdk/client/connection/handler-requests.ts'
 import { type ClusterContext, type ProcessContext, SimProcess } from '../cluster/sim-process.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { exponential, pick } from '../swarm.ts'

@@ -1,14 +1,10 @@
-import {
-  type AnswerKind,
-  ordinalOf,
-  type PayloadOf,
-  p2pSession,
-  parseSession,
-  plainHeader,
-  type RequestKind,
-  type RoleEnv
-} from '@ringset/core/protocol'
-import { encodeValue, keyIn, scheduleRecords } from '@ringset/core/protocol/records'
+import { ordinalOf } from '@ringset/core/protocol/eras.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { encodeValue, keyIn } from '@ringset/core/protocol/records/declaration.ts'
+import { scheduleRecords } from '@ringset/core/protocol/records/schedule-records.ts'
+import type { RoleEnv } from '@ringset/core/protocol/role.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
 import { RouteRole } from '@ringset/core/roles/route'
 import type { SimContext } from '../context.ts'
 import { isFailure } from '../history.ts'

@@ -1,14 +1,11 @@
 import { randomBytes } from 'node:crypto'
-import { silentLog } from '@ringset/core/base'
-import { p2pSession, parseSession } from '@ringset/core/protocol'
-import type { TableView } from '@ringset/core/protocol/table'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { createClient } from '@ringset/sdk/client'
-import {
-  type BasicClient,
-  type Credentials,
-  type FileLimits,
-  Files
-} from '@ringset/sdk/client/core'
+import type { BasicClient, Credentials } from '@ringset/sdk/client/api.ts'
+import type { FileLimits } from '@ringset/sdk/client/files/file-api.ts'
+import { Files } from '@ringset/sdk/client/files/files.ts'
 import { gatewayAddresses } from '../addresses.ts'
 import { Driver } from '../driver.ts'
 import type { OperationSample } from '../message-sample.ts'

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { type Credentials, Onboarding, type TokenSource } from '@ringset/sdk/client/core'
-import type { ClusterConfig } from '@ringset/server/config'
+import { Onboarding } from '@ringset/sdk/client/accounts/accounts.ts'
+import type { Credentials, TokenSource } from '@ringset/sdk/client/api.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 
 export interface SignInOptions {
   readonly config: ClusterConfig

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { p2pSession } from '@ringset/core/protocol'
-import { createToken, type LogicClient } from '@ringset/sdk/backend'
-import type { BasicClient } from '@ringset/sdk/client/core'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { createToken } from '@ringset/sdk/backend/create-token.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { isConnected } from '../driver.ts'
 import {
   type CheckUser,

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { silentLog } from '@ringset/core/base'
-import type { LogicClient } from '@ringset/sdk/backend'
-import type { ClientSettings } from '@ringset/sdk/client/core'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { ClientSettings } from '@ringset/sdk/client/api.ts'
 import type { CheckUsers } from './check-users.ts'
 
 /**

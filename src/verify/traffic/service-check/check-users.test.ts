@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { refusal } from '@ringset/core/roles/route'
 import { describe, expect, it } from 'vitest'
 import { CheckUsers, refused } from './check-users.ts'

@@ -1,19 +1,22 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type RingsetError, silentLog } from '@ringset/core/base'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { silentLog } from '@ringset/core/base/ports.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { p2pSession } from '@ringset/core/protocol'
-import { createToken, type LogicClient } from '@ringset/sdk/backend'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { createToken } from '@ringset/sdk/backend/create-token.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { createClient } from '@ringset/sdk/client'
-import {
-  type BasicClient,
-  type ClientOptions,
-  type ClientSettings,
-  MemoryStore,
-  type Message
-} from '@ringset/sdk/client/core'
-import { createWebClient, MeteredClient } from '@ringset/sdk/client/node'
+import type {
+  BasicClient,
+  ClientOptions,
+  ClientSettings,
+  Message
+} from '@ringset/sdk/client/api.ts'
+import { MeteredClient } from '@ringset/sdk/client/node/metered-client.ts'
+import { createWebClient } from '@ringset/sdk/client/node/web-client.ts'
+import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 import { closeAll, lastingToken } from '../driver.ts'
 import { SentMessages } from './sent-messages.ts'
 

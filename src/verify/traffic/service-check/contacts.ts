@@ -1,5 +1,5 @@
-import type { LogicClient } from '@ringset/sdk/backend'
-import type { BasicClient } from '@ringset/sdk/client/core'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { connectPatiently } from '../driver.ts'
 import { type CheckUsers, promptMs } from './check-users.ts'
 

@@ -1,6 +1,6 @@
 import { pause } from '@ringset/core/base/wait.ts'
-import type { LogicClient } from '@ringset/sdk/backend'
-import type { ClusterConfig } from '@ringset/server/config'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { isConnected } from '../driver.ts'
 import type { CheckUsers } from './check-users.ts'
 import { countDevices } from './device-steps.ts'

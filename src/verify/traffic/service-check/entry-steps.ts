@@ -1,9 +1,11 @@
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import { request as secureRequest } from 'node:https'
-import { isWebSocket, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isWebSocket } from '@ringset/core/base/host-port.ts'
 import { createClient } from '@ringset/sdk/client'
-import { EntryApi, MemoryStore } from '@ringset/sdk/client/core'
+import { EntryApi } from '@ringset/sdk/client/connection/entry-api.ts'
+import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 import { isConnected } from '../driver.ts'
 import { type CheckUsers, promptMs, refused } from './check-users.ts'
 

@@ -1,5 +1,6 @@
-import { counted } from '@ringset/core/base'
-import type { AppendOptions, LogicClient } from '@ringset/sdk/backend'
+import { counted } from '@ringset/core/base/counted.ts'
+import type { AppendOptions } from '@ringset/sdk/backend/append.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 
 /** Some of them are in slots that move, if the scenario moves a tenth of all slots. */
 const count = 40

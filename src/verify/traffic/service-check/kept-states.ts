@@ -1,6 +1,6 @@
-import { p2pSession } from '@ringset/core/protocol'
-import type { LogicClient } from '@ringset/sdk/backend'
-import type { BasicClient } from '@ringset/sdk/client/core'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import type { CheckUsers } from './check-users.ts'
 
 /** Some of them are in slots that move, if the scenario moves a tenth of all slots. */

@@ -1,4 +1,4 @@
-import type { ClusterConfig } from '@ringset/server/config'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 
 type Limits = Pick<
   ClusterConfig['limits'],

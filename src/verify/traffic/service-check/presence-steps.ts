@@ -1,6 +1,6 @@
 import { pause } from '@ringset/core/base/wait.ts'
-import { p2pSession } from '@ringset/core/protocol'
-import type { LogicClient } from '@ringset/sdk/backend'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { isConnected } from '../driver.ts'
 import { type CheckUser, type CheckUsers, type Pair, sessionOf } from './check-users.ts'
 

@@ -1,8 +1,8 @@
 import { setImmediate as turn } from 'node:timers/promises'
-import { p2pSession } from '@ringset/core/protocol'
-import type { LogicClient } from '@ringset/sdk/backend'
-import type { BasicClient, Conversation, History } from '@ringset/sdk/client/core'
-import type { MeteredClient } from '@ringset/sdk/client/node'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { BasicClient, Conversation, History } from '@ringset/sdk/client/api.ts'
+import type { MeteredClient } from '@ringset/sdk/client/node/metered-client.ts'
 import { type CheckUsers, type Pair, sessionOf } from './check-users.ts'
 import { messages, otherNames } from './sending.ts'
 

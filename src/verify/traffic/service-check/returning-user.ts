@@ -1,6 +1,7 @@
-import { p2pSession } from '@ringset/core/protocol'
-import type { LogicClient } from '@ringset/sdk/backend'
-import { type BasicClient, type Conversation, MemoryStore } from '@ringset/sdk/client/core'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { BasicClient, Conversation } from '@ringset/sdk/client/api.ts'
+import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 import type { CheckUsers } from './check-users.ts'
 import { listAll } from './reading.ts'
 

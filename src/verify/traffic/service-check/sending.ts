@@ -1,6 +1,6 @@
-import type { LogicClient } from '@ringset/sdk/backend'
-import type { BasicClient } from '@ringset/sdk/client/core'
-import type { ClusterConfig } from '@ringset/server/config'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { isConnected } from '../driver.ts'
 import {
   type CheckUser,

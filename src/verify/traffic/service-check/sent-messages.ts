@@ -1,4 +1,4 @@
-import type { BasicClient, Message, Sent } from '@ringset/sdk/client/core'
+import type { BasicClient, Message, Sent } from '@ringset/sdk/client/api.ts'
 
 const fields = ['from', 'deviceId', 'clientMsgId', 'type', 'text', 'atMs'] as const
 /** Characters of a value in a description. */

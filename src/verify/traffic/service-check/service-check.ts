@@ -1,9 +1,9 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause, within } from '@ringset/core/base/wait.ts'
-import { hardLimits } from '@ringset/core/protocol'
-import { LogicClient } from '@ringset/sdk/backend'
-import { withTimeout } from '@ringset/sdk/client/core'
-import type { ClusterConfig } from '@ringset/server/config'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { withTimeout } from '@ringset/sdk/client/promises.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import {
   demoEntryPoint,
   gatewayAddresses,

@@ -1,4 +1,4 @@
-import type { LogicClient } from '@ringset/sdk/backend'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { CheckUsers } from './check-users.ts'
 
 /** A client announces this interval at first, unless the cluster demands a longer one. */

@@ -1,5 +1,5 @@
 import { pause } from '@ringset/core/base/wait.ts'
-import type { LogicClient } from '@ringset/sdk/backend'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { CheckUsers } from './check-users.ts'
 
 /** Some of them are connected to any gateway that fails. */

@@ -1,4 +1,4 @@
-import type { ConversationItem, MessageItem } from '@ringset/sdk/client/core'
+import type { ConversationItem, MessageItem } from '@ringset/sdk/client/sdk.ts'
 import { describe, expect, it } from 'vitest'
 import { loadLanguage } from '../language/language.ts'
 import { eventText } from '../text/event-text.ts'

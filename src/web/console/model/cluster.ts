@@ -1,5 +1,5 @@
 import { computed, signal } from '@preact/signals'
-import type { Greeting, Overview, Ring } from '@ringset/operations/console/api'
+import type { Greeting, Overview, Ring } from '@ringset/operations/console/api/console-api.ts'
 import {
   endSession,
   type Failure,

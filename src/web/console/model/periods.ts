@@ -1,4 +1,4 @@
-import type { Statistics } from '@ringset/operations/console/api'
+import type { Statistics } from '@ringset/operations/console/api/console-api.ts'
 
 type Day = Statistics['days'][number]
 export type Figure = Exclude<keyof Day, 'date' | 'isPartial'>

@@ -1,5 +1,6 @@
 import { signal } from '@preact/signals'
-import type { Action, Plan, Task } from '@ringset/operations/console/api'
+import type { Plan, Task } from '@ringset/operations/console/api/console-api.ts'
+import type { Action } from '@ringset/operations/console/api/orders.ts'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { mayAct, overview, signOut } from '../model/cluster.ts'

@@ -1,5 +1,6 @@
 import { signal } from '@preact/signals'
-import type { Issue, Issued } from '@ringset/operations/console/api'
+import type { Issued } from '@ringset/operations/console/api/console-api.ts'
+import type { Issue } from '@ringset/operations/console/api/orders.ts'
 import type { ComponentChildren, JSX, VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { mayAct, signOut } from '../model/cluster.ts'

@@ -1,4 +1,8 @@
-import { apiAction, type ListedGuest, type Person } from '@ringset/operations/console/api'
+import {
+  apiAction,
+  type ListedGuest,
+  type Person
+} from '@ringset/operations/console/api/console-api.ts'
 import { dayOf, endOfDay } from '../../chat/text/last-day.ts'
 import { greeting } from '../model/cluster.ts'
 import { moment } from '../model/format.ts'

@@ -1,4 +1,4 @@
-import type { SettingsFacts } from '@ringset/operations/console/api'
+import type { SettingsFacts } from '@ringset/operations/console/api/console-api.ts'
 import { useState } from 'preact/hooks'
 import { moment, withoutCommands } from '../model/format.ts'
 import { ActionButton, ask } from './actions.tsx'

@@ -1,4 +1,8 @@
-import type { DiskOutlook, Overview, Statistics } from '@ringset/operations/console/api'
+import type {
+  DiskOutlook,
+  Overview,
+  Statistics
+} from '@ringset/operations/console/api/console-api.ts'
 import { useState } from 'preact/hooks'
 import { colourOf } from '../model/cluster.ts'
 import { bytes, compact, counted, number } from '../model/format.ts'

@@ -1,10 +1,10 @@
 import {
   apiAction,
-  type Issue,
   type ListedPerson,
   type Person,
   type Reads
-} from '@ringset/operations/console/api'
+} from '@ringset/operations/console/api/console-api.ts'
+import type { Issue } from '@ringset/operations/console/api/orders.ts'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { inviteesMax, inviteesOf } from '../../chat/text/invitees.ts'

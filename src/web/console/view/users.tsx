@@ -4,7 +4,7 @@ import {
   type Person,
   type Trace,
   type UserFacts
-} from '@ringset/operations/console/api'
+} from '@ringset/operations/console/api/console-api.ts'
 import { useEffect, useState } from 'preact/hooks'
 import { bytes, clock, duration, moment, number } from '../model/format.ts'
 import { ActionButton, act } from './actions.tsx'

@@ -1,4 +1,6 @@
-import { breakAt, decodeMessage, encodeMessage, messageKinds } from '@ringset/core/protocol'
+import { decodeMessage, encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import { breakAt } from '@ringset/core/protocol/eras.ts'
+import { messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
 import type {
   ArchivedPage,
   ArchiveQuery,

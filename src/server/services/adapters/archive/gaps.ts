@@ -1,5 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
-import { decodeMessage, eraMessages, isBreak, lastBefore } from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import { eraMessages, isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
 import type { SessionRange } from '@ringset/core/roles/router'
 import { arraysOf, type Sql } from './database.ts'
 

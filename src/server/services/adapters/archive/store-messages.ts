@@ -1,21 +1,18 @@
+import { decodeMessage, isRecalled } from '@ringset/core/protocol/content/stored-message.ts'
+import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
+import { messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
 import {
   type Disappearance,
-  decodeMessage,
   disappearanceIn,
-  expiryIn,
-  isBreak,
-  isRecalled,
-  lastBefore,
-  messageKinds
-} from '@ringset/core/protocol'
+  expiryIn
+} from '@ringset/core/protocol/packets/retention-kinds.ts'
 import type { SessionRange } from '@ringset/core/roles/router'
+import { erasedBy, voided } from '@ringset/core/roles/router/state/conversations/amendments.ts'
+import { stubOf } from '@ringset/core/roles/router/state/retention/disappearance.ts'
 import {
-  erasedBy,
   erasesReactions,
-  isSenderTombstone,
-  stubOf,
-  voided
-} from '@ringset/core/roles/router/state'
+  isSenderTombstone
+} from '@ringset/core/roles/router/state/retention/tombstones.ts'
 import type { Sql } from './database.ts'
 import { gapsIn, recordDeletions, recordGaps } from './gaps.ts'
 import {

@@ -1,4 +1,5 @@
-import { breakAt, type JournalEvent, type SinkProgress } from '@ringset/core/protocol'
+import { breakAt } from '@ringset/core/protocol/eras.ts'
+import type { JournalEvent, SinkProgress } from '@ringset/core/protocol/packets/event-kinds.ts'
 import type { SessionRange } from '@ringset/core/roles/router'
 import type { SinkConfig } from '#config/schema/events-schema.ts'
 import { Archive } from '../archive/archive.ts'

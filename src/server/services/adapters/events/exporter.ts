@@ -1,14 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { backoffMs, type Log, RingsetError, withJitter } from '@ringset/core/base'
-import type {
-  AnswerKind,
-  EventOutcome,
-  PayloadOf,
-  RequestKind,
-  SinkProgress
-} from '@ringset/core/protocol'
-import type { Plain } from '@ringset/net/rpc'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
+import type { EventOutcome, SinkProgress } from '@ringset/core/protocol/packets/event-kinds.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
 import type { DeliveryAttempt } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
 import type { SinkConfig } from '#config/schema/events-schema.ts'
 import type { Sink } from './sink.ts'
 

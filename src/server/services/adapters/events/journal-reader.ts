@@ -1,12 +1,13 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
 import type {
   JournalEvent,
   SetAsideAction,
   SetAsideEvent,
   SlotPosition
-} from '@ringset/core/protocol'
-import { slotTotal, type TableView } from '@ringset/core/protocol/table'
+} from '@ringset/core/protocol/packets/event-kinds.ts'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { CallSet } from './exporter.ts'
 
 /** Attempts for slots that are moving to another set. */

@@ -6,8 +6,9 @@ import {
   type StreamInfo
 } from '@nats-io/jetstream'
 import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node'
-import { getOrInsert, RingsetError } from '@ringset/core/base'
-import type { JournalEvent } from '@ringset/core/protocol'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { JournalEvent } from '@ringset/core/protocol/packets/event-kinds.ts'
 import { eventTypes, requestTypesOf, type SinkConfig } from '#config/schema/events-schema.ts'
 import { addressOf, readKeyFile } from '#config/secrets.ts'
 import { encodeEvent, type PublicEvent, passesType } from '../../foundation/events/event-format.ts'

@@ -1,4 +1,4 @@
-import { noMetrics, silentLog } from '@ringset/core/base'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { events } from '#config/schema/events-schema.ts'
 import type { PublicEvent } from '../../foundation/events/event-format.ts'

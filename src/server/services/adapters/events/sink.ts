@@ -1,5 +1,9 @@
 import { randomUUID } from 'node:crypto'
-import type { EventOutcome, JournalEvent, SinkProgress } from '@ringset/core/protocol'
+import type {
+  EventOutcome,
+  JournalEvent,
+  SinkProgress
+} from '@ringset/core/protocol/packets/event-kinds.ts'
 import type { SinkConfig } from '#config/schema/events-schema.ts'
 import {
   type PublicEvent,

@@ -1,16 +1,15 @@
 import { createHash } from 'node:crypto'
-import type { Log } from '@ringset/core/base'
+import type { Log } from '@ringset/core/base/ports.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
 import {
-  answer,
   type EndpointFacts,
-  type EndpointId,
   type HandlerRuns,
-  offerMs,
-  type Packet,
-  type PayloadOf
-} from '@ringset/core/protocol'
-import { HttpClient, PublicHttpClient } from '@ringset/net'
-import { createRuns } from '@ringset/sdk/backend'
+  offerMs
+} from '@ringset/core/protocol/handlers/handler-runs.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { answer, type Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { HttpClient, PublicHttpClient } from '@ringset/net/http-client.ts'
+import { createRuns } from '@ringset/sdk/backend/handlers/handler-runner.ts'
 import type { HandlerEndpoint } from '#config/schema/handlers-schema.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { HttpHandler } from './http-handler.ts'

@@ -1,23 +1,20 @@
 import { createHash } from 'node:crypto'
-import { type Log, parseJson, RingsetError, reasonOf } from '@ringset/core/base'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { handlerLimits, isHandlerReason } from '@ringset/core/protocol/handlers/handler-kinds.ts'
 import {
-  exactValue,
   type Handle,
-  handlerLimits,
-  isHandlerReason,
   plainResult,
-  type RunResult,
-  resultShape
-} from '@ringset/core/protocol'
-import {
-  FailureLog,
-  type HttpAnswer,
-  type HttpClient,
-  Reloaded,
-  retryAfterMsOf,
-  textOfBody
-} from '@ringset/net'
-import { ownBytes, refusalResult } from '@ringset/sdk/backend'
+  type RunResult
+} from '@ringset/core/protocol/handlers/handler-runs.ts'
+import { exactValue, resultShape } from '@ringset/core/protocol/handlers/handler-values.ts'
+import { textOfBody } from '@ringset/net/body-text.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import type { HttpAnswer, HttpClient } from '@ringset/net/http-client.ts'
+import { Reloaded } from '@ringset/net/reloaded.ts'
+import { retryAfterMsOf } from '@ringset/net/retry-after.ts'
+import { ownBytes, refusalResult } from '@ringset/sdk/backend/handlers/handler-runner.ts'
 import type { HandlerEndpoint } from '#config/schema/handlers-schema.ts'
 import { parseWebhookSecrets, webhookHeaders } from '#config/secrets.ts'
 import { HealthCheck } from './health-check.ts'

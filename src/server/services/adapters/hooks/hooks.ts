@@ -1,14 +1,15 @@
 import { createHash, randomInt } from 'node:crypto'
-import { type Log, type Metrics, RingsetError, reasonOf } from '@ringset/core/base'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import { readableText } from '@ringset/core/protocol/content/content.ts'
 import {
   type FieldText,
   HookCalls,
   type HookedMessage,
   type HookVerdict,
-  messageOfField,
-  readableText
-} from '@ringset/core/protocol'
-import { FailureLog } from '@ringset/net'
+  messageOfField
+} from '@ringset/core/protocol/hook.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import {
   type HookRequest,

@@ -1,5 +1,9 @@
-import { type Log, parseExactJson, parseJson, RingsetError } from '@ringset/core/base'
-import { HttpClient, Reloaded, textOfBody } from '@ringset/net'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseExactJson, parseJson } from '@ringset/core/base/parse-json.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { textOfBody } from '@ringset/net/body-text.ts'
+import { HttpClient } from '@ringset/net/http-client.ts'
+import { Reloaded } from '@ringset/net/reloaded.ts'
 import { parseWebhookSecrets, webhookHeaders } from '#config/secrets.ts'
 import type { HookRequest } from './hook-format.ts'
 

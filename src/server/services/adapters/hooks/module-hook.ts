@@ -1,6 +1,6 @@
 import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
-import { RingsetError, reasonOf } from '@ringset/core/base'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { HookRequest } from './hook-format.ts'
 
 /** A message without a request is a probe, and is answered at once. So is the start, with id 0. */

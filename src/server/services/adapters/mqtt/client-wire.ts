@@ -1,5 +1,5 @@
-import type { RingsetError } from '@ringset/core/base'
-import type { Packet } from '@ringset/core/protocol'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { Packet as MqttPacket } from 'mqtt-packet'
 
 /** A connection, as the parts of a session use it. */

@@ -1,16 +1,11 @@
 import { randomInt } from 'node:crypto'
-import { type Clock, type Metrics, RingsetError } from '@ringset/core/base'
-import {
-  type Cursor,
-  isBreak,
-  lastBefore,
-  type Message,
-  missedRange,
-  type Page,
-  p2pSession,
-  type RoomMessage
-} from '@ringset/core/protocol'
-import { Inbox } from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
+import { isBreak, lastBefore, missedRange } from '@ringset/core/protocol/eras.ts'
+import type { Cursor, Message, Page } from '@ringset/core/protocol/packets/layouts.ts'
+import type { RoomMessage } from '@ringset/core/protocol/packets/room-kinds.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
 import type { IPublishPacket } from 'mqtt-packet'
 import { WaitingMessages } from '../../foundation/devices/waiting-messages.ts'
 import type { ClientWire } from './client-wire.ts'

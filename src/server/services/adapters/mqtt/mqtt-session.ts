@@ -1,14 +1,11 @@
-import { type Clock, type Metrics, type Random, RingsetError } from '@ringset/core/base'
-import { type Packet, packet } from '@ringset/core/protocol'
-import {
-  AddressBook,
-  ClientCore,
-  type ConnectedCluster,
-  type DialEvents,
-  defaultOutboxOptions,
-  freshStream,
-  Outbox
-} from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock, Metrics, Random } from '@ringset/core/base/ports.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { ClientCore } from '@ringset/sdk/client/client-core.ts'
+import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
+import type { ConnectedCluster, DialEvents } from '@ringset/sdk/client/core-env.ts'
+import { freshStream } from '@ringset/sdk/client/sending/message-key.ts'
+import { defaultOutboxOptions, Outbox } from '@ringset/sdk/client/sending/outbox.ts'
 import type { ISubscribePacket, IUnsubscribePacket } from 'mqtt-packet'
 import type { Budgets } from '../../foundation/budgets/budgets.ts'
 import type { SessionStore, StoredSession } from '../../foundation/devices/stored-session.ts'

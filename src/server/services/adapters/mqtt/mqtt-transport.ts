@@ -1,14 +1,15 @@
 import type { Duplex } from 'node:stream'
-import { ByteWriter, RingsetError } from '@ringset/core/base'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   decodeFrame,
   encodeFrame,
   FrameReader,
-  hardLimits,
-  linkIndex,
-  type Packet
-} from '@ringset/core/protocol'
-import type { Transport, TransportOwner } from '@ringset/net'
+  linkIndex
+} from '@ringset/core/protocol/packets/frame.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
 import type { Forwarder } from '../../foundation/devices/forwarder.ts'
 import { MqttCodec } from './mqtt-codec.ts'
 import { MqttConnection, type MqttEnv, type MqttLink } from './mqtt-connection.ts'

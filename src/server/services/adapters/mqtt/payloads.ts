@@ -1,21 +1,21 @@
 import { isUtf8 } from 'node:buffer'
-import { parseExactJson, RingsetError, reasonOf } from '@ringset/core/base'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { parseExactJson } from '@ringset/core/base/parse-json.ts'
 import {
-  admitJson,
   type Decoded,
   decodeBody,
   type Encoded,
   encodeBody,
-  isBreak,
-  isContent,
-  lastBefore,
-  type Message,
-  messageTypes,
   packLimits,
-  type RoomMessage,
   workOfDecoding
-} from '@ringset/core/protocol'
-import { amendmentKind, statusOf } from '@ringset/sdk/client/core'
+} from '@ringset/core/protocol/content/content.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
+import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import type { RoomMessage } from '@ringset/core/protocol/packets/room-kinds.ts'
+import { admitJson } from '@ringset/core/protocol/work/json-shape.ts'
+import { amendmentKind, statusOf } from '@ringset/sdk/client/conversations/amendments.ts'
 import type { IPublishPacket } from 'mqtt-packet'
 import { escapeLevel, inboxTopic, roomTopic } from './topics.ts'
 

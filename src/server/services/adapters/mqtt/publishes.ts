@@ -1,18 +1,12 @@
-import { type Clock, isFinalRefusal, RingsetError } from '@ringset/core/base'
-import {
-  checkRoomMessage,
-  contentHeader,
-  type Encoded,
-  type MessageHeader
-} from '@ringset/core/protocol'
-import {
-  type ClientCore,
-  encodeAmendment,
-  freshKeyId,
-  idOfKey,
-  type Outbox,
-  Outgoing
-} from '@ringset/sdk/client/core'
+import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { contentHeader, type Encoded } from '@ringset/core/protocol/content/content.ts'
+import type { MessageHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { checkRoomMessage } from '@ringset/core/protocol/room.ts'
+import type { ClientCore } from '@ringset/sdk/client/client-core.ts'
+import { encodeAmendment } from '@ringset/sdk/client/conversations/amendments.ts'
+import { freshKeyId, idOfKey } from '@ringset/sdk/client/sending/message-key.ts'
+import { type Outbox, Outgoing } from '@ringset/sdk/client/sending/outbox.ts'
 import type { IPublishPacket } from 'mqtt-packet'
 import type { ClientWire } from './client-wire.ts'
 import { bodyOf, encodedOf } from './payloads.ts'

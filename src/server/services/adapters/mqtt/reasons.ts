@@ -1,4 +1,5 @@
-import { type ErrorCode, errorCodes, RingsetError } from '@ringset/core/base'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /** Reason codes of MQTT 5 (section 2.4). */
 export const reasons = {

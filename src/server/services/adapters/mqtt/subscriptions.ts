@@ -1,7 +1,8 @@
-import { RingsetError } from '@ringset/core/base'
-import type { Packet, RoomMessage } from '@ringset/core/protocol'
-import type { MqttSubscription } from '@ringset/core/protocol/records'
-import { Membership, type MembershipEnv } from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { RoomMessage } from '@ringset/core/protocol/packets/room-kinds.ts'
+import type { MqttSubscription } from '@ringset/core/protocol/records/device-records.ts'
+import { Membership, type MembershipEnv } from '@ringset/sdk/client/rooms/membership.ts'
 import { violation } from './reasons.ts'
 import { TopicFilter } from './topics.ts'
 

@@ -1,5 +1,11 @@
-import { RingsetError } from '@ringset/core/base'
-import { groupSession, isUid, p2pSession, parseSession, peerOf } from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  groupSession,
+  isUid,
+  p2pSession,
+  parseSession,
+  peerOf
+} from '@ringset/core/protocol/session.ts'
 
 /** The first level of the topics whose payloads are JSON objects. */
 export const jsonPrefix = 'json/'

@@ -1,17 +1,13 @@
 import { createHash } from 'node:crypto'
-import {
-  chosenLevel,
-  isContent,
-  isGroup,
-  type PayloadOf,
-  parseSession,
-  peerOf
-} from '@ringset/core/protocol'
-import type { Plain } from '@ringset/net/rpc'
+import { chosenLevel } from '@ringset/core/protocol/packets/conversation-layouts.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import { isGroup, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 import {
   type Conversation,
   ConversationSchema
 } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
 import { jsonOf } from '../wire.ts'
 import { shownMessage } from './shown-message.ts'
 

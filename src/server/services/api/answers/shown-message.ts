@@ -1,7 +1,8 @@
-import { type Message, workOfDecoding } from '@ringset/core/protocol'
-import type { Plain } from '@ringset/net/rpc'
+import { workOfDecoding } from '@ringset/core/protocol/content/content.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { ReceivedMessage } from '@ringset/sdk/client/core'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
+import { ReceivedMessage } from '@ringset/sdk/client/receiving/received-message.ts'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 
 /** Maps items that may take long, such as messages, and waits for the budget between them. */

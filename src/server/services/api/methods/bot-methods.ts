@@ -1,5 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
-import { botSuffix, groupLimits, isBotUid, isUid } from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { botSuffix, isBotUid, isUid } from '@ringset/core/protocol/session.ts'
 import { Bots } from '../../features/bots/bots.ts'
 import { Streams, streamLimits } from '../../features/bots/streams.ts'
 import { inRange, type Methods, namesAt, requireIsolation, sessionAt } from '../method.ts'

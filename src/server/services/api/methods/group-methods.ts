@@ -1,13 +1,13 @@
-import { RingsetError } from '@ringset/core/base'
-import { groupLimits } from '@ringset/core/protocol'
-import {
-  type Group,
-  type GroupMember,
-  type GroupSettings,
-  type MemberPage,
-  type MemberQuery,
-  sortedMembers
-} from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type {
+  Group,
+  GroupMember,
+  GroupSettings,
+  MemberPage,
+  MemberQuery
+} from '@ringset/sdk/client/groups/group-api.ts'
+import { sortedMembers } from '@ringset/sdk/client/groups/group-state.ts'
 import { type Call, inRange, type Methods } from '../method.ts'
 import { namePage } from '../name-pages.ts'
 

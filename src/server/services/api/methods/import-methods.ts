@@ -1,4 +1,4 @@
-import { namesOfSession } from '@ringset/core/protocol'
+import { namesOfSession } from '@ringset/core/protocol/session.ts'
 import { importConversation } from '../../features/import/import-conversation.ts'
 import { importLimits, importMessages, uidsOf } from '../../features/import/import-messages.ts'
 import { importUser } from '../../features/import/import-user.ts'

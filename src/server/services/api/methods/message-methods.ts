@@ -1,17 +1,15 @@
-import { RingsetError } from '@ringset/core/base'
-import {
-  type Body,
-  checkUid,
-  fileLimits,
-  firstKeyId,
-  isContent,
-  isFileId,
-  namesOfSession,
-  searchLimits
-} from '@ringset/core/protocol'
-import type { Plain } from '@ringset/net/rpc'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Body } from '@ringset/core/protocol/content/content-types.ts'
+import { fileLimits, isFileId } from '@ringset/core/protocol/files.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import { searchLimits } from '@ringset/core/protocol/packets/user-data-kinds.ts'
+import { checkUid, namesOfSession } from '@ringset/core/protocol/session.ts'
 import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { emojiRule, type ReadPage, type ReadResults, searchResults } from '@ringset/sdk/client/core'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
+import { emojiRule } from '@ringset/sdk/client/conversations/amendments.ts'
+import type { ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
+import { type ReadResults, searchResults } from '@ringset/sdk/client/conversations/search.ts'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 import { mapPaced, shownMessage } from '../answers/shown-message.ts'
 import { contentAfter, contentBefore, type MessagePage } from '../message-pages.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base'
-import { checkUid } from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { checkUid } from '@ringset/core/protocol/session.ts'
 import { type Methods, oneOf } from '../method.ts'
 import { ignoreUnknownUser } from '../mistaken-uids.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { checkUid, namesOfSession } from '@ringset/core/protocol'
+import { checkUid, namesOfSession } from '@ringset/core/protocol/session.ts'
 import { Schedule, type Visibility } from '../../features/schedule/schedule.ts'
 import { type Call, type Methods, namesAt, oneOf, ownsItem, sessionAt } from '../method.ts'
 

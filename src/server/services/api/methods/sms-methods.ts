@@ -1,5 +1,6 @@
-import { RingsetError, reasonOf } from '@ringset/core/base'
-import { mustBeProduction, smsScope } from '@ringset/core/protocol/table'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { smsScope } from '@ringset/core/protocol/table/api-keys.ts'
+import { mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
 import type { MailedLink } from '../../foundation/accounts/link-mail.ts'
 import type { Call, Methods } from '../method.ts'
 

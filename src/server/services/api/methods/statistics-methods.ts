@@ -1,6 +1,7 @@
-import { RingsetError } from '@ringset/core/base'
-import { dayOf, sketchError } from '@ringset/core/protocol'
-import { tenantNamed, tenantUnknown } from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { dayOf } from '@ringset/core/protocol/statistics/set-figures.ts'
+import { sketchError } from '@ringset/core/protocol/statistics/user-sketch.ts'
+import { tenantNamed, tenantUnknown } from '@ringset/core/protocol/table/tenants.ts'
 import { dayOfDate, monthDays, statisticsDays } from '../../features/statistics/day-records.ts'
 import {
   csvOf,

@@ -1,13 +1,9 @@
-import { RingsetError } from '@ringset/core/base'
-import {
-  firstKeyId,
-  isContent,
-  type Message,
-  messageKinds,
-  type Position,
-  type ReadState
-} from '@ringset/core/protocol'
-import { amendmentKind, type DevicePosition } from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import type { Message, Position, ReadState } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent, messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
+import { amendmentKind } from '@ringset/sdk/client/conversations/amendments.ts'
+import type { DevicePosition } from '@ringset/sdk/client/receiving/device-position.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { type Listed, shownConversation } from '../answers/shown-conversation.ts'
 import { mapPaced, shownMessage } from '../answers/shown-message.ts'

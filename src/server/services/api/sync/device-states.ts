@@ -1,14 +1,12 @@
-import { RingsetError } from '@ringset/core/base'
-import type { Packet, Signal } from '@ringset/core/protocol'
-import {
-  type ClientCore,
-  type ClientEvents,
-  type DevicePosition,
-  Emitter,
-  Presence,
-  typingMs,
-  typingSignals
-} from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Signal } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { ClientEvents } from '@ringset/sdk/client/api.ts'
+import type { ClientCore } from '@ringset/sdk/client/client-core.ts'
+import { Presence } from '@ringset/sdk/client/conversations/presence.ts'
+import { Emitter } from '@ringset/sdk/client/emitter.ts'
+import { typingMs, typingSignals } from '@ringset/sdk/client/live/typing.ts'
+import type { DevicePosition } from '@ringset/sdk/client/receiving/device-position.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Presented } from './confirmations.ts'
 import { ConversationChanges } from './conversation-changes.ts'

@@ -1,18 +1,17 @@
+import { omitsContent } from '@ringset/core/protocol/content/summary.ts'
+import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
 import {
   disappearanceIn,
   expiryIn,
-  hasDisappeared,
-  isBreak,
-  isContent,
-  lastBefore,
-  type Message,
-  omitsContent,
-  parseSession,
-  peerOf
-} from '@ringset/core/protocol'
-import type { Plain } from '@ringset/net/rpc'
+  hasDisappeared
+} from '@ringset/core/protocol/packets/retention-kinds.ts'
+import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { amendmentKind, groupEventOf } from '@ringset/sdk/client/core'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
+import { amendmentKind } from '@ringset/sdk/client/conversations/amendments.ts'
+import { groupEventOf } from '@ringset/sdk/client/groups/group-state.ts'
 import { shownMessage } from '../answers/shown-message.ts'
 
 export type SyncEvent = Plain<api.Event>

@@ -1,14 +1,15 @@
 import type { Duplex } from 'node:stream'
-import { ByteWriter, RingsetError } from '@ringset/core/base'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   decodeFrame,
   encodeFrame,
   FrameReader,
-  hardLimits,
-  linkIndex,
-  type Packet
-} from '@ringset/core/protocol'
-import type { DialEvents } from '@ringset/sdk/client/core'
+  linkIndex
+} from '@ringset/core/protocol/packets/frame.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { DialEvents } from '@ringset/sdk/client/core-env.ts'
 import { uncharged } from '../../foundation/budgets/call-work.ts'
 
 /**

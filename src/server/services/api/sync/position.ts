@@ -1,8 +1,8 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base'
-import type { Position as LogPosition } from '@ringset/core/protocol'
-import type { SessionValue } from '@ringset/core/protocol/records'
-import { type Mark, markOf, markText } from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Position as LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
+import type { SessionValue } from '@ringset/core/protocol/records/device-records.ts'
+import { type Mark, markOf, markText } from '@ringset/sdk/client/receiving/high-water-mark.ts'
 
 /** The limit of the bytes of the cursors in a position, which must fit into an HTTP header. */
 export const cursorsBytesMax = 1_350

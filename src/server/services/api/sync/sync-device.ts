@@ -1,25 +1,15 @@
-import { type Random, RingsetError } from '@ringset/core/base'
-import {
-  breakAt,
-  isBreak,
-  isSummary,
-  lastBefore,
-  type Message,
-  type Packet
-} from '@ringset/core/protocol'
-import {
-  AddressBook,
-  ClientCore,
-  type ClientState,
-  type ConnectedCluster,
-  type Deliver,
-  type DialEvents,
-  defaultInboxOptions,
-  defaultOutboxOptions,
-  HighWaterMark,
-  Inbox,
-  Outbox
-} from '@ringset/sdk/client/core'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Random } from '@ringset/core/base/ports.ts'
+import { breakAt, isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isSummary } from '@ringset/core/protocol/packets/message-header.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { ClientCore } from '@ringset/sdk/client/client-core.ts'
+import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
+import type { ClientState, ConnectedCluster, DialEvents } from '@ringset/sdk/client/core-env.ts'
+import { HighWaterMark } from '@ringset/sdk/client/receiving/high-water-mark.ts'
+import { type Deliver, defaultInboxOptions, Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
+import { defaultOutboxOptions, Outbox } from '@ringset/sdk/client/sending/outbox.ts'
 import { type ReadReceived, readMissed } from '../../features/bots/missed-messages.ts'
 import { uncharged } from '../../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'

@@ -1,4 +1,6 @@
-import { Prng, type Random, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Random } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Forwarder } from '../../foundation/devices/forwarder.ts'

@@ -1,6 +1,7 @@
-import { checkUid, type DeviceClass, parseSession } from '@ringset/core/protocol'
-import type { Plain } from '@ringset/net/rpc'
+import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
+import { checkUid, parseSession } from '@ringset/core/protocol/session.ts'
 import type { SyncRequest } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
 
 type Included = 'conversations' | 'typing' | 'presence' | 'profiles'
 

@@ -1,15 +1,16 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { backoffMs, RingsetError, reasonOf } from '@ringset/core/base'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
 import { pause } from '@ringset/core/base/wait.ts'
-import type { Message } from '@ringset/core/protocol'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import {
   type BotCommand,
   type BotDelivery,
   botRecords,
   type StoredBot
-} from '@ringset/core/protocol/records'
-import { isProduction } from '@ringset/core/protocol/table'
-import { HttpClient, PublicHttpClient } from '@ringset/net'
+} from '@ringset/core/protocol/records/bot-records.ts'
+import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { HttpClient, PublicHttpClient } from '@ringset/net/http-client.ts'
 import { parseWebhookSecrets, webhookHeaders } from '#config/secrets.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import {

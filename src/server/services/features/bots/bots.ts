@@ -1,22 +1,22 @@
 import { randomBytes } from 'node:crypto'
-import { ignoring, RingsetError } from '@ringset/core/base'
-import {
-  botSuffix,
-  isBotUid,
-  isUid,
-  p2pSession,
-  parseSession,
-  type RecordChange
-} from '@ringset/core/protocol'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
 import {
   type BotCommand,
   type BotDelivery,
   botRecords,
   type StoredBot
-} from '@ringset/core/protocol/records'
-import { requireOpen } from '@ringset/core/protocol/table'
-import { PublicHttpClient } from '@ringset/net'
-import { hashOfApiKey } from '@ringset/net/clients'
+} from '@ringset/core/protocol/records/bot-records.ts'
+import {
+  botSuffix,
+  isBotUid,
+  isUid,
+  p2pSession,
+  parseSession
+} from '@ringset/core/protocol/session.ts'
+import { requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
+import { hashOfApiKey } from '@ringset/net/clients/token.ts'
+import { PublicHttpClient } from '@ringset/net/http-client.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { UserCalls } from '../../foundation/context/user-calls.ts'
 import { checkedName, checkedStatus } from '../../foundation/directory/names.ts'

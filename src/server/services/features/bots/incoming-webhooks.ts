@@ -1,15 +1,15 @@
 import { randomBytes } from 'node:crypto'
-import { ignoring, RingsetError } from '@ringset/core/base'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
 import { Limiter, limiterEnv } from '@ringset/core/limits'
-import { botSuffix, groupSession, isBotUid, isUid } from '@ringset/core/protocol'
 import {
   botRecords,
   type StoredWebhook,
-  teamRecords,
   webhooksPerGroup
-} from '@ringset/core/protocol/records'
-import { requireOpen } from '@ringset/core/protocol/table'
-import { hashOfApiKey } from '@ringset/net/clients'
+} from '@ringset/core/protocol/records/bot-records.ts'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { botSuffix, groupSession, isBotUid, isUid } from '@ringset/core/protocol/session.ts'
+import { requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
+import { hashOfApiKey } from '@ringset/net/clients/token.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { checkedName } from '../../foundation/directory/names.ts'
 import type { ParserThread } from '../../foundation/parsing/parser-thread.ts'

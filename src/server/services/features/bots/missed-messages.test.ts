@@ -1,4 +1,5 @@
-import { isBreak, lastBefore, type Message } from '@ringset/core/protocol'
+import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import { expect, it } from 'vitest'
 import { withoutOutdated } from './missed-messages.ts'
 

@@ -1,10 +1,5 @@
-import {
-  breakAt,
-  type HistoryPage,
-  isBreak,
-  lastBefore,
-  type Message
-} from '@ringset/core/protocol'
+import { breakAt, isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
+import type { HistoryPage, Message } from '@ringset/core/protocol/packets/layouts.ts'
 
 /** Reads the messages of a bot's periods of membership, also from the archive. */
 export type ReadReceived = (from: number, limit: number) => Promise<HistoryPage>

@@ -1,19 +1,16 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { errorCodeOf, errorCodes, isFinalRefusal, RingsetError } from '@ringset/core/base'
-import {
-  isGroup,
-  parseSession,
-  type RecordChange,
-  recordLimits,
-  signalPieceBytes
-} from '@ringset/core/protocol'
+import { errorCodeOf, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
+import { signalPieceBytes } from '@ringset/core/protocol/packets/layouts.ts'
+import { type RecordChange, recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
 import {
   botRecords,
   interruptedType,
   type PieceHashes,
   type StoredStream,
   type StreamEnd
-} from '@ringset/core/protocol/records'
+} from '@ringset/core/protocol/records/bot-records.ts'
+import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
 import { hookWants } from '#config/schema/hook-schema.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection, Item } from '../../foundation/records/collection.ts'

@@ -1,12 +1,9 @@
-import { isFinalRefusal, RingsetError } from '@ringset/core/base'
-import {
-  type CallKind,
-  checkRoom,
-  isBotUid,
-  parseSession,
-  roomPlacePrefix
-} from '@ringset/core/protocol'
-import { isProduction, sameTenant } from '@ringset/core/protocol/table'
+import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
+import { type CallKind, roomPlacePrefix } from '@ringset/core/protocol/calls/call-types.ts'
+import { checkRoom } from '@ringset/core/protocol/room.ts'
+import { isBotUid, parseSession } from '@ringset/core/protocol/session.ts'
+import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { sameTenant } from '@ringset/core/protocol/table/tenants.ts'
 import { isNumberAllowed } from '#config/schema/number-prefixes.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 

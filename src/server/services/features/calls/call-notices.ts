@@ -1,12 +1,8 @@
-import {
-  type CallStep,
-  type Content,
-  callTypePrefix,
-  type EndReason,
-  parseSession,
-  peerOf
-} from '@ringset/core/protocol'
-import type { StoredCall } from '@ringset/core/protocol/records'
+import { type CallStep, callTypePrefix } from '@ringset/core/protocol/calls/call-messages.ts'
+import type { EndReason } from '@ringset/core/protocol/calls/call-types.ts'
+import type { Content } from '@ringset/core/protocol/content/content-types.ts'
+import type { StoredCall } from '@ringset/core/protocol/records/call-records.ts'
+import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 import { infoOf } from './call-rules.ts'
 import { type DialOut, isDialOut } from './dial-out-rules.ts'
 

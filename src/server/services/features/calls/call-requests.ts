@@ -1,5 +1,6 @@
-import { callLimits, hardLimits } from '@ringset/core/protocol'
-import { mediaState } from '@ringset/core/protocol/records'
+import { callLimits } from '@ringset/core/protocol/calls/call-types.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { mediaState } from '@ringset/core/protocol/records/call-records.ts'
 import { z } from 'zod'
 
 /** A telephone number in the format E.164. */

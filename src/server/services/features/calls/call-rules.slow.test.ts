@@ -1,5 +1,6 @@
-import { type CallKind, callLimits, recordLimits } from '@ringset/core/protocol'
-import type { StoredCall } from '@ringset/core/protocol/records'
+import { type CallKind, callLimits } from '@ringset/core/protocol/calls/call-types.ts'
+import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
+import type { StoredCall } from '@ringset/core/protocol/records/call-records.ts'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { noticesOf } from './call-notices.ts'

@@ -1,6 +1,11 @@
-import { RingsetError } from '@ringset/core/base'
-import { type CallInfo, callLimits, type EndReason, type MediaState } from '@ringset/core/protocol'
-import type { StoredCall, StoredMember } from '@ringset/core/protocol/records'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  type CallInfo,
+  callLimits,
+  type EndReason,
+  type MediaState
+} from '@ringset/core/protocol/calls/call-types.ts'
+import type { StoredCall, StoredMember } from '@ringset/core/protocol/records/call-records.ts'
 import {
   applyDialOutTimeouts,
   applyPoll,

@@ -1,6 +1,11 @@
-import { ignoring, isFinalRefusal, RingsetError } from '@ringset/core/base'
-import { callLimits, type RecordChange, streamAnnouncement } from '@ringset/core/protocol'
-import { callRecords, type StoredCall, type StoredMember } from '@ringset/core/protocol/records'
+import { ignoring, isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
+import { callLimits, streamAnnouncement } from '@ringset/core/protocol/calls/call-types.ts'
+import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import {
+  callRecords,
+  type StoredCall,
+  type StoredMember
+} from '@ringset/core/protocol/records/call-records.ts'
 import type { Caller } from '../../foundation/callers/callers.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'

@@ -1,5 +1,5 @@
-import { callLimits, type EndReason } from '@ringset/core/protocol'
-import type { StoredCall, Telephone } from '@ringset/core/protocol/records'
+import { callLimits, type EndReason } from '@ringset/core/protocol/calls/call-types.ts'
+import type { StoredCall, Telephone } from '@ringset/core/protocol/records/call-records.ts'
 
 /*
  * The rules of a dial-out: a conference of telephones that the cluster has dialed (ADR 396). They

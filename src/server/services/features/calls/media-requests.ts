@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { Limiter, limiterEnv } from '@ringset/core/limits'
-import type { StoredCall } from '@ringset/core/protocol/records'
+import type { StoredCall } from '@ringset/core/protocol/records/call-records.ts'
 import type { Caller } from '../../foundation/callers/callers.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { callTargetOf } from './call-access.ts'

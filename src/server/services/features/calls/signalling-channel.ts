@@ -1,5 +1,5 @@
-import { callLimits, type SignallingChunk } from '@ringset/core/protocol'
-import { callRecords, type StoredCall } from '@ringset/core/protocol/records'
+import { callLimits, type SignallingChunk } from '@ringset/core/protocol/calls/call-types.ts'
+import { callRecords, type StoredCall } from '@ringset/core/protocol/records/call-records.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
 import type { Records } from '../../foundation/records/records.ts'
 import { callTargetOf } from './call-access.ts'

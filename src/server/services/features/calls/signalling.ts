@@ -1,8 +1,12 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { Limiter, limiterEnv } from '@ringset/core/limits'
-import type { CallStatus, CallUpdate, SignallingChunk } from '@ringset/core/protocol'
-import type { StoredCall } from '@ringset/core/protocol/records'
+import type {
+  CallStatus,
+  CallUpdate,
+  SignallingChunk
+} from '@ringset/core/protocol/calls/call-types.ts'
+import type { StoredCall } from '@ringset/core/protocol/records/call-records.ts'
 import type { Caller } from '../../foundation/callers/callers.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { ActiveCalls } from './active-calls.ts'

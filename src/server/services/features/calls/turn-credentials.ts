@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import type { IceServer } from '@ringset/core/protocol'
+import type { IceServer } from '@ringset/core/protocol/calls/call-types.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { readKeyFile } from '#config/secrets.ts'
 

@@ -1,7 +1,12 @@
 import { randomBytes } from 'node:crypto'
-import type { Clock, Metrics } from '@ringset/core/base'
-import { parseSession, recordLimits } from '@ringset/core/protocol'
-import { type FileRecord, fileRecords, messageFilesKey } from '@ringset/core/protocol/records'
+import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
+import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
+import {
+  type FileRecord,
+  fileRecords,
+  messageFilesKey
+} from '@ringset/core/protocol/records/file-records.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
 import type { Collection, Item } from '../../foundation/records/collection.ts'
 import { type Records, taskRetryMs } from '../../foundation/records/records.ts'
 import { FileQuota } from './file-quota.ts'

@@ -1,5 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
-import { fileRecords, type ValueOfCollection } from '@ringset/core/protocol/records'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ValueOfCollection } from '@ringset/core/protocol/records/declaration.ts'
+import { fileRecords } from '@ringset/core/protocol/records/file-records.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
 import type { Records } from '../../foundation/records/records.ts'

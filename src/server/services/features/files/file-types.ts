@@ -1,5 +1,5 @@
 import send from '@fastify/send'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Presentation } from './file-store.ts'
 
 /** The first bytes of a file that suffice to recognise its format. */

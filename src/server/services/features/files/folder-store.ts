@@ -15,8 +15,9 @@ import {
 import { dirname, join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { type Clock, RingsetError } from '@ringset/core/base'
-import type { Current } from '@ringset/net'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
 import { storedFilePath } from '#config/data-folder.ts'
 import { markerName, type Presentation, type RawStore } from './file-store.ts'
 

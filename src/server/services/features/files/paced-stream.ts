@@ -1,5 +1,5 @@
 import { Readable, Transform } from 'node:stream'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 
 export interface Pace {
   readonly minBytesPerSecond: number

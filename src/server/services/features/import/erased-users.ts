@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { importRecords } from '@ringset/core/protocol/records'
+import { importRecords } from '@ringset/core/protocol/records/import-records.ts'
 import pMap from 'p-map'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { taskRetryMs } from '../../foundation/records/records.ts'

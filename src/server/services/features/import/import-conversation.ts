@@ -1,14 +1,12 @@
-import { ignoring, RingsetError } from '@ringset/core/base'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { RetentionPolicy } from '@ringset/core/protocol/packets/retention-kinds.ts'
 import {
-  groupLimits,
-  isGroup,
-  isUid,
-  p2pSession,
-  parseSession,
-  type RetentionPolicy
-} from '@ringset/core/protocol'
-import { importRecords, type ImportedConversation as Stored } from '@ringset/core/protocol/records'
-import type { ApiRequest, ApiResponse } from '@ringset/net/rpc'
+  importRecords,
+  type ImportedConversation as Stored
+} from '@ringset/core/protocol/records/import-records.ts'
+import { isGroup, isUid, p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { ErasedUsers } from './erased-users.ts'
 import { ImportPart, partKey } from './import-part.ts'

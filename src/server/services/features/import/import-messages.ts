@@ -1,20 +1,20 @@
 import { randomInt } from 'node:crypto'
-import { type ErrorCode, RingsetError } from '@ringset/core/base'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { fileIdsOf } from '@ringset/core/protocol/content/attachments.ts'
+import { type Encoded, encodeBody } from '@ringset/core/protocol/content/content.ts'
+import type { Body } from '@ringset/core/protocol/content/content-types.ts'
+import { conversationLimits } from '@ringset/core/protocol/packets/conversation-layouts.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import {
-  type Body,
-  conversationLimits,
-  type Encoded,
-  encodeBody,
-  fileIdsOf,
-  isGroup,
-  type Message,
   type MessageHeader,
   messageKinds,
-  plainHeader,
-  recordLimits
-} from '@ringset/core/protocol'
-import { importRecords } from '@ringset/core/protocol/records'
-import type { ApiRequest, ApiResponse } from '@ringset/net/rpc'
+  plainHeader
+} from '@ringset/core/protocol/packets/message-header.ts'
+import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { importRecords } from '@ringset/core/protocol/records/import-records.ts'
+import { isGroup } from '@ringset/core/protocol/session.ts'
+import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import pMap from 'p-map'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'

@@ -1,11 +1,6 @@
-import {
-  breakAt,
-  breakMessage,
-  eraMessages,
-  type Message,
-  messageKinds,
-  plainHeader
-} from '@ringset/core/protocol'
+import { breakAt, breakMessage, eraMessages } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import { expect, it } from 'vitest'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { ImportPart } from './import-part.ts'

@@ -1,18 +1,11 @@
-import { ignoring, RingsetError } from '@ringset/core/base'
-import {
-  decodeGroupEvent,
-  groupLimits,
-  isBreak,
-  isGap,
-  isGroup,
-  isNext,
-  type Message,
-  messageKinds,
-  parseSession,
-  plainHeader,
-  recordLimits
-} from '@ringset/core/protocol'
-import { importRecords } from '@ringset/core/protocol/records'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { isBreak, isGap, isNext } from '@ringset/core/protocol/eras.ts'
+import { decodeGroupEvent, groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { importRecords } from '@ringset/core/protocol/records/import-records.ts'
+import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
 import pMap from 'p-map'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'

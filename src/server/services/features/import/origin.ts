@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 
 /** Names a person or a conversation of another system. */

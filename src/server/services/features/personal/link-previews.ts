@@ -1,12 +1,10 @@
-import { isFinalRefusal } from '@ringset/core/base'
+import { isFinalRefusal } from '@ringset/core/base/errors.ts'
 import { Limiter, limiterEnv } from '@ringset/core/limits'
-import {
-  decodeBody,
-  type LinkPreview,
-  type Message,
-  parseSession,
-  plainHeader
-} from '@ringset/core/protocol'
+import { decodeBody } from '@ringset/core/protocol/content/content.ts'
+import type { LinkPreview } from '@ringset/core/protocol/content/content-types.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { ParserThread } from '../../foundation/parsing/parser-thread.ts'
 import { PageFetcher, previewLimits, type Requester } from './page-fetcher.ts'

@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
-import type { LinkPreview } from '@ringset/core/protocol'
-import { PublicHttpClient } from '@ringset/net'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { LinkPreview } from '@ringset/core/protocol/content/content-types.ts'
+import { PublicHttpClient } from '@ringset/net/http-client.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { ParserThread } from '../../foundation/parsing/parser-thread.ts'
 

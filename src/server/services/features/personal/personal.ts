@@ -1,11 +1,11 @@
-import { RingsetError } from '@ringset/core/base'
-import { readSession } from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   personalRecords,
   quietHours,
   savedMessage,
   savedMessagesMax
-} from '@ringset/core/protocol/records'
+} from '@ringset/core/protocol/records/personal-records.ts'
+import { readSession } from '@ringset/core/protocol/session.ts'
 import { z } from 'zod'
 import type { EntryContext, EntryService } from '../../foundation/routes/service.ts'
 import type { LinkPreviews } from './link-previews.ts'

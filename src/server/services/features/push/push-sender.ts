@@ -1,7 +1,12 @@
-import { type Instruments, RingsetError, reasonOf } from '@ringset/core/base'
-import type { Notification, NotificationRef, PushPayload } from '@ringset/core/protocol'
-import type { Subscription } from '@ringset/core/protocol/records'
-import { FailureLog } from '@ringset/net'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Instruments } from '@ringset/core/base/ports.ts'
+import type {
+  Notification,
+  NotificationRef
+} from '@ringset/core/protocol/push/notification-kinds.ts'
+import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
+import type { Subscription } from '@ringset/core/protocol/records/device-records.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
 import { payloadOf } from '../../foundation/events/push-payload.ts'
 import type { Delivery, PushClients } from './push-client.ts'
 import { type Outcome, SendQueue } from './send-queue.ts'

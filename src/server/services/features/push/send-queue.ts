@@ -1,4 +1,4 @@
-import type { Metrics } from '@ringset/core/base'
+import type { Metrics } from '@ringset/core/base/ports.ts'
 
 /** Limits of the sender of a node: see docs/reference/limits.md. */
 export const queueLimits = {

@@ -1,10 +1,7 @@
 import { createHash } from 'node:crypto'
-import type { RecordChange } from '@ringset/core/protocol'
-import {
-  pushRecords,
-  type Subscription,
-  type ValueOfCollection
-} from '@ringset/core/protocol/records'
+import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import type { ValueOfCollection } from '@ringset/core/protocol/records/declaration.ts'
+import { pushRecords, type Subscription } from '@ringset/core/protocol/records/device-records.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
 import type { Records } from '../../foundation/records/records.ts'

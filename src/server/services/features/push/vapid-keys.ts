@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto'
-import { type KeyPair, pushRecords } from '@ringset/core/protocol/records'
+import { type KeyPair, pushRecords } from '@ringset/core/protocol/records/device-records.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
 import type { Records } from '../../foundation/records/records.ts'
 import { ignoreUnavailable, type Sets } from '../../foundation/records/sets.ts'

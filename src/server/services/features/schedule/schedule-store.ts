@@ -1,21 +1,17 @@
 import { randomBytes, randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base'
-import {
-  type Content,
-  decodeBody,
-  type Encoded,
-  parseSession,
-  prices,
-  type RecordChange,
-  workOfDecoding
-} from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { decodeBody, type Encoded, workOfDecoding } from '@ringset/core/protocol/content/content.ts'
+import type { Content } from '@ringset/core/protocol/content/content-types.ts'
+import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
 import {
   joinParts,
   partsPrefix,
   type ScheduledRecord,
   scheduleLimits,
   scheduleRecords
-} from '@ringset/core/protocol/records'
+} from '@ringset/core/protocol/records/schedule-records.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import { prices } from '@ringset/core/protocol/work/work.ts'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 import type { Item } from '../../foundation/records/collection.ts'
 import { duePollMs, type Records } from '../../foundation/records/records.ts'

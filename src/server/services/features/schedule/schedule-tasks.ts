@@ -1,20 +1,22 @@
-import { type ErrorCode, errorCodes, isFinalRefusal } from '@ringset/core/base'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { isFinalRefusal } from '@ringset/core/base/errors.ts'
+import { encodeBody } from '@ringset/core/protocol/content/content.ts'
+import type { Content } from '@ringset/core/protocol/content/content-types.ts'
+import { scheduleNotices } from '@ringset/core/protocol/content/schedule-types.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import {
-  type Content,
-  encodeBody,
-  firstKeyId,
-  p2pSession,
-  plainHeader,
-  scheduleNotices
-} from '@ringset/core/protocol'
-import { type ScheduledRecord, scheduleLimits } from '@ringset/core/protocol/records'
+  type ScheduledRecord,
+  scheduleLimits
+} from '@ringset/core/protocol/records/schedule-records.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
 import {
   credentialRefusal,
-  isProduction,
   refusalError,
-  type TableView,
   type UserAccess
-} from '@ringset/core/protocol/table'
+} from '@ringset/core/protocol/table/access/credentials.ts'
+import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { taskRetryMs } from '../../foundation/records/records.ts'
 import {

@@ -1,16 +1,14 @@
-import { ignoring, RingsetError } from '@ringset/core/base'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { fileIdsOf } from '@ringset/core/protocol/content/attachments.ts'
+import { decodeBody, type Encoded, encodeBody } from '@ringset/core/protocol/content/content.ts'
+import type { Content } from '@ringset/core/protocol/content/content-types.ts'
+import type { MessageRef, Scheduled } from '@ringset/core/protocol/content/schedule-types.ts'
+import { fileRecords } from '@ringset/core/protocol/records/file-records.ts'
 import {
-  type Content,
-  decodeBody,
-  type Encoded,
-  encodeBody,
-  fileIdsOf,
-  type MessageRef,
-  p2pSession,
-  parseSession,
-  type Scheduled
-} from '@ringset/core/protocol'
-import { fileRecords, type ScheduledRecord, scheduleLimits } from '@ringset/core/protocol/records'
+  type ScheduledRecord,
+  scheduleLimits
+} from '@ringset/core/protocol/records/schedule-records.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
 import { hasEnded, ScheduleStore, type StoredItem } from './schedule-store.ts'

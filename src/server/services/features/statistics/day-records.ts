@@ -1,4 +1,4 @@
-import { timeUnits } from '@ringset/core/base'
+import { timeUnits } from '@ringset/core/base/units/units.ts'
 
 /** The statistics cover two years, also if one of them is a leap year. */
 export const statisticsDays = 731

@@ -1,7 +1,16 @@
-import { timeUnits } from '@ringset/core/base'
-import { dayOf, partitionsOf, type SetFigures, UserSketch } from '@ringset/core/protocol'
-import { type SetDay, statisticsRecords } from '@ringset/core/protocol/records'
-import type { RoutingTable, TableView, Tenant } from '@ringset/core/protocol/table'
+import { timeUnits } from '@ringset/core/base/units/units.ts'
+import {
+  type SetDay,
+  statisticsRecords
+} from '@ringset/core/protocol/records/statistics-records.ts'
+import {
+  dayOf,
+  partitionsOf,
+  type SetFigures
+} from '@ringset/core/protocol/statistics/set-figures.ts'
+import { UserSketch } from '@ringset/core/protocol/statistics/user-sketch.ts'
+import type { RoutingTable, Tenant } from '@ringset/core/protocol/table/table.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { Records } from '../../foundation/records/records.ts'
 import { ignoreUnavailable } from '../../foundation/records/sets.ts'
 import { ConnectionMeter } from './connection-meter.ts'

@@ -1,13 +1,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { getOrInsert } from '@ringset/core/base'
-import { UserSketch } from '@ringset/core/protocol'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { type CollectionFormat, keyIn } from '@ringset/core/protocol/records/declaration.ts'
 import {
-  type CollectionFormat,
-  keyIn,
   type SetDay,
   statisticsRecords
-} from '@ringset/core/protocol/records'
-import type { ApiResponse } from '@ringset/net/rpc'
+} from '@ringset/core/protocol/records/statistics-records.ts'
+import { UserSketch } from '@ringset/core/protocol/statistics/user-sketch.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import type { Records } from '../../foundation/records/records.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'
 import {

@@ -1,7 +1,7 @@
 /** The code that the routes for the administrators of the chat page share. */
 
-import { RingsetError } from '@ringset/core/base'
-import type { ApiCalls, ApiOperator } from '@ringset/net/rpc'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ApiCalls, ApiOperator } from '@ringset/net/rpc/api-calls.ts'
 import { z } from 'zod'
 import { accountUid } from '../../foundation/accounts/accounts.ts'
 import type { Caller } from '../../foundation/callers/callers.ts'

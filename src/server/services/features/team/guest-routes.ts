@@ -1,4 +1,5 @@
-import { guestLimits, isUid } from '@ringset/core/protocol'
+import { guestLimits } from '@ringset/core/protocol/guests/guest-kinds.ts'
+import { isUid } from '@ringset/core/protocol/session.ts'
 import { z } from 'zod'
 import { mailAddressOf } from '../../foundation/accounts/link-mail.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'

@@ -1,4 +1,4 @@
-import { ignoring } from '@ringset/core/base'
+import { ignoring } from '@ringset/core/base/errors.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 
 /** Values by the names of their fields. */

@@ -1,4 +1,4 @@
-import { isFinalRefusal, RingsetError } from '@ringset/core/base'
+import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
 import { accountUid } from '../../foundation/accounts/accounts.ts'
 import type { ProviderUser } from '../../foundation/accounts/oidc-provider.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'

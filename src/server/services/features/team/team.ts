@@ -1,6 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { Limiter, limiterEnv } from '@ringset/core/limits'
-import { pagesOf } from '@ringset/net/rpc'
+import { pagesOf } from '@ringset/net/rpc/api-calls.ts'
 import { z } from 'zod'
 import { mailAddressOf } from '../../foundation/accounts/link-mail.ts'
 import { checkPassword } from '../../foundation/accounts/passwords.ts'

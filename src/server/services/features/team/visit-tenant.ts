@@ -1,6 +1,9 @@
-import { RingsetError } from '@ringset/core/base'
-import { EmptySlots, parseSession, userDataPage } from '@ringset/core/protocol'
-import { type RoutingTable, slotOfKey } from '@ringset/core/protocol/table'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { userDataPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { EmptySlots } from '@ringset/core/protocol/work/empty-slots.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { TeamLinks } from './team-links.ts'
 

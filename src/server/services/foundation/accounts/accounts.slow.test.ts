@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Onboarding } from '@ringset/sdk/client/core'
+import { Onboarding } from '@ringset/sdk/client/accounts/accounts.ts'
 import { EntryHarness, get, post } from '@ringset/test/support/entry-harness.ts'
 import { TestProvider } from '@ringset/test/support/oidc-provider.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'

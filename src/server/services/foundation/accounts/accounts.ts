@@ -1,6 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { type Clock, type Log, RingsetError, withAsciiDomain } from '@ringset/core/base'
-import { hardLimits, readUid } from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { withAsciiDomain } from '@ringset/core/base/host-port.ts'
+import type { Clock, Log } from '@ringset/core/base/ports.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import {
   type Account,
   accountChangesMax,
@@ -8,8 +10,10 @@ import {
   credentialsOf,
   type Passkey,
   type UserRole
-} from '@ringset/core/protocol/records'
-import { featureLevels, hasLevel, type TableView } from '@ringset/core/protocol/table'
+} from '@ringset/core/protocol/records/account-records.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { readUid } from '@ringset/core/protocol/token-claim.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'

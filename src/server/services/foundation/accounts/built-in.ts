@@ -1,5 +1,9 @@
-import { RingsetError } from '@ringset/core/base'
-import { type Account, accountRecords, factor } from '@ringset/core/protocol/records'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  type Account,
+  accountRecords,
+  factor
+} from '@ringset/core/protocol/records/account-records.ts'
 import { z } from 'zod'
 import type { Caller } from '../callers/callers.ts'
 import { attemptKey, deviceKey } from '../routes/route-schemas.ts'

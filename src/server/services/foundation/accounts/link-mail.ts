@@ -1,4 +1,5 @@
-import { isLoopback, RingsetError, withAsciiDomain } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isLoopback, withAsciiDomain } from '@ringset/core/base/host-port.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { addressOf } from '#config/secrets.ts'
 

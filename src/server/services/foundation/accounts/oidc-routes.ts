@@ -1,5 +1,5 @@
-import type { Log } from '@ringset/core/base'
-import type { Current } from '@ringset/net'
+import type { Log } from '@ringset/core/base/ports.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
 import { z } from 'zod'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { EntryContext } from '../routes/service.ts'

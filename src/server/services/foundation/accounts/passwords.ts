@@ -1,5 +1,5 @@
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { PrefixScheduler, type QueuePath } from '../sign-in/guesses/prefix-queue.ts'
 
 /** One of the settings that OWASP recommends for scrypt. It needs 32 MiB. */

@@ -1,4 +1,4 @@
-import { silentLog } from '@ringset/core/base'
+import { silentLog } from '@ringset/core/base/ports.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { AuditLog, unstoredOfKeysMax } from './audit-log.ts'

@@ -1,8 +1,12 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Log, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
 import { within } from '@ringset/core/base/wait.ts'
-import { type AuditEntry, operatorRecords } from '@ringset/core/protocol/records'
+import {
+  type AuditEntry,
+  operatorRecords
+} from '@ringset/core/protocol/records/operator-records.ts'
 import { uncharged } from '../budgets/call-work.ts'
 import { type Collection, type FoundPage, newestFirst } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { waitMaxMs } from '@ringset/core/limits'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { Budgets, userPacing } from './budgets.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { type Clock, type Metrics, noMetrics } from '@ringset/core/base'
+import { type Clock, type Metrics, noMetrics } from '@ringset/core/base/ports.ts'
 import {
   type Account,
   Limiter,

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { Queue, type RingsetError } from '@ringset/core/base'
+import { Queue } from '@ringset/core/base/collections/queue.ts'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   type Account,
   type Limiter,
@@ -8,7 +9,7 @@ import {
   type Waiter,
   waitMaxMs
 } from '@ringset/core/limits'
-import { type Effect, type WorkMeter, workOfValue } from '@ringset/core/protocol'
+import { type Effect, type WorkMeter, workOfValue } from '@ringset/core/protocol/work/work.ts'
 
 /** The price of a request of a service to a set, in addition to the work that its answer states. */
 export const stepBytes = 4 * 1024

@@ -1,14 +1,15 @@
-import { type Clock, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { isClosedTo } from '@ringset/core/protocol/table/access/access-rules.ts'
 import {
   type CredentialRefusal,
   credentialRefusal,
-  isClosedTo,
   refusalError,
   type UserAccess,
   type UserCredential
-} from '@ringset/core/protocol/table'
-import type { Current } from '@ringset/net'
-import { readToken, type TokenCluster } from '@ringset/net/clients'
+} from '@ringset/core/protocol/table/access/credentials.ts'
+import { readToken, type TokenCluster } from '@ringset/net/clients/cluster-tokens.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
 import { RecentAnswers } from './recent-answers.ts'
 
 export interface TokenOptions extends TokenCluster {

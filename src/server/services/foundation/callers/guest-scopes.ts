@@ -1,13 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { RingsetError } from '@ringset/core/base'
-import {
-  type AnswerKind,
-  type GuestScope,
-  guestLimits,
-  isBotUid,
-  type PayloadOf,
-  scopeRefusal
-} from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { guestLimits } from '@ringset/core/protocol/guests/guest-kinds.ts'
+import { type GuestScope, scopeRefusal } from '@ringset/core/protocol/guests/guest-rules.ts'
+import type { AnswerKind, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { isBotUid } from '@ringset/core/protocol/session.ts'
 import { RecentAnswers } from './recent-answers.ts'
 
 /** Sends a request to the set of a user. */

@@ -1,4 +1,5 @@
-import { compileTable, featureLevels, highestLevel } from '@ringset/core/protocol/table'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import { featureLevels, highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { sampleTable } from '@ringset/test/support/sample-table.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { parseConfig } from '#config/config.ts'

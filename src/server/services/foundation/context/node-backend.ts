@@ -1,6 +1,7 @@
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol'
-import { BackendCalls, type BackendLink } from '@ringset/sdk/backend'
-import type { ReadPage } from '@ringset/sdk/client/core'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import { BackendCalls } from '@ringset/sdk/backend/logic-client.ts'
+import type { BackendLink } from '@ringset/sdk/backend/node-links.ts'
+import type { ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
 import { chargedRequest } from '../budgets/call-work.ts'
 
 /** Sends a request to the set of a uid, group, room or slot. */

@@ -1,26 +1,21 @@
-import { isFinalRefusal, RingsetError } from '@ringset/core/base'
-import {
-  type AnswerKind,
-  type Body,
-  type GroupRole,
-  groupSession,
-  type MessageHeader,
-  type PayloadOf,
-  packet,
-  parseSession,
-  peerOf,
-  plainHeader
-} from '@ringset/core/protocol'
+import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
+import type { Body } from '@ringset/core/protocol/content/content-types.ts'
+import type { GroupRole } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { AnswerKind, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { type MessageHeader, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { groupSession, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 import type { BackendMessage } from '@ringset/core/roles/route'
-import {
-  type AppendOptions,
-  changeIds,
-  type EditOptions,
-  type GroupOptions,
-  type ReactionOptions,
-  type RecallOptions
-} from '@ringset/sdk/backend'
-import { type Group, type GroupCall, GroupHandle, type Sent } from '@ringset/sdk/client/core'
+import type {
+  AppendOptions,
+  EditOptions,
+  ReactionOptions,
+  RecallOptions
+} from '@ringset/sdk/backend/append.ts'
+import { changeIds, type GroupOptions } from '@ringset/sdk/backend/logic-client.ts'
+import type { Sent } from '@ringset/sdk/client/api.ts'
+import { type GroupCall, GroupHandle } from '@ringset/sdk/client/groups/group.ts'
+import type { Group } from '@ringset/sdk/client/groups/group-api.ts'
 import type { PageRange } from './node-backend.ts'
 import type { ShownText, UserGateway, UserRequest } from './user-gateway.ts'
 

@@ -1,20 +1,15 @@
-import { ignoring, type Metrics, RingsetError } from '@ringset/core/base'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import type { Metrics } from '@ringset/core/base/ports.ts'
 import { Limiter } from '@ringset/core/limits'
-import {
-  type AnswerKind,
-  type FieldText,
-  isBotUid,
-  type Packet,
-  type PayloadOf,
-  packet,
-  type RequestWith,
-  scopeQuestion,
-  type WorkMeter,
-  withinScope
-} from '@ringset/core/protocol'
+import { scopeQuestion, withinScope } from '@ringset/core/protocol/guests/guest-rules.ts'
+import type { FieldText } from '@ringset/core/protocol/hook.ts'
+import type { AnswerKind, PayloadOf, RequestWith } from '@ringset/core/protocol/packets/kinds.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { isBotUid } from '@ringset/core/protocol/session.ts'
+import type { WorkMeter } from '@ringset/core/protocol/work/work.ts'
 import { carriesMessage, type RequestOptions, type RouteEnv } from '@ringset/core/roles/route'
 import { signalsPerSecond, withinTenant } from '@ringset/core/roles/transfer'
-import { AppendIdentity } from '@ringset/sdk/backend'
+import { AppendIdentity } from '@ringset/sdk/backend/append.ts'
 import { LRUCache } from 'lru-cache'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { chargedRequest } from '../budgets/call-work.ts'

@@ -1,17 +1,16 @@
 import { type Duplex, duplexPair } from 'node:stream'
 import { connect } from 'node:tls'
-import { isMqtt, RingsetError, schemeOf } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isMqtt, schemeOf } from '@ringset/core/base/host-port.ts'
 import { gatewayRank } from '@ringset/core/limits'
-import type { TableView, TransferEntry } from '@ringset/core/protocol/table'
-import {
-  type Credential,
-  type Current,
-  dialOptions,
-  forwardProtocol,
-  ignoreError,
-  parseAddress
-} from '@ringset/net'
-import { gatewayTag, type PollingPeers } from '@ringset/net/clients'
+import type { TransferEntry } from '@ringset/core/protocol/table/table.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { parseAddress } from '@ringset/net/address.ts'
+import { gatewayTag, type PollingPeers } from '@ringset/net/clients/polling-links.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
+import type { Credential } from '@ringset/net/tls/credential.ts'
+import { dialOptions, forwardProtocol } from '@ringset/net/tls/tls-dial.ts'
+import { ignoreError } from '@ringset/net/transports/socket-transport.ts'
 
 /** Limit of simultaneous handshakes: the links between nodes need the same ports. */
 const dialsMax = 8

@@ -1,6 +1,6 @@
-import type { Message, Page } from '@ringset/core/protocol'
+import type { Message, Page } from '@ringset/core/protocol/packets/layouts.ts'
 import { pageBytes } from '@ringset/core/roles/transfer'
-import type { Inbox } from '@ringset/sdk/client/core'
+import type { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
 
 /** Limit of the pages that wait for a slow client. Further messages are read again later. */
 const waitingBytesMax = 256 * 1024

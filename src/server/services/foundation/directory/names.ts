@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base'
-import { normalized } from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { normalized } from '@ringset/core/protocol/search/normal-form.ts'
 import unhomoglyph from 'unhomoglyph'
 
 /** In characters. */

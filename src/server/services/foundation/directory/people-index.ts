@@ -1,5 +1,10 @@
-import { nameWords, type RecordChange } from '@ringset/core/protocol'
-import { directoryRecords, splitPersonKey, termSeparator } from '@ringset/core/protocol/records'
+import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import {
+  directoryRecords,
+  splitPersonKey,
+  termSeparator
+} from '@ringset/core/protocol/records/directory-records.ts'
+import { nameWords } from '@ringset/core/protocol/search/words.ts'
 import anyAscii from 'any-ascii'
 import type { Records } from '../records/records.ts'
 import { SharedIndex } from '../records/shared-index.ts'

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { imageSize } from 'image-size'
 
 /** A small file can describe a picture that needs gigabytes in each browser that shows it. */

@@ -1,14 +1,13 @@
 import { createHash } from 'node:crypto'
+import { callLimits } from '@ringset/core/protocol/calls/call-types.ts'
+import { decodeBody } from '@ringset/core/protocol/content/content.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
 import {
-  callLimits,
-  decodeBody,
-  isGroup,
-  messageTypes,
   type Notification,
-  notificationLimits,
-  type PushPayload,
-  parseSession
-} from '@ringset/core/protocol'
+  notificationLimits
+} from '@ringset/core/protocol/push/notification-kinds.ts'
+import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
+import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
 
 /** Created on demand: the first one of a process takes many milliseconds. */
 let graphemes: Intl.Segmenter | undefined

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
 import { brotliCompressSync, constants, deflateSync, gzipSync } from 'node:zlib'
-import { noMetrics } from '@ringset/core/base'
+import { noMetrics } from '@ringset/core/base/ports.ts'
 import type { faultyParsers } from '@ringset/test/support/faulty-parsers.ts'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { answerSummary, pageSummary } from './page-summary.ts'

@@ -1,13 +1,17 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import {
-  type PayloadOf,
   parseRecordKey,
   type RecordChange,
   recordLimits,
   type StoredRecord
-} from '@ringset/core/protocol'
-import { type CollectionFormat, encodeValue, keyIn } from '@ringset/core/protocol/records'
+} from '@ringset/core/protocol/packets/record-kinds.ts'
+import {
+  type CollectionFormat,
+  encodeValue,
+  keyIn
+} from '@ringset/core/protocol/records/declaration.ts'
 import { compareAndSet, conflict } from './compare-and-set.ts'
 import { findInSets, type Sets } from './sets.ts'
 

@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import pRetry from 'p-retry'
 
 /** The result of an attempt whose conditional write has found another version. */

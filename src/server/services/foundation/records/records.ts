@@ -1,16 +1,17 @@
 import { randomInt } from 'node:crypto'
-import { type Log, RingsetError, reasonOf } from '@ringset/core/base'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import {
   erasureTask,
-  type PayloadOf,
   parseRecordKey,
   type RecordChange,
   recordLimits,
   type StoredRecord,
   scopePrefix
-} from '@ringset/core/protocol'
-import type { CollectionFormat } from '@ringset/core/protocol/records'
-import { FailureLog } from '@ringset/net'
+} from '@ringset/core/protocol/packets/record-kinds.ts'
+import type { CollectionFormat } from '@ringset/core/protocol/records/declaration.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
 import { Collection, type Item, type RecordPort, writeRecords } from './collection.ts'
 import type { Sets } from './sets.ts'
 import { TaskLanes } from './task-lanes.ts'

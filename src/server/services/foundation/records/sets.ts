@@ -1,5 +1,7 @@
-import { errorCodes, RingsetError } from '@ringset/core/base'
-import type { PayloadOf, StoredRecord } from '@ringset/core/protocol'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { StoredRecord } from '@ringset/core/protocol/packets/record-kinds.ts'
 
 /** The sets of one routing table. */
 export interface Sets {

@@ -1,4 +1,5 @@
-import { FairQueue, getOrInsert } from '@ringset/core/base'
+import { FairQueue } from '@ringset/core/base/collections/fair-queue.ts'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 
 /** Tasks of one lane that run at once. */
 const dueConcurrency = 8

@@ -1,4 +1,4 @@
-import type { FieldText } from '@ringset/core/protocol'
+import type { FieldText } from '@ringset/core/protocol/hook.ts'
 
 /**
  * Asks the hook. Resolves with the text to store.

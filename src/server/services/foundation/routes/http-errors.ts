@@ -1,5 +1,6 @@
-import { type ErrorCode, errorCodes, isFinalRefusal, RingsetError } from '@ringset/core/base'
-import { clientErrorCodes } from '@ringset/core/protocol'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
+import { clientErrorCodes } from '@ringset/core/protocol/packets/client-errors.ts'
 import type { FastifyError } from 'fastify'
 
 /** The codes of the answers, and their HTTP status. */

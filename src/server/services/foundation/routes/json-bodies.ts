@@ -1,6 +1,7 @@
-import { hasLoneSurrogate, parseExactJson, RingsetError } from '@ringset/core/base'
-import { admitJson, type ShapeLimits } from '@ringset/core/protocol'
-import { textOfBody } from '@ringset/net'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hasLoneSurrogate, parseExactJson } from '@ringset/core/base/parse-json.ts'
+import { admitJson, type ShapeLimits } from '@ringset/core/protocol/work/json-shape.ts'
+import { textOfBody } from '@ringset/net/body-text.ts'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 
 /** The schema of a route examines each value, also after the first mistake. */

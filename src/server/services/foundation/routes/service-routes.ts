@@ -1,5 +1,6 @@
-import { RingsetError } from '@ringset/core/base'
-import { afterEffect, prices, workOfValue } from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { afterEffect } from '@ringset/core/protocol/work/effects.ts'
+import { prices, workOfValue } from '@ringset/core/protocol/work/work.ts'
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify'
 import type { z } from 'zod'
 import type { CallWork } from '../budgets/call-work.ts'

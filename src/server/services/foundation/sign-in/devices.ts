@@ -1,21 +1,23 @@
 import { createHmac } from 'node:crypto'
-import { type Log, RingsetError } from '@ringset/core/base'
-import { guestOrigin, signInLimits } from '@ringset/core/protocol'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { signInLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import {
   accountRecords,
   type Generation,
   type StoredSignIn,
   type UserRole
-} from '@ringset/core/protocol/records'
+} from '@ringset/core/protocol/records/account-records.ts'
 import {
   credentialRefusal,
+  guestOrigin,
   noAccountId,
-  type RoutingTable,
   requireCredential,
   requireOpen,
   type UserAccess
-} from '@ringset/core/protocol/table'
-import { readToken, signToken, type TokenCluster } from '@ringset/net/clients'
+} from '@ringset/core/protocol/table/access/credentials.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { readToken, signToken, type TokenCluster } from '@ringset/net/clients/cluster-tokens.ts'
 import { z } from 'zod'
 import type { Caller, CallerOptions } from '../callers/callers.ts'
 import type { Collection } from '../records/collection.ts'

@@ -1,14 +1,9 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base'
-import {
-  checkUid,
-  type GroupMember,
-  groupLimits,
-  isBotUid,
-  parseSession,
-  type RecordChange
-} from '@ringset/core/protocol'
-import { teamRecords } from '@ringset/core/protocol/records'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type GroupMember, groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { checkUid, isBotUid, parseSession } from '@ringset/core/protocol/session.ts'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { taskRetryMs } from '../records/records.ts'

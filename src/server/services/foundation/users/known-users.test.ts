@@ -1,4 +1,4 @@
-import { scheduleRecords } from '@ringset/core/protocol/records'
+import { scheduleRecords } from '@ringset/core/protocol/records/schedule-records.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { expect, it, vi } from 'vitest'
 import type { ServiceContext } from '../context/context.ts'

@@ -1,6 +1,7 @@
-import { userDataPage } from '@ringset/core/protocol'
-import { probePrefix, scheduleRecords } from '@ringset/core/protocol/records'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table'
+import { userDataPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
+import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
+import { scheduleRecords } from '@ringset/core/protocol/records/schedule-records.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { ServiceContext } from '../context/context.ts'
 
 /**

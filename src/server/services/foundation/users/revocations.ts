@@ -1,15 +1,12 @@
-import { getOrInsert, ignoring, RingsetError } from '@ringset/core/base'
-import { p2pSession } from '@ringset/core/protocol'
-import {
-  accountRecords,
-  collections,
-  operatorRecords,
-  pushRecords,
-  type Revocation,
-  revocationSchema,
-  teamRecords,
-  voidLink
-} from '@ringset/core/protocol/records'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { accountRecords, voidLink } from '@ringset/core/protocol/records/account-records.ts'
+import { collections } from '@ringset/core/protocol/records/collections.ts'
+import { pushRecords } from '@ringset/core/protocol/records/device-records.ts'
+import { operatorRecords } from '@ringset/core/protocol/records/operator-records.ts'
+import { type Revocation, revocationSchema } from '@ringset/core/protocol/records/revocations.ts'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { newAccountId } from '../accounts/accounts.ts'
 import { auditKeepMs, operatorsOwner } from '../audit/audit-log.ts'
 import type { ServiceContext } from '../context/context.ts'

@@ -1,4 +1,4 @@
-import { counted } from '@ringset/core/base'
+import { counted } from '@ringset/core/base/counted.ts'
 import { firstRate } from '../../fit-load.ts'
 import { machineDuring, useText } from '../../observe/processor-use.ts'
 import { tableSpreads } from '../../observe/table-spread.ts'

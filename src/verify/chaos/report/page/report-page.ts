@@ -1,4 +1,4 @@
-import { counted, grouped } from '@ringset/core/base'
+import { counted, grouped } from '@ringset/core/base/counted.ts'
 import { useText } from '../../observe/processor-use.ts'
 import { isFailure } from '../checks/verdicts.ts'
 import { impactCells, impactColumns } from '../impact.ts'

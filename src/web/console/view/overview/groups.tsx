@@ -1,11 +1,11 @@
 import type {
   ClusterNode,
-  Fault,
   Gateway,
   Group,
   Member,
   Overview
-} from '@ringset/operations/console/api'
+} from '@ringset/operations/console/api/console-api.ts'
+import type { Fault } from '@ringset/operations/console/api/orders.ts'
 import { useState } from 'preact/hooks'
 import { colourOf, greeting, mayAct } from '../../model/cluster.ts'
 import { bytes, counted, duration, number } from '../../model/format.ts'

@@ -1,4 +1,4 @@
-import type { Incident, LabState, Overview } from '@ringset/operations/console/api'
+import type { Incident, LabState, Overview } from '@ringset/operations/console/api/console-api.ts'
 import { clock, counted, duration, number, sentence } from '../../model/format.ts'
 import { ActionButton, act } from '../actions.tsx'
 import { Chart } from '../chart.tsx'

@@ -1,4 +1,4 @@
-import type { Overview } from '@ringset/operations/console/api'
+import type { Overview } from '@ringset/operations/console/api/console-api.ts'
 import { useState } from 'preact/hooks'
 import { failure, mayAct, ring } from '../../model/cluster.ts'
 import { clock, duration, number, percent, sentence, withoutCommands } from '../../model/format.ts'

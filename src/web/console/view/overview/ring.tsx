@@ -1,4 +1,4 @@
-import type { Group, Member, Overview, Ring } from '@ringset/operations/console/api'
+import type { Group, Member, Overview, Ring } from '@ringset/operations/console/api/console-api.ts'
 import { useMemo, useRef } from 'preact/hooks'
 import { colourOf } from '../../model/cluster.ts'
 import { counted, duration } from '../../model/format.ts'

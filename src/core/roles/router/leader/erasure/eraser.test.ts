@@ -1,4 +1,4 @@
-import { publicEvent } from '@ringset/server/services'
+import { publicEvent } from '@ringset/server/services/foundation/events/event-format.ts'
 import { far, GroupWorld, near } from '@ringset/test/support/group-world.ts'
 import { expect, test } from 'vitest'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'

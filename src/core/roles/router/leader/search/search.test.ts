@@ -1,4 +1,5 @@
-import { type Call, searchMessages, withOpenGroups } from '@ringset/sdk/client/core'
+import type { Call } from '@ringset/sdk/client/calls.ts'
+import { searchMessages, withOpenGroups } from '@ringset/sdk/client/conversations/search.ts'
 import { far, GroupWorld, near } from '@ringset/test/support/group-world.ts'
 import { expect, test } from 'vitest'
 import { blankChange } from '#protocol/packets/group-layouts.ts'

@@ -1,4 +1,4 @@
-import { networkOf } from '@ringset/core/base'
+import { networkOf } from '@ringset/core/base/network-of.ts'
 import { Limiter, type LimiterEnv } from '@ringset/core/limits'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { PrefixQueue, prefixesOf, type QueuePath, waitMaxMs } from './prefix-queue.ts'

@@ -1,4 +1,5 @@
-import { networkOf, RingsetError } from '@ringset/core/base'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { networkOf } from '@ringset/core/base/network-of.ts'
 import { LRUCache } from 'lru-cache'
 
 /** The groups to which a request belongs, the widest first. */
