@@ -154,6 +154,11 @@ it('a sign-in counts in another cluster only if it precedes the backup', async (
     code: 'TOKEN_EXPIRED'
   })
   await trial.client('ann', { token: original.token('ann') }).connect()
+
+  // A device of the abandoned history must still learn of a revocation.
+  const { renewal } = await signIn(first)
+  await trial.cluster.control.api.signOutUser({ uid: 'ann' })
+  expect((await second.call('token', { renewal })).code).toBe('TOKEN_REVOKED')
 })
 
 it('an open chat page continues in the restored cluster without a reload', async () => {

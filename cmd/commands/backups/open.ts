@@ -7,10 +7,12 @@ import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
 import type { Ending } from '@ringset/operations/backup/access/comparison.ts'
 import { type Opening, prepareOpening } from '@ringset/operations/backup/access/open-cluster.ts'
 import type { PasswordReset } from '@ringset/operations/backup/access/opening-plan.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type ClusterOptions, withCluster } from '../../options.ts'
-import { clean, note, print, printJson, printText } from '../../output/terminal.ts'
+import { clean, note, noteJson, print, printJson, printText } from '../../output/terminal.ts'
 import { openTarget, withControl } from '../../target.ts'
 import { pageOf } from '../users/user-accounts.ts'
 
@@ -19,6 +21,7 @@ interface OpenOptions extends ClusterOptions {
   readonly until?: number
   readonly resetPasswords?: PasswordReset
   readonly links?: string
+  readonly again?: boolean
   readonly yes?: boolean
 }
 
@@ -35,6 +38,7 @@ export function configureOpen(command: Command): void {
     .option('--until <time>', 'omit what happened later, such as 2027-01-31T14:00Z', parseTime)
     .addOption(reset.choices(['administrators', 'all']))
     .option('--links <file>', 'write a link for each user who needs one into this new file')
+    .option('--again', 'compare a cluster that is open, which closes it for a moment')
     .option('--yes', 'do it; without this, only show the plan')
   withCluster(
     command,
@@ -55,11 +59,23 @@ async function open(control: ClusterControl, options: OpenOptions): Promise<void
   const opening = await prepare(control, options)
   if (opening === undefined) {
     if (options.newer ?? options.resetPasswords ?? links) {
-      throw new RingsetError('USAGE', 'the cluster is open already, so nothing was changed')
+      throw new RingsetError(
+        'USAGE',
+        'the cluster is open, so nothing was changed: to compare it anyway, add --again'
+      )
     }
     return json ? printJson({ closed: null, done: false }) : print('The cluster is open already.')
   }
   if (!json) for (const line of planLines(opening, options)) printText(clean(line))
+  if (
+    opening.hasOtherSecret ||
+    options.newer?.some(source => hasOtherSecrets(source, options.data))
+  ) {
+    const warning =
+      'the newer state has another cluster secret or authority. If those of this cluster were retired, their tokens and certificates work again, even while it is closed: stop it, and restore with the newer secrets'
+    if (json) noteJson({ warning })
+    else note(`warning: ${warning}`)
+  }
   // The file is created first: a wrong path must not leave users without their links.
   const file = yes && links !== undefined ? openSync(links, 'wx', 0o600) : undefined
   if (yes) await opening.run()
@@ -86,10 +102,23 @@ async function prepare(
   const newer: (ClusterControl | string)[] = []
   try {
     for (const source of options.newer ?? []) newer.push(await openSource(control, source, options))
-    return await prepareOpening(control, { newer, untilMs, resetPasswords, onProgress })
+    return await prepareOpening(control, {
+      newer,
+      untilMs,
+      resetPasswords,
+      isRepeated: options.again,
+      onProgress
+    })
   } finally {
     for (const source of newer) if (typeof source !== 'string') source.close()
   }
+}
+
+function hasOtherSecrets(source: string, data: string): boolean {
+  return (['secretFile', 'authorityFile'] as const).some(file => {
+    const [newer, own] = [source, data].map(folder => textOf(dataFolder(folder)[file]))
+    return newer !== undefined && own !== undefined && newer !== own
+  })
 }
 
 /** Connects to a source that runs. Any other one stays a path. */
@@ -147,7 +176,7 @@ function section(title: string, lists: Readonly<Record<string, readonly string[]
   return lines.length === 0 ? [] : ['', title, ...lines]
 }
 
-function planLines(opening: Opening, { links, resetPasswords }: OpenOptions): string[] {
+function planLines(opening: Opening, { links, resetPasswords, again }: OpenOptions): string[] {
   const { table, sources, gap, endings, omitted, auditEntries, needLinks, valid, changedSettings } =
     opening
   const { sinceMs } = table.closure!
@@ -157,7 +186,7 @@ function planLines(opening: Opening, { links, resetPasswords }: OpenOptions): st
     ? `They are written to ${links}.`
     : 'Add --links FILE, or run `ringset user reset NAME` afterwards.'
   return [
-    `${what} closed, with data from ${sinceMs === undefined ? 'an earlier time' : timeOf(sinceMs)}.`,
+    `${what} ${again ? 'compared again' : 'closed'}, with data from ${sinceMs === undefined ? 'an earlier time' : timeOf(sinceMs)}.`,
     ...sources.map(
       ({ source, atMs, isComplete }) =>
         `Compared with ${source}, as of ${timeOf(atMs)}${isComplete ? '' : ' (a part of the cluster)'}.`
@@ -178,9 +207,10 @@ function planLines(opening: Opening, { links, resetPasswords }: OpenOptions): st
       changedSettings.length > 0,
       `These settings were changed later, and keep their older values: ${changedSettings.join(', ')}.`
     ),
+    ...section('These users stay locked out until you admit them again:', opening.lockedOut),
     ...section('These will have access. Revoke now what should not:', valid),
     ...paragraph(
-      gap !== undefined && resetPasswords !== 'all',
+      gap !== undefined && resetPasswords === undefined,
       'Passwords that were changed in that time work again. To delete them, add --reset-passwords all, or administrators.'
     )
   ]

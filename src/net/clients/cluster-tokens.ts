@@ -11,7 +11,7 @@ export interface TokenCluster {
   readonly tokenKeys: { readonly value: readonly Buffer[] }
   /** No back end signs with these secrets, so a token without an origin is also from a cluster. */
   readonly isOnlyIssuer?: boolean
-  /** `readToken` accepts an expired token, and its caller checks `expiresAtMs`. */
+  /** The caller of `readToken` checks `expiresAtMs`, which is 0 for an abandoned history. */
   readonly ignoresExpiry?: boolean
   readonly clock: Pick<Clock, 'wallMs'>
   table(): TableView
@@ -70,5 +70,6 @@ export function readToken(cluster: TokenCluster, token: string): VerifiedToken |
   const isOfBackEnd = (origin ?? clusterId) === undefined && !cluster.isOnlyIssuer
   // The oldest ancestor was never restored, so its tokens do not name it.
   const replacedAtMs = table.replacedAtMs[clusterId === undefined ? 0 : family.indexOf(clusterId)]
-  return isOfBackEnd || issuedAtMs <= (replacedAtMs ?? Infinity) ? claim : 'TOKEN_EXPIRED'
+  if (isOfBackEnd || issuedAtMs <= (replacedAtMs ?? Infinity)) return claim
+  return cluster.ignoresExpiry ? { ...claim, expiresAtMs: 0 } : 'TOKEN_EXPIRED'
 }

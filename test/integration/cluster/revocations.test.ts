@@ -34,7 +34,17 @@ const restores: Record<string, Way> = {
     await model.live(former, 0.2, 0.5)
     await former.test.killAll()
     const site = await restore(former, backup, model)
-    await model.check(site, await open(site, '--newer', later), { restored, covered })
+    // An abandoned attempt has the latest clock, and none of the revocations.
+    const attempt = await Site.start({ backup, original: former })
+    await attempt.test.killAll()
+    const first = await open(site, '--newer', attempt.test.directory)
+    expect(first.gap).not.toBeNull()
+    const plan = await open(site, '--again', '--newer', later, attempt.test.directory)
+    await model.check(
+      site,
+      { ...plan, endings: { ...plan.endings, first: Object.values(first.endings).flat() } },
+      { restored, covered }
+    )
     return site
   },
   async 'after the loss of all machines'(former, model) {

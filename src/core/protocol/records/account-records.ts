@@ -65,7 +65,14 @@ const account = z.looseObject({
   /** The name of the administrator who has sent the invitation, until it is accepted. */
   inviter: z.string().optional(),
   /** The link with which the user can choose a password. */
-  link: z.object({ hash: z.string(), expiresAtMs: z.number(), isReset: z.boolean() }).optional()
+  link: z
+    .object({
+      hash: z.string(),
+      createdAtMs: z.number().optional(),
+      expiresAtMs: z.number(),
+      isReset: z.boolean()
+    })
+    .optional()
 })
 
 export type Account = z.output<typeof account>

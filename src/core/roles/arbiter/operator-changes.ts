@@ -141,9 +141,16 @@ export class OperatorChanges {
     })
   }
 
-  /** Closes or opens slots, or signs many users out. */
-  changeAccess(order: AccessOrder, done: Done): void {
-    const command = { type: 'access', order, atMs: Math.floor(this.#ports.wallMs()) } as const
+  /**
+   * Closes or opens slots, or signs many users out.
+   * @param beforeMs the original time of a sign-out that is repeated.
+   */
+  changeAccess(order: AccessOrder, done: Done, beforeMs = Number.POSITIVE_INFINITY): void {
+    const command = {
+      type: 'access',
+      order,
+      atMs: Math.floor(Math.min(this.#ports.wallMs(), beforeMs))
+    } as const
     const change = { endpoint: `access/${JSON.stringify(order)}`, command, caller: done }
     this.#apply(change, table => withAccessOrder(table, command, table.epoch + 1))
   }

@@ -4,7 +4,7 @@ import type { ClusterControl } from '@ringset/server/services/control/cluster-co
 import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
 import { readChunk } from '@ringset/server/storage'
 import { groupFileName } from '../backup-folder.ts'
-import { close, download, repeated, temporary } from '../cut.ts'
+import { close, download, repeated, type Snapshot, temporary } from '../cut.ts'
 import { verifyBackup } from '../verify-backup.ts'
 import { SetState } from './set-state.ts'
 
@@ -21,6 +21,8 @@ export interface ClusterState {
   readonly isComplete: boolean
   /** Whether its cluster has made no later change. A backup cannot show that. */
   readonly isLatest: boolean
+  /** Identifies the cluster secret. The folders of nodes do not have it. */
+  readonly secretFingerprint?: string | undefined
 }
 
 /** The set that has the data of a user, a group or another owner of records. */
@@ -38,8 +40,16 @@ export async function readBackup(directory: string): Promise<ClusterState> {
       for (const [key, value] of reader.rows(groupFileName(id), chunk)) state.add(key, value)
     }
   }
-  const { atMs } = reader.manifest
-  return { source: `the backup ${directory}`, table, atMs, sets, isComplete: true, isLatest: false }
+  const { atMs, secretFingerprint } = reader.manifest
+  return {
+    source: `the backup ${directory}`,
+    table,
+    atMs,
+    sets,
+    isComplete: true,
+    isLatest: false,
+    secretFingerprint
+  }
 }
 
 /**
@@ -63,7 +73,7 @@ async function attemptRead(
     throw new RingsetError('NO_TABLE', 'no node responds with a routing table')
   const status = clusterStatus(sample)
   const sets = new Map<string, SetState>()
-  const timesMs: number[] = []
+  let first: Snapshot | undefined
   for (const { id: set, router, state } of listedSets(status)) {
     if (router.leader === null || ['lost', 'fenced', 'resuming'].includes(state)) continue
     const { calls } = control.node(router.leader)
@@ -83,11 +93,19 @@ async function attemptRead(
       await close([opened])
     }
     sets.set(set, read)
-    timesMs.push(opened.wallMs)
+    first ??= opened
   }
   const source = `the running cluster ${table.clusterId}`
   // A slot that moves between two snapshots may be in neither.
   const isComplete =
     sets.size === table.sets.length && status.arbiter.leader !== null && table.moves.length === 0
-  return { source, table, atMs: timesMs[0] ?? Date.now(), sets, isComplete, isLatest: true }
+  return {
+    source,
+    table,
+    atMs: first?.wallMs ?? Date.now(),
+    secretFingerprint: first?.secretFingerprint,
+    sets,
+    isComplete,
+    isLatest: true
+  }
 }

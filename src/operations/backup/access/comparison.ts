@@ -1,6 +1,7 @@
 import type { CollectionFormat } from '@ringset/core/protocol/records/declaration.ts'
 import type { Revocation } from '@ringset/core/protocol/records/revocations.ts'
 import { isClosedTo } from '@ringset/core/protocol/table/access/access-rules.ts'
+import { ancestorsOf } from '@ringset/core/protocol/table/lineage.ts'
 import { type ClusterState, setOf } from './cluster-state.ts'
 import type { Found, SetState } from './set-state.ts'
 
@@ -14,7 +15,7 @@ export type TableStep =
       readonly scopes: string[]
     }
   | { readonly type: 'setting'; readonly name: string; readonly value: unknown }
-  | { readonly type: 'signOutAll'; readonly tenant: string | undefined }
+  | { readonly type: 'signOutAll'; readonly tenant: string | undefined; readonly beforeMs: number }
 
 /** An access that the closed data still grants, and how to end it. */
 export interface Ending {
@@ -53,13 +54,26 @@ export class Comparison {
     return this.present.table.closure?.sinceMs ?? 0
   }
 
+  /** One comparison for each newer state, the oldest first. */
+  separately(): Comparison[] {
+    return this.newer.toReversed().map(state => new Comparison(this.present, [state], this.untilMs))
+  }
+
   get newerSets(): SetState[] {
     return this.newer.flatMap(({ sets }) => [...sets.values()])
   }
 
   /** Whether something was created after the restore, so that no other history can have it. */
   isOwn(createdAtMs: number): boolean {
-    return this.sinceMs > 0 && createdAtMs > this.sinceMs + backupSpreadMs
+    // A cluster that was restored from this one shares its history up to that backup.
+    const descendants = this.newer.filter(({ table }) =>
+      ancestorsOf(table).includes(this.present.table.clusterId)
+    )
+    const forkMs = Math.max(
+      this.sinceMs,
+      ...descendants.map(({ table }) => table.origin!.backupAtMs)
+    )
+    return forkMs > 0 && createdAtMs > forkMs + backupSpreadMs
   }
 
   /** The present set of a name; undefined unless its slot is closed. */

@@ -28,19 +28,19 @@ export function itemsOf(values: SettingValues, name: string): unknown[] {
 
 export const itemName = (item: unknown): string => `${(item as { id?: string }).id ?? item}`
 
-/** Undefined after the recovery of a set, in which the routing table has not gone back. */
-const newerTable = ({ present, newer }: Comparison): RoutingTable | undefined =>
-  isClosed(present.table) ? newer[0]?.table : undefined
+/** None after the recovery of a set, in which the routing table has not gone back. */
+const newerTables = ({ present, newer }: Comparison): RoutingTable[] =>
+  isClosed(present.table) ? newer.map(({ table }) => table) : []
 
 /** API keys, items of settings and sign-ins of whole tenants that a newer table has ended. */
 export function* endedInTable(comparison: Comparison, settings: SettingValues): Generator<Ending> {
   const { table } = comparison.present
-  const newer = newerTable(comparison)
-  if (newer === undefined) return
+  const newer = newerTables(comparison)
+  if (newer.length === 0) return
   for (const { name, hash, scopes: held, createdAtMs } of table.apiKeys ?? []) {
     if (comparison.isOwn(createdAtMs)) continue
-    const kept = newer.apiKeys?.find(key => key.hash === hash)
-    const scopes = held.filter(scope => kept?.scopes.includes(scope))
+    const kept = newer.map(({ apiKeys }) => apiKeys?.find(key => key.hash === hash))
+    const scopes = held.filter(scope => kept.every(key => key?.scopes.includes(scope)))
     if (scopes.length === 0)
       yield { action: 'revoke the API key', subject: name, steps: [{ type: 'revokeKey', hash }] }
     else if (scopes.length < held.length) {
@@ -51,10 +51,12 @@ export function* endedInTable(comparison: Comparison, settings: SettingValues): 
       }
     }
   }
-  const [own, later] = [overridesOf(table), overridesOf(newer)]
-  for (const name of accessSettings.filter(name => own.has(name) || later.has(name))) {
+  for (const name of accessSettings) {
+    const later = newer
+      .map(overridesOf)
+      .filter(values => values.has(name) || overridesOf(table).has(name))
     const isKept = (item: unknown) =>
-      itemsOf(later, name).some(kept => isDeepStrictEqual(kept, item))
+      later.every(values => itemsOf(values, name).some(kept => isDeepStrictEqual(kept, item)))
     const items = itemsOf(settings, name)
     if (items.every(isKept)) continue
     const subject = items
@@ -67,7 +69,7 @@ export function* endedInTable(comparison: Comparison, settings: SettingValues): 
       steps: [{ type: 'setting', name, value: items.filter(isKept) }]
     }
   }
-  for (const { prefix, beforeMs, isVoid } of newer.cutoffs ?? []) {
+  for (const { prefix, beforeMs, isVoid } of newer.flatMap(({ cutoffs = [] }) => cutoffs)) {
     const tenant = table.tenants.find(tenant => tenant.prefix === prefix)?.id
     if (isVoid || hasCutoff(table, prefix, beforeMs) || (prefix !== '' && tenant === undefined))
       continue
@@ -76,7 +78,7 @@ export function* endedInTable(comparison: Comparison, settings: SettingValues): 
       action: 'sign out all users of',
       subject,
       atMs: beforeMs,
-      steps: [{ type: 'signOutAll', tenant }]
+      steps: [{ type: 'signOutAll', tenant, beforeMs }]
     }
   }
 }
@@ -86,10 +88,12 @@ export function hasOtherCutoffs(comparison: Comparison): boolean {
   const { table } = comparison.present
   const isRepeatable = (prefix: string) =>
     prefix === '' || table.tenants.some(one => one.prefix === prefix)
-  return (newerTable(comparison)?.cutoffs ?? []).some(
-    ({ prefix, beforeMs, isVoid }) =>
-      beforeMs > comparison.sinceMs && (isVoid || !isRepeatable(prefix))
-  )
+  return newerTables(comparison)
+    .flatMap(({ cutoffs = [] }) => cutoffs)
+    .some(
+      ({ prefix, beforeMs, isVoid }) =>
+        beforeMs > comparison.sinceMs && (isVoid || !isRepeatable(prefix))
+    )
 }
 
 const hasCutoff = ({ cutoffs = [] }: RoutingTable, prefix: string, beforeMs: number): boolean =>
@@ -98,7 +102,7 @@ const hasCutoff = ({ cutoffs = [] }: RoutingTable, prefix: string, beforeMs: num
 /** The other settings that differ in the newer table. Only the operator can judge them. */
 export function changedSettings(comparison: Comparison): string[] {
   const { table } = comparison.present
-  const [own, later] = [overridesOf(table), overridesOf(newerTable(comparison) ?? table)]
+  const [own, later] = [overridesOf(table), overridesOf(newerTables(comparison)[0] ?? table)]
   return [...new Set([...own.keys(), ...later.keys()])].filter(
     name => !accessSettings.includes(name) && !isDeepStrictEqual(own.get(name), later.get(name))
   )

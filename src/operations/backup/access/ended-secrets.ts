@@ -1,6 +1,5 @@
 import {
   type Account,
-  accountChangesMax,
   accountRecords,
   credentialsOf,
   type UserRole,
@@ -16,17 +15,12 @@ import type { Found } from './set-state.ts'
 const isLower = (a: UserRole, b: UserRole): boolean => userRoles.indexOf(a) < userRoles.indexOf(b)
 
 /**
- * Finds which side has caused a difference in an account, by the times of their changes.
- * @returns undefined if only the present account has changed, as it may in a trial. Otherwise the
- * time of the first change that it lacks, if that is known.
+ * Whether only the present account has changed, as it may in a trial, by the times of the changes
+ * on both sides. `--until` omits no change of an account: a late one is often the operator's
+ * response to the intruder, and to repeat it costs only a link.
  */
-function missedChange(
-  ownMs: readonly number[] = [],
-  newerMs: readonly number[] = []
-): { atMs: number | undefined } | undefined {
-  const missedMs = newerMs.filter(atMs => !ownMs.includes(atMs))
-  if (missedMs.length === 0 && ownMs.some(atMs => !newerMs.includes(atMs))) return undefined
-  return { atMs: missedMs.length < accountChangesMax ? missedMs[0] : undefined }
+function isOwnChange(ownMs: readonly number[] = [], newerMs: readonly number[] = []): boolean {
+  return newerMs.every(atMs => ownMs.includes(atMs)) && ownMs.some(atMs => !newerMs.includes(atMs))
 }
 
 /**
@@ -51,18 +45,18 @@ export function* loweredRole(
   newer: Pick<Account, 'role' | 'roleChangesMs'>
 ): Generator<Ending> {
   const { role, roleChangesMs } = newer
-  const missed = isLower(role, account.role) && missedChange(account.roleChangesMs, roleChangesMs)
-  if (!missed) return
+  if (!isLower(role, account.role) || isOwnChange(account.roleChangesMs, roleChangesMs)) return
   const steps = [
     recordStep(accountRecords.account, { owner: uid, key: '' }, { role, roleChangesMs })
   ]
-  yield { action: `take the role ${account.role} from`, subject: uid, ...missed, steps }
+  yield { action: `take the role ${account.role} from`, subject: uid, steps }
 }
 
 /** Ends the unused invitation or reset link of an account, if it has one. */
-export function* voidedLink(found: Found<Account>): Generator<Ending> {
+export function* voidedLink(comparison: Comparison, found: Found<Account>): Generator<Ending> {
   const { link } = found.value
   if (link === undefined || link.hash === voidLink.hash) return
+  if (comparison.isOwn(link.createdAtMs ?? 0)) return
   const steps = [recordStep(accountRecords.account, found, { link: { ...link, ...voidLink } })]
   yield { action: voidLinkAction, subject: found.owner, steps }
 }
@@ -82,7 +76,7 @@ export function* endedAccounts(comparison: Comparison): Generator<Ending> {
     // Otherwise the account was created here or erased there. `endedUsers` finds the erasure.
     if (newer?.createdAtMs !== account.createdAtMs) continue
     yield* loweredRole(uid, account, newer)
-    if (account.link?.hash !== newer.link?.hash) yield* voidedLink(found)
+    if (account.link?.hash !== newer.link?.hash) yield* voidedLink(comparison, found)
     const { passwordHash, factorSecrets } = account
     const recovery = factorSecrets?.recovery.filter(hash =>
       newer.factorSecrets?.recovery.includes(hash)
@@ -101,8 +95,8 @@ export function* endedAccounts(comparison: Comparison): Generator<Ending> {
       credentialsOf(account) === credentialsOf(newer)
     )
       continue
-    const missed = missedChange(account.credentialChangesMs, newer.credentialChangesMs)
-    if (missed) yield { ...lockedAccount(uid, account, newer), ...missed }
+    if (!isOwnChange(account.credentialChangesMs, newer.credentialChangesMs))
+      yield lockedAccount(uid, account, newer)
   }
 }
 

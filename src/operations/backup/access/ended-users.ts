@@ -1,3 +1,4 @@
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { signInLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import { accountRecords, type UserRole } from '@ringset/core/protocol/records/account-records.ts'
 import type { AuditEntry } from '@ringset/core/protocol/records/operator-records.ts'
@@ -114,6 +115,33 @@ function* guestLimit(
       steps: [{ type: 'guest', ...access }]
     }
   }
+}
+
+/** By the reason: the users whose access was granted after the closed data, and is lost. */
+export function lostGrants(comparison: Comparison): Record<string, string[]> {
+  const uids = comparison.newerSets.flatMap(set => [
+    ...set.ids('access'),
+    ...set.records(accountRecords.account).map(({ owner }) => owner)
+  ])
+  const lost = new Map<string, string[]>()
+  for (const uid of new Set(uids.sort())) {
+    const [user, newer] = [comparison.closedSetOf(uid), comparison.newerSetOf(uid)].map(
+      set => set && userIn(set, uid)
+    )
+    if (user === undefined || newer === undefined || newer.access.bannedSinceMs > 0) continue
+    const add = (reason: string) => getOrInsert(lost, reason, () => []).push(uid)
+    // The user of an identity provider gets a new account at the next sign-in.
+    if (
+      newer.account &&
+      !newer.account.provider &&
+      newer.account.createdAtMs !== user.account?.createdAtMs
+    ) {
+      add('account created later')
+    } else if (user.access.bannedSinceMs > 0) add('unbanned or reactivated later')
+    else if (user.guest?.untilMs && (newer.guest?.untilMs || Infinity) > user.guest.untilMs)
+      add('guest access extended later')
+  }
+  return Object.fromEntries(lost)
 }
 
 /** Each set lists the deactivated users of all sets, so the list outlives the user's own set. */

@@ -64,7 +64,7 @@ export async function readNodeFolders(folders: readonly string[]): Promise<Clust
         error.code === 'WRONG_CLUSTER' ? open(error.facts.found) : Promise.reject(error)
       )
     }
-    const source = `the folders of ${folders.map(folder => basename(folder)).join(', ')}`
+    const source = `the folders of ${folders.map(folder => basename(folder)).join(', ')} of cluster ${tables[0]!.clusterId}`
     return { source, ...(await readDatabases([...databases.values()], tables)) }
   }
   try {

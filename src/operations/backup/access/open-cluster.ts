@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Revocation } from '@ringset/core/protocol/records/revocations.ts'
-import { hasSlot } from '@ringset/core/protocol/table/access/access-rules.ts'
+import { hasSlot, isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
 import { familyOf } from '@ringset/core/protocol/table/lineage.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
@@ -26,6 +26,8 @@ export interface OpenOptions {
   /** Omits what is known to have happened after this time of the wall clock. */
   readonly untilMs?: number | undefined
   readonly resetPasswords?: PasswordReset | undefined
+  /** Treats an open cluster as closed. The run then closes it first. */
+  readonly isRepeated?: boolean | undefined
   readonly onProgress?: ((text: string) => void) | undefined
 }
 
@@ -47,7 +49,14 @@ export async function prepareOpening(
   options: OpenOptions = {}
 ): Promise<Opening | undefined> {
   const { untilMs, resetPasswords, onProgress = () => {} } = options
-  const known = await new ArbiterCalls(control, operatorTimeoutMs).table()
+  const arbiters = new ArbiterCalls(control, operatorTimeoutMs)
+  const found = await arbiters.table()
+  const sinceMs = found.origin?.backupAtMs
+  const assumed = options.isRepeated &&
+    !isClosed(found) && {
+      closure: { sinceMs: found.closure ? undefined : sinceMs, epoch: found.epoch }
+    }
+  const known = { ...found, ...assumed }
   if (known.closure === undefined) return undefined
   onProgress('reading the data')
   const newer = await readNewer(options.newer ?? [])
@@ -55,7 +64,10 @@ export async function prepareOpening(
   const recalled = new Set(
     newer.flatMap(({ sets }) => [...sets.values()].flatMap(set => [...set.recalls.keys()]))
   )
-  const read = async () => withAllClosedSlots(await readRunning(control, recalled))
+  const read = async () => {
+    const state = await readRunning(control, recalled)
+    return withAllClosedSlots({ ...state, table: { ...state.table, ...assumed } })
+  }
   const present = await repeated(read, ['SET_UNAVAILABLE'], undefined)
   const { table } = present
   if (table.closure === undefined) return undefined
@@ -71,12 +83,18 @@ export async function prepareOpening(
     atMs,
     isComplete
   }))
-  return {
-    ...plan,
-    table,
-    sources,
-    run: () => open(control, plan, table.closure!.epoch, onProgress)
+  const close = async (): Promise<RoutingTable> => {
+    const { epoch } = await arbiters.ask(({ calls }) =>
+      calls.changeAccess({ change: 'close', sets: [], sinceMs })
+    )
+    await arbiters.spread(epoch)
+    return await arbiters.table(epoch)
   }
+  const run = async (): Promise<void> => {
+    const { closure } = assumed ? await close() : table
+    await open(control, plan, closure!.epoch, onProgress)
+  }
+  return { ...plan, table, sources, run }
 }
 
 async function readNewer(sources: readonly (ClusterControl | string)[]): Promise<ClusterState[]> {
@@ -143,7 +161,7 @@ async function open(
       await arbiters.ask(({ calls }) => calls.setApiKeyScopes(step))
     else if (step.type === 'setting')
       await new SettingsOperator(control).set({ [step.name]: step.value }, 'ringset open')
-    else if (step.type === 'signOutAll') await signOutAll(control, step.tenant)
+    else if (step.type === 'signOutAll') await signOutAll(control, step.tenant, step.beforeMs)
     else revocations.push(step)
   }
   for (let done = 0; done < revocations.length; done += stepsPerCall) {
@@ -169,12 +187,17 @@ async function open(
 /**
  * Revokes all sign-ins and tokens of a tenant's users, or without a tenant those of the cluster.
  * Rejects with TENANT_UNKNOWN and FEATURE_DISABLED.
+ * @param beforeMs later sign-ins continue. Default: now.
  * @returns the nodes that have not confirmed the change.
  */
-export async function signOutAll(control: ClusterControl, tenant?: string): Promise<string[]> {
+export async function signOutAll(
+  control: ClusterControl,
+  tenant?: string,
+  beforeMs?: number
+): Promise<string[]> {
   const arbiters = new ArbiterCalls(control, operatorTimeoutMs)
   const { epoch } = await arbiters.ask(({ calls }) =>
-    calls.changeAccess({ change: 'signOut', sets: [], tenant })
+    calls.changeAccess({ change: 'signOut', sets: [], tenant, beforeMs })
   )
   return await arbiters.spread(epoch)
 }

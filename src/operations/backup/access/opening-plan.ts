@@ -19,6 +19,7 @@ import type { AuditEntry } from '@ringset/core/protocol/records/operator-records
 import type { Revocation } from '@ringset/core/protocol/records/revocations.ts'
 import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
 import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
+import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
 import type { Comparison, Ending } from './comparison.ts'
 import { closedGroups, endedInGroups, endedInRooms, missedRecalls } from './ended-conversations.ts'
 import {
@@ -39,7 +40,7 @@ import {
   voidedLink,
   voidLinkAction
 } from './ended-secrets.ts'
-import { auditedEndings, deactivatedElsewhere, endedUsers } from './ended-users.ts'
+import { auditedEndings, deactivatedElsewhere, endedUsers, lostGrants } from './ended-users.ts'
 import { auditCollections, type Found, type SetState } from './set-state.ts'
 
 /** Whose passwords the operator deletes as a precaution. */
@@ -59,6 +60,10 @@ export interface OpeningPlan {
   readonly needLinks: readonly string[]
   /** By their kind: the keys, administrators and links that work after the opening. */
   readonly valid: Readonly<Record<string, readonly string[]>>
+  /** By the reason: users whom a newer state admits, and who stay locked out. */
+  readonly lockedOut: Readonly<Record<string, readonly string[]>>
+  /** A newer state has another cluster secret, so the present one may have been retired. */
+  readonly hasOtherSecret: boolean
   /** See `changedSettings`. */
   readonly changedSettings: readonly string[]
 }
@@ -74,17 +79,20 @@ export function planOpening(
   const auditEntries = [...auditLogOf(comparison.newerSets).values()].filter(
     ({ id }) => !ownAudit.has(id)
   )
+  // A state with a later clock need not contain an earlier one, so the revocations of each count.
+  const inEach = (find: (one: Comparison) => Iterable<Ending>): Ending[] =>
+    comparison.separately().flatMap(one => [...find(one)])
   // Recalls come first, because a ban or the end of a group could prevent them.
   const found = [
     ...missedRecalls(comparison),
-    ...endedInGroups(comparison),
-    ...endedInRooms(comparison),
+    ...inEach(endedInGroups),
+    ...inEach(endedInRooms),
     ...endedInTable(comparison, settings),
-    ...endedSecrets(comparison),
-    ...endedAccounts(comparison),
-    ...(gap ? voidedLinks(comparison) : endedOnDevices(comparison)),
+    ...inEach(endedSecrets),
+    ...inEach(endedAccounts),
+    ...(gap ? voidedLinks(comparison) : inEach(endedOnDevices)),
     ...resetPasswords(comparison, settings, reset),
-    ...endedUsers(comparison),
+    ...inEach(endedUsers),
     ...(gap ? auditedEndings(comparison, [...ownAudit.values(), ...auditEntries]) : []),
     ...(gap ? deactivatedElsewhere(comparison) : [])
   ]
@@ -105,6 +113,12 @@ export function planOpening(
       uid => !lockedOut.has(uid) && !isBanned(comparison, uid)
     ),
     valid: validAfter(comparison, settings, endings),
+    lockedOut: lostGrants(comparison),
+    hasOtherSecret: comparison.newer.some(
+      ({ secretFingerprint }) =>
+        secretFingerprint !== undefined &&
+        secretFingerprint !== comparison.present.secretFingerprint
+    ),
     changedSettings: changedSettings(comparison)
   }
 }
@@ -114,7 +128,12 @@ const lineOf = ({ action, subject }: Ending): string => `${action} ${subject}`
 function gapOf({ present, newer, untilMs }: Comparison): OpeningPlan['gap'] {
   const { sinceMs } = present.table.closure!
   // Nothing proves that the remains of a lost set are complete.
-  const best = isClosed(present.table) ? newer.find(({ isComplete }) => isComplete) : undefined
+  if (!isClosed(present.table)) return { sinceMs }
+  // Another attempt to restore has a late clock, but lacks the same revocations.
+  const best = newer.find(
+    ({ isComplete, table }) =>
+      isComplete && modeOf(table) !== 'trial' && table.closure === undefined
+  )
   if (best === undefined) return { sinceMs }
   const isCovered = best === newer[0] && best.isLatest && untilMs === Number.POSITIVE_INFINITY
   return isCovered ? undefined : { sinceMs: Math.max(Math.min(best.atMs, untilMs), sinceMs ?? 0) }
@@ -131,7 +150,8 @@ function auditLogOf(sets: readonly SetState[]): Map<string, AuditEntry> {
 
 function* voidedLinks(comparison: Comparison): Generator<Ending> {
   for (const found of comparison.closedRecords(accountRecords.account)) {
-    if ((found.value.link?.expiresAtMs ?? 0) > comparison.present.atMs) yield* voidedLink(found)
+    if ((found.value.link?.expiresAtMs ?? 0) > comparison.present.atMs)
+      yield* voidedLink(comparison, found)
   }
   for (const found of comparison.closedRecords(teamRecords.link)) {
     if (found.value.limit - found.value.used === 1) yield revokedTeamLink(found)

@@ -266,7 +266,7 @@ export class TableHandler {
     const { changes } = this.#leading()
     await this.#changed(
       accessOrderOf(request),
-      (order, done) => changes.changeAccess(order, done),
+      (order, done) => changes.changeAccess(order, done, request.beforeMs),
       refusal => (refusal === 'TENANT_UNKNOWN' ? `there is no tenant ${request.tenant}` : undefined)
     )
     return this.#parts.keeper.view().epoch

@@ -270,7 +270,10 @@ export class Accounts {
   #newLink(uid: string, lifetimeMs: number, secret: Buffer = randomBytes(24)) {
     const code = linkCode(uid, secret)
     const expiresAtMs = this.#wallMs() + lifetimeMs
-    return { link: { hash: hashOf(code), expiresAtMs }, secret: { code, expiresAtMs } }
+    return {
+      link: { hash: hashOf(code), createdAtMs: this.#wallMs(), expiresAtMs },
+      secret: { code, expiresAtMs }
+    }
   }
 
   #requireLink(found: Account | undefined, code: string): Account {

@@ -264,7 +264,11 @@ export class Devices {
   async #unexpiredClaimOf(renewal: string) {
     const claim = this.#readRenewal(renewal)
     if (this.#options.clock.wallMs() < claim.untilMs) return claim
-    this.#requireValid(claim, await this.#options.accessOf(claim.uid))
+    const access = await this.#options.accessOf(claim.uid)
+    // The abandoned history may have given the name to someone whom no revocation here concerns.
+    const mayBeSuccessor =
+      claim.untilMs === 0 && (claim.accountId ?? access.accountId) !== access.accountId
+    if (!mayBeSuccessor) this.#requireValid(claim, access)
     throw new RingsetError('TOKEN_EXPIRED')
   }
 
