@@ -51,6 +51,7 @@ export const exemptSources: Readonly<Record<string, string>> = {
   'src/net/clients/polling-server.ts': 'has no port; the gateway passes connections to it',
   'src/net/transports/web-socket-acceptor.ts': 'has no port; the gateway passes connections to it',
   'cmd/packaging/dev.ts': 'serves the sources to a developer, on loopback',
+  'src/verify/chaos/cluster/sample-endpoints.ts': 'sample handlers of a drill, on loopback',
   'src/operations/doctor/turn-probe.ts': 'a UDP client that ends within five seconds',
   'src/operations/launch/free-ports.ts': 'only tests whether a port is free',
   'src/operations/launch/used-ports.ts': 'only tests whether a port is free',
