@@ -40,6 +40,9 @@ final class CopiedStore implements DurableStore {
   Future<bool> acquire() => _inTurn(_store.acquire);
 
   @override
+  Future<bool> hasChanged() => _inTurn(_store.hasChanged);
+
+  @override
   Future<void> release() => _inTurn(_store.release);
 
   @override

@@ -119,6 +119,37 @@ Future<RingsetClient> offlineClient(Store store) => RingsetClient.open(
   tokens: TokenSource('ann', () async => 'token'),
 );
 
+/// Lets another connection hold the lock during the first statement after [recreate].
+final class ContendedSqlite implements SqliteBinding {
+  ContendedSqlite(this.inner, this.other);
+
+  final SqliteBinding inner;
+  final DurableStore other;
+  Future<void>? _released;
+
+  @override
+  Future<List<List<Object?>>> query(String sql, List<String> arguments) =>
+      inner.query(sql, arguments).whenComplete(() => _released ??= other.release());
+
+  @override
+  Future<void> transaction(List<SqlStatement> statements) => inner.transaction(statements);
+
+  @override
+  Future<void> recreate() => inner.recreate().then((_) => other.acquire());
+
+  @override
+  Future<void> close() => inner.close().whenComplete(other.close);
+}
+
+/// Changes the store by a connection of its own, as another isolate does.
+Future<void> inBackground(Directory folder, Future<void> Function(Replica) work) async {
+  const lockTimeout = Duration(seconds: 30);
+  final store = await sqliteIn(folder);
+  final replica = await Replica.open(store, const StoreLimits(), lockTimeout: lockTimeout);
+  await work(replica);
+  await replica.close();
+}
+
 void main() => runTests({
   'models and ids are compared and printed by their content': (_) async {
     Set<Object> values(String text) => {
@@ -157,6 +188,42 @@ void main() => runTests({
     wallMs = realClock;
     same((await store.read('message/')).length, 0);
     await client.close();
+  },
+  'a paused client applies the timers and the revocation of another isolate': (folder) async {
+    final client = await offlineClient(await sqliteIn(folder))
+      ..pause();
+    final chat = client.chat(const ConversationId.user('bob'));
+    await chat.send('unsent');
+    final (realClock, endMs) = (wallMs, wallMs() + Duration.millisecondsPerHour);
+    final timed = messageOf(2, 'secret', session: 'p2p/ann/bob').toJson();
+    final messages = [
+      messageOf(1, 'kept', session: 'p2p/ann/bob'),
+      Message.fromJson({...timed, 'disappearsAtMs': endMs}),
+    ];
+    await inBackground(folder, (replica) => receive(replica, messages));
+    wallMs = () => endMs;
+    await chat.snapshots.until((one) => one.messages.length == 1);
+    wallMs = realClock;
+    same(File('${folder.path}/a.db').readAsStringSync(encoding: latin1).contains('secret'), false);
+    await inBackground(folder, (replica) => replica.erase('', () => true));
+    await client.status.until((status) => status.state == ClientState.signedOut);
+    same([chat.snapshots.value.messages.length, client.outbox.value.length], [0, 0]);
+    await client.close();
+  },
+  'a paused client neither reads nor erases a store that another server has got': (folder) async {
+    final client = await offlineClient(await sqliteIn(folder))
+      ..pause();
+    await inBackground(folder, (replica) => replica.change(() => replica.bind(Server.local(), [])));
+    await fails(client.synchronize(), ErrorCode.storeOfOtherServer);
+    await fails(client.signOut(), ErrorCode.storeOfOtherServer);
+    await client.close();
+  },
+  'a repair keeps the outbox if another isolate takes the lock meanwhile': (folder) async {
+    final other = await sqliteIn(folder) as DurableStore;
+    final store = SqliteStore(ContendedSqlite(await FfiSqlite.open('${folder.path}/a.db'), other));
+    await store.reset({'outbox/1': 'unsent'});
+    same((await store.read('outbox/')).length, 1);
+    await store.close();
   },
   'the outbox survives the loss of its index': (folder) async {
     var client = await offlineClient(await sqliteIn(folder));

@@ -35,6 +35,9 @@ const _shownProfileAge = Duration(hours: 1);
 /// Timers stand still while a phone sleeps, so the wall clock is read at least this often.
 const _expiryInterval = Duration(seconds: 1);
 
+/// How often a paused client checks whether another isolate has written its store.
+const _watchInterval = Duration(seconds: 1);
+
 /// Connects the parts of a client, and publishes what each transaction has changed.
 final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
   /// Starts to connect if the replica has a sign-in.
@@ -59,6 +62,7 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
   String _poller = randomName();
   Timer? _interestsTimer;
   Timer? _expiryTimer;
+  Timer? _watchTimer;
 
   /// Emits after each transaction and each change of the status.
   final _progress = StreamController<void>.broadcast();
@@ -239,12 +243,26 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
     _isPaused = true;
     if (_receiver != null) _stop(ClientState.paused);
     replica.isShared = true;
+    _watchStore();
+  }
+
+  /// Another isolate may store messages with timers, or erase the store after a revocation.
+  void _watchStore() {
+    _watchTimer?.cancel();
+    if (!_isPaused || _closing != null) return;
+    _watchTimer = Timer(_watchInterval, () async {
+      // The next check tries again.
+      await replica.refresh().onError<RingsetException>((_, _) {});
+      if (_isPaused && isSignedIn == (status.value.state == ClientState.signedOut)) _start();
+      _watchStore();
+    });
   }
 
   @override
   void resume({bool takeOver = false}) {
     final wasPaused = _isPaused;
     replica.isShared = _isPaused = false;
+    _watchTimer?.cancel();
     calls.transport.reconnect();
     // This deletes expired messages, and reads what another isolate has stored.
     replica.change(() {}).ignore();
@@ -290,6 +308,7 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
     _stop(ClientState.paused);
     _interestsTimer?.cancel();
     _expiryTimer?.cancel();
+    _watchTimer?.cancel();
     calls.transport.close();
     await replica.close();
     for (final live in [status, conversations, outbox, people.profiles, people.online]) {

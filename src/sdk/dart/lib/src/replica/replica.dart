@@ -52,7 +52,6 @@ const _profilesMax = 5000;
 
 /// The number of closed conversations whose messages stay in memory.
 const _loadedMax = 20;
-const _lockRetryDelay = Duration(milliseconds: 100);
 
 /// A profile, or null for a user without one, and the time at which it was read.
 typedef KnownProfile = ({Profile? profile, int readAtMs});
@@ -100,6 +99,9 @@ final class Replica {
   /// The stored rows with [vitalPrefixes], for a repair; null while they are unknown.
   Map<String, String>? _vital;
   Future<void> _last = Future.value();
+
+  /// The server that this client talks to; null before [bind].
+  String? _server;
 
   /// Whether the memory may differ from the store.
   bool _isStale = true;
@@ -182,6 +184,11 @@ final class Replica {
     if (isShared) _inTurn(() async {}).ignore();
   }
 
+  /// Reads the store again if another isolate has written it. Throws DATA_LOCKED while one uses it.
+  Future<void> refresh() async {
+    if (await _inTurn(() async => _isStale || await _store.hasChanged())) await change(() {});
+  }
+
   /// The time of the server, as far as the device can tell.
   int get serverNowMs => wallMs() - device.clockLeadMs;
 
@@ -224,7 +231,8 @@ final class Replica {
       });
     } on RingsetException catch (error) {
       // A transaction needs an intact file, and room for its journal. Emptying the file does not.
-      if (error.code == ErrorCode.dataLocked || !isWanted()) rethrow;
+      const refusals = [ErrorCode.dataLocked, ErrorCode.storeOfOtherServer];
+      if (refusals.contains(error.code) || !isWanted()) rethrow;
       final blank = Device()
         ..key = device.key
         ..server = device.server
@@ -273,12 +281,11 @@ final class Replica {
   void bind(Server server, List<Server> movedFrom) {
     String nameOf(Server one) => {?one.entry, one.api}.join(' ');
     final owner = device.server;
-    if (owner == nameOf(server)) return;
+    _server = nameOf(server);
+    if (owner == _server) return;
     final isUsed = device.signIn != null || device.position != null || outbox.rows.isNotEmpty;
     if (owner != null && !movedFrom.map(nameOf).contains(owner)) {
-      if (isUsed) {
-        throw RingsetException(ErrorCode.storeOfOtherServer, 'this store belongs to $owner');
-      }
+      if (isUsed) throw _belongsTo(owner);
       // The former server recognizes the device by its key.
       device.key = Device().key;
     }
@@ -313,18 +320,12 @@ final class Replica {
   }
 
   Future<void> _lock() async {
-    for (final waited = Stopwatch()..start(); !_hasLock;) {
-      try {
-        if (await _store.acquire()) {
-          _isStale = true;
-          _vital = null;
-        }
-        _hasLock = true;
-      } on RingsetException catch (error) {
-        if (error.code != ErrorCode.dataLocked || waited.elapsed >= _lockTimeout) rethrow;
-        await Future<void>.delayed(_lockRetryDelay);
-      }
+    if (_hasLock) return;
+    if (await whenUnlocked(_store.acquire, _lockTimeout)) {
+      _isStale = true;
+      _vital = null;
     }
+    _hasLock = true;
   }
 
   Future<T> _commit<T>(FutureOr<T> Function() edit) async {
@@ -419,7 +420,11 @@ final class Replica {
         for (final (key, value) in await _store.read(prefix)) key: value,
     };
     final text = vital['device/'];
-    device = vital.isEmpty ? Device() : decoded(() => Device.decode(text!));
+    final found = vital.isEmpty ? Device() : decoded(() => Device.decode(text!));
+    // Another client may have given the store to another server while this one was paused.
+    final owner = found.server ??= _server;
+    if (_server != null && owner != _server) throw _belongsTo(owner!);
+    device = found;
     for (final table in [conversations, outbox, reads, profiles]) {
       await table.load(_store);
     }
@@ -445,6 +450,9 @@ final class Replica {
     _isStale = false;
   }
 }
+
+RingsetException _belongsTo(String owner) =>
+    RingsetException(ErrorCode.storeOfOtherServer, 'this store belongs to $owner');
 
 /// The list has the conversation with the highest rank first.
 int rankOf(Conversation one) => one.atMs + (one.settings.pinned == true ? idLimit : 0);

@@ -69,6 +69,9 @@ final class SqliteStore implements DurableStore {
   }
 
   @override
+  Future<bool> hasChanged() async => await _pragma('data_version') != _dataVersion;
+
+  @override
   Future<List<StoreEntry>> read(String prefix) async {
     await acquire();
     return _select('WHERE $_inRange', _rangeOf(prefix));
@@ -103,7 +106,8 @@ final class SqliteStore implements DurableStore {
     await _sqlite.recreate();
     _isLocked = false;
     _dataVersion = null;
-    await write(entries);
+    // Another isolate can take the lock now, while the entries exist only in memory.
+    await whenUnlocked(() => write(entries), _resetTimeout);
   }
 
   @override
@@ -158,6 +162,7 @@ final class SqliteStore implements DurableStore {
       _sqlite.transaction(statements).onError<Object>(_classify);
 }
 
+const _resetTimeout = Duration(seconds: 30);
 const _inRange = 'key >= ? AND key < ?';
 const _rowidMax = 0xffffffffff;
 

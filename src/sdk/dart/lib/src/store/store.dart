@@ -28,6 +28,9 @@ abstract interface class DurableStore implements Store {
   /// Lets another client take the lock.
   Future<void> release();
 
+  /// Whether others have written since [release]. It keeps no lock, and may throw DATA_LOCKED.
+  Future<bool> hasChanged();
+
   /// Like [read] for a damaged store: the entries that are still readable.
   Future<List<StoreEntry>> salvage(String prefix);
 
@@ -91,6 +94,9 @@ final class CodedStore implements DurableStore {
   Future<void> release() async => _store is DurableStore ? _guard(_store.release) : null;
 
   @override
+  Future<bool> hasChanged() async => _store is DurableStore && await _guard(_store.hasChanged);
+
+  @override
   Future<List<StoreEntry>> salvage(String prefix) =>
       _store is DurableStore ? _guard(() => _store.salvage(prefix)) : read(prefix);
 
@@ -121,3 +127,18 @@ T decoded<T>(T Function() decode) {
 
 /// Whether the content of the store is damaged, so that a retry cannot help.
 bool isDamage(Object? error) => error is RingsetException && error.code == ErrorCode.storeDamaged;
+
+const _lockRetryDelay = Duration(milliseconds: 100);
+
+/// Repeats [call] while it throws DATA_LOCKED, for at most [timeout].
+Future<T> whenUnlocked<T>(Future<T> Function() call, Duration timeout) async {
+  final waited = Stopwatch()..start();
+  while (true) {
+    try {
+      return await call();
+    } on RingsetException catch (error) {
+      if (error.code != ErrorCode.dataLocked || waited.elapsed >= timeout) rethrow;
+      await Future<void>.delayed(_lockRetryDelay);
+    }
+  }
+}
