@@ -531,7 +531,8 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
 
   /**
    * Number of unsent messages that `forget` would delete: those of this client, and in browsers
-   * those of the other tabs with the same database, also of closed ones.
+   * those of the other tabs with the same database, also of closed ones. Before `connect`, it opens
+   * the store as `stored` does.
    */
   countUnsent(): Promise<number>
 
@@ -556,8 +557,10 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   conversations(range?: ConversationRange, options?: CallOptions): Promise<ConversationPage>
 
   /**
-   * Returns what the device has stored, and needs no network. It waits until `connect` has opened
-   * the store.
+   * Returns what the device has stored, and needs no network. Before `connect`, it opens the store,
+   * which stays open until `close`. In browsers, call `connect` or `close` soon afterwards: the
+   * other tabs connect through the one that has opened the store first.
+   * @throws DATA_LOCKED, STORE_OF_OTHER_SERVER, STORE_FAILED, unless `connect` reports them
    */
   stored(): Promise<StoredState>
 
@@ -617,6 +620,7 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
    * Signs the user out, also without a connection: closes the client, and those of other tabs with
    * SIGNED_OUT, and deletes the store with the session and unsent messages. Waits up to 2 s for the
    * entry point to end the sign-in; without its answer, the sign-in stays in the list of devices.
+   * @throws STORE_OF_OTHER_SERVER, and then deletes nothing
    */
   forget(): Promise<void>
 }

@@ -4,7 +4,6 @@ import { Prng } from '@ringset/core/base/prng.ts'
 import { flag, integer } from '@ringset/core/protocol/arguments.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import type * as api from './api.ts'
-import type { BasicClient, CallOptions, ClientOptions } from './api.ts'
 import type { CallAnswer, CallKind } from './calls.ts'
 import {
   type CheckedOptions,
@@ -50,6 +49,7 @@ import { Receiver } from './receiving/receiver.ts'
 import type { Room } from './rooms/room-api.ts'
 import { Rooms } from './rooms/rooms.ts'
 import { Sender, sendAll } from './sending/sender.ts'
+import { storedUnsentIds } from './sending/unsent.ts'
 import { Device, DeviceStart } from './store/device.ts'
 import { MessageStore } from './store/message-store.ts'
 import { SavedState } from './store/saved-state.ts'
@@ -297,7 +297,10 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   }
 
   async countUnsent(): Promise<number> {
-    return this.#sender.countUnsent((await this.#place.database?.unsentIds()) ?? [])
+    const { database } = this.#place
+    if (database) return this.#sender.countUnsent(await database.unsentIds())
+    await this.#openForReading()
+    return this.#sender.countUnsent(this.#restored ? [] : await storedUnsentIds(this.#saved))
   }
 
   async history(
@@ -318,9 +321,10 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     return await this.#conversations.list(range, options)
   }
 
-  stored(): Promise<api.StoredState> {
+  async stored(): Promise<api.StoredState> {
+    await this.#openForReading()
     this.#expire()
-    return this.#store.state()
+    return await this.#store.state()
   }
 
   markRead(to: api.ConversationId, msgid: number): void {
@@ -373,6 +377,12 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   }
 
   async forget(): Promise<void> {
+    if (!this.#guard.hasDecided) {
+      this.#end(new RingsetError('SIGNED_OUT'))
+      await this.#guard.inspect(this.#saved, this.#place.database)
+    }
+    const { refusal } = this.#guard
+    if (refusal) return await this.close().then(() => Promise.reject(refusal))
     await Promise.all([this.#signOut(), this.#place.signOutEverywhere?.()])
   }
 
@@ -386,7 +396,8 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       // Messages that were sent before `connect` also have deadlines.
       const { outbox } = this.#sender
       outbox.tick(nowMs)
-      if (outbox.unacked + outbox.queued === 0) clientTicker.remove(this)
+      if (this.#restored && this.#store.isEnabled) this.#tickStore(nowMs)
+      else if (outbox.unacked + outbox.queued === 0) clientTicker.remove(this)
       return
     }
     this.#core.tick(nowMs)
@@ -395,8 +406,12 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     this.#receiver.tick()
     this.#conversations.tick()
     this.#device.tick(this.#core.connSeq, this.#pump)
+    this.#tickStore(nowMs)
+  }
+
+  #tickStore(nowMs: number): void {
     if (nowMs >= this.#expiryDueMs) this.#expire()
-    this.#store.tick(this.#core.state === 'connected' && !this.#device.starting)
+    this.#store.tick(this.#core?.state === 'connected' && !this.#device.starting)
     this.#saved?.tick(nowMs)
   }
 
@@ -500,6 +515,15 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     if (this.#closeError) throw notSent(this.#closeError)
   }
 
+  /** Once `connect` is called, it reports the errors of the store. */
+  async #openForReading(): Promise<void> {
+    if (this.#closeError) return
+    this.#restored ??= this.#restore()
+    await Promise.race([this.#restored, this.#store.ready]).catch(error => {
+      if (!this.#firstConnection) throw error
+    })
+  }
+
   async #restore(): Promise<void> {
     const values = (await this.#saved?.load()) ?? new Map<string, string>()
     if (this.#saved !== undefined) this.#signIn.restore(values, this.#saved)
@@ -510,10 +534,11 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     this.#conversations.restore(values)
     this.#store.restore(values, this.#device.starting)
     this.#expire()
+    clientTicker.add(this)
   }
 
   async #connect(): Promise<void> {
-    this.#restored = this.#restore()
+    this.#restored ??= this.#restore()
     await this.#restored
     if (this.#closeError) throw this.#closeError
     this.#events.on('reset', () => this.#rooms.reset())
@@ -671,15 +696,4 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     if (this.#core) this.#core.pump()
     else clientTicker.add(this)
   }
-}
-
-/** Creates a client and waits for its first connection. */
-export async function connectOn(
-  platform: Platform,
-  options: ClientOptions & CallOptions
-): Promise<BasicClient> {
-  const { signal, timeoutMs, ...given } = options ?? {}
-  const client = new MessengerClient(given, platform)
-  await client.connect({ signal, timeoutMs })
-  return client
 }

@@ -1,6 +1,8 @@
 /** `ringset/client` in browsers. See src/sdk/client/node/node.ts, which has the same exports. */
+
 import type { BasicClient, CallOptions, ClientOptions } from '../api.ts'
-import { connectOn, MessengerClient } from '../client.ts'
+import { MessengerClient } from '../client.ts'
+import { connectOn } from '../connect-on.ts'
 import { browserPlatform } from './browser-platform.ts'
 
 export * from '../sdk.ts'

@@ -1,8 +1,10 @@
 /** `ringset/client` in Node. */
+
 import { Onboarding as PlainOnboarding } from '../accounts/accounts.ts'
 import { SecondFactor as PlainSecondFactor } from '../accounts/second-factor.ts'
 import type { BasicClient, CallOptions, ClientOptions } from '../api.ts'
-import { connectOn, MessengerClient } from '../client.ts'
+import { MessengerClient } from '../client.ts'
+import { connectOn } from '../connect-on.ts'
 import type { Platform } from '../platform.ts'
 import { nodePlatform, nodeTransports } from './node-platform.ts'
 import { nodePolling } from './node-polling.ts'

@@ -107,3 +107,8 @@ function decode(clientMsgId: number, value: string): Unsent | undefined {
 function isBinary(type: number): boolean {
   return type === messageTypes.bytes || type === messageTypes.structured
 }
+
+/** The ids of the unsent messages in a store from which the client has not restored them. */
+export async function storedUnsentIds(saved: SavedState | undefined): Promise<number[]> {
+  return ((await saved?.keys()) ?? []).flatMap(key => unsentIdOf(key) ?? [])
+}

@@ -155,6 +155,18 @@ it('deletes a conversation of which the device has missed a part', async () => {
   expect(stored()).toContain('later')
 })
 
+it('shows its copies and applies their timers before `connect`', async () => {
+  const header = { ...plainHeader, lifetimeMs: 60_000 }
+  cluster.write('bob', 'bob', { ...encodeBody('secret', ''), atMs: Date.now(), header })
+  await start()
+  await client.close()
+  client = cluster.createClient(store, { messageStoreBytes: 1_000_000 })
+  expect((await client.stored()).conversations).toMatchObject([{ latest: { text: 'secret' } }])
+  await pass(62_000)
+  expect(stored()).not.toContain('secret')
+  await Promise.all([client.connect(), pass()])
+})
+
 it('does not show a copy that is damaged, or behind its cursor', async () => {
   write('secret')
   write('other', 'eve')

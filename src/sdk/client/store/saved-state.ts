@@ -59,7 +59,8 @@ export class SavedState {
     this.#allowWrites = resolve
   })
   #dueAtMs = Number.POSITIVE_INFINITY
-  #loadStarted = false
+  /** Settles with `load`; undefined before its call. */
+  #loading: Promise<unknown> | undefined
   #loaded = false
   #closed = false
   /** Set when the store was cleared, or could not be loaded. */
@@ -85,8 +86,20 @@ export class SavedState {
   }
 
   /** Rejects with CONFIG_INVALID for a wrong result, or with the error of the store. */
-  async load(): Promise<StoredValues> {
-    this.#loadStarted = true
+  load(): Promise<StoredValues> {
+    const values = this.#load()
+    this.#loading = values.then(() => {})
+    this.#loading.catch(() => {})
+    return values
+  }
+
+  /** The keys in the store, for a client that has ended. Loads the store if the client has not. */
+  async keys(): Promise<string[]> {
+    await withTimeout(this.#loading ?? this.load(), storeTimeoutMs, storeTimeoutError)
+    return [...this.#keys]
+  }
+
+  async #load(): Promise<StoredValues> {
     const loaded = callStore(() => this.#store.load()).catch(error => {
       if (!this.#options.isOptional) throw error
       this.#writesNothing = true
@@ -171,6 +184,7 @@ export class SavedState {
     this.#allowWrites()
     await this.#lastWrite
     await callWithTimeout(() => this.#store.clear())
+    this.#keys.clear()
   }
 
   /**
@@ -181,7 +195,7 @@ export class SavedState {
     this.#closed = true
     if (this.#loaded) await this.#close()
     // Messages of a client that has never connected.
-    else if (!this.#loadStarted && this.#changes.size > 0) {
+    else if (!this.#loading && this.#changes.size > 0) {
       await withTimeout(this.load(), storeTimeoutMs, storeTimeoutError)
     }
   }

@@ -33,6 +33,10 @@ interface ServerAddresses {
 export class StoreGuard {
   /** What the store had lost when it was loaded. */
   damage: StoreDamage | undefined
+  /** Whether `admit` has seen the store. */
+  hasDecided = false
+  /** Set if the store belongs to another server. This client must then not delete it. */
+  refusal: RingsetError | undefined
   readonly #options: GuardOptions
   #owner: ServerAddresses | undefined
   /** Set while the outbox was written for other addresses: the only cluster that may get it. */
@@ -45,6 +49,7 @@ export class StoreGuard {
   /** The values that the store should have. Throws STORE_OF_OTHER_SERVER and FORMAT_TOO_NEW. */
   readonly admit = (found: StoredValues): StoredValues => {
     const { entry, addresses, movedFrom, log } = this.#options
+    this.hasDecided = true
     const { values, damage } = repair(found)
     const { cluster } = deviceState(values)
     const hasUnsent = [...values.keys()].some(key => unsentIdOf(key) !== undefined)
@@ -55,7 +60,7 @@ export class StoreGuard {
     this.#owner = owner
     if (owner?.entries && entry) {
       if (!isAmong(owner.entries, entry)) {
-        if (hasSecret || hasUnsent) throw this.#refusal()
+        if (hasSecret || hasUnsent) throw this.#refuse()
         // The stored gateways must not get a token of this server.
         values.delete(signInKey)
         values.delete('deviceKey')
@@ -69,10 +74,20 @@ export class StoreGuard {
     return this.#required ? values : values.set(serverKey, this.#ownerText())
   }
 
+  /**
+   * Sets `refusal` for a client that has ended before it has read its store. An unreadable store is
+   * not refused, so that signing out deletes it.
+   * @param shared the store, if other tabs also write to it.
+   */
+  async inspect(saved?: SavedState, shared?: { peek(): Promise<StoredValues> }): Promise<void> {
+    const read = shared ? shared.peek().then(this.admit) : saved?.keys()
+    await read?.catch(() => {})
+  }
+
   /** The client has reached a cluster, and has sent it nothing yet. Returns why it must not. */
   checkCluster(clusterId: number, saved: SavedState | undefined): RingsetError | undefined {
     if (this.#required === undefined) return undefined
-    if (Number.parseInt(this.#required.cluster ?? '', 16) !== clusterId) return this.#refusal()
+    if (Number.parseInt(this.#required.cluster ?? '', 16) !== clusterId) return this.#refuse()
     this.#required = undefined
     saved?.set(serverKey, this.#ownerText())
     return undefined
@@ -97,8 +112,10 @@ export class StoreGuard {
     return JSON.stringify({ entries: entry ?? this.#owner?.entries, gateways: addresses })
   }
 
-  #refusal(): RingsetError {
+  #refuse(): RingsetError {
     const [owner] = this.#owner!.entries ?? this.#owner!.gateways
-    return new RingsetError('STORE_OF_OTHER_SERVER', `this store belongs to ${owner}`, { owner })
+    const message = `this store belongs to ${owner}`
+    this.refusal = new RingsetError('STORE_OF_OTHER_SERVER', message, { owner })
+    return this.refusal
   }
 }
