@@ -1,7 +1,7 @@
 import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { Log } from '@ringset/core/base/ports.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
-import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { isProduction, modeOf } from '@ringset/core/protocol/table/lineage.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { Archive as ArchivePort, Inventory, SessionRange } from '@ringset/core/roles/router'
 import { Archive, type Snapshot } from './archive.ts'
@@ -104,8 +104,10 @@ export class RouterArchive implements ArchivePort {
   }
 
   #checkReadable(): Promise<string> {
+    // A cluster that has taken over only reads until it is opened.
+    const hasTakenOver = modeOf(this.#host.view().table ?? {}) === 'production'
     return this.#forLeader.read(async ({ owner }) =>
-      owner.id === this.#forLeader.cluster.clusterId
+      owner.id === this.#forLeader.cluster.clusterId && !hasTakenOver
         ? 'a takeover has begun; if it was interrupted, retry it'
         : ''
     )
