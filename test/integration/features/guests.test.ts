@@ -1,5 +1,12 @@
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
-import { type BasicClient, connect, Directory, Onboarding, Team } from '@ringset/sdk/client'
+import {
+  type BasicClient,
+  connect,
+  Directory,
+  MemoryStore,
+  Onboarding,
+  Team
+} from '@ringset/sdk/client'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { singleConsoleConfig } from '../../support/console.ts'
@@ -249,6 +256,30 @@ describe('the end of the status', () => {
 })
 
 describe('the demotion of a member', () => {
+  it.each(['online', 'offline'])('deletes the copies of a device that is %s', async uid => {
+    const group = `secret-${uid}`
+    await api.inviteAccount({ uid })
+    await api.createGroup({ group, owner: 'root', members: [uid] })
+    const { token } = await api.issueToken({ uid })
+    const options = { entry: url, uid, token, store: new MemoryStore(), messageStoreBytes: 2 ** 20 }
+    const start = async () => {
+      const started = await connect(options)
+      onTestFinished(() => started.close())
+      started.on('conversation', () => {})
+      await started.conversations()
+      return started
+    }
+    let client = await start()
+    const stored = async () => JSON.stringify(await client.stored())
+    await api.sendMessage({ from: 'root', group, text: 'figures' })
+    await eventually(stored).toContain('figures')
+    if (uid === 'offline') await client.close()
+    await api.demoteMember({ uid, groups: ['project'] })
+    if (uid === 'offline') client = await start()
+    await eventually(() => codeOf(client.group(group).join())).toBe('FORBIDDEN')
+    await eventually(stored).not.toContain('figures')
+  })
+
   it.each(['active', 'deactivated'])(
     'ends the other memberships and their past (%s)',
     async state => {

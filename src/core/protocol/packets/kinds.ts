@@ -40,6 +40,7 @@ import {
   highWaterMark,
   historyPage,
   isRolledBack,
+  kickReasons,
   leaderHint,
   logMark,
   message,
@@ -202,7 +203,7 @@ export const kinds = {
    * `by`: the device that has replaced this one. `connSeq`: that of the device's newer connection,
    * if it caused the refusal of CONNECT; otherwise 0.
    */
-  KICK: kind(27, struct({ ...eviction, connSeq: uint() })),
+  KICK: kind(27, struct({ ...eviction, reason: oneOf(kickReasons, 'kicked'), connSeq: uint() })),
   /** `addresses`: other gateways, if there are any. */
   RECONNECT: kind(28, struct({ withinMs: uint(), addresses })),
   /** The first packet to a relay: gateways that it may connect the client to, best first. */

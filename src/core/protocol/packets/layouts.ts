@@ -301,13 +301,17 @@ export type Device = ValueOf<typeof device>
  * devices of its class are connected, and their number is limited · `kicked`, `banned`,
  * `signed-out`: by an operator.
  */
-export const evictionReasons = [
+export const kickReasons = [
   'same-device',
   'device-limit',
   'kicked',
   'banned',
   'signed-out'
 ] as const
+export type KickReason = (typeof kickReasons)[number]
+
+/** `role-changed` is not final: the client reconnects, and its gateway learns the new role. */
+export const evictionReasons = [...kickReasons, 'role-changed'] as const
 export type EvictionReason = (typeof evictionReasons)[number]
 
 /**

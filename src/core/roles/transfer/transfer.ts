@@ -9,7 +9,7 @@ import type { EndpointId } from '#protocol/endpoint.ts'
 import { isFrom, isRouterOf } from '#protocol/endpoint.ts'
 import { clientError } from '#protocol/packets/client-errors.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
-import type { Device, EvictionReason, Route } from '#protocol/packets/layouts.ts'
+import type { Device, KickReason, Route } from '#protocol/packets/layouts.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import { isGroup } from '#protocol/session.ts'
@@ -486,7 +486,7 @@ export class Transfer implements TransferRole {
     this.#kick(connection, 'same-device', connection.route, connSeq)
   }
 
-  #kick(connection: Connection, reason: EvictionReason, by?: Device, connSeq = 0): void {
+  #kick(connection: Connection, reason: KickReason, by?: Device, connSeq = 0): void {
     this.#links.send(connection.connId, packet('KICK', { reason, by, connSeq }))
     this.#env.metrics.count('transfer_kicks_total')
     this.#end(connection)
@@ -547,11 +547,15 @@ export class Transfer implements TransferRole {
 
   #evict({ connId, reason, by }: PayloadOf<'EVICT'>): void {
     const connection = this.#connections.get(connId)
-    if (connection && reason === 'banned') {
+    if (connection === undefined) return
+    if (reason === 'role-changed') {
+      this.departure.reconnect([connection], 0)
+      this.#end(connection)
+    } else if (reason === 'banned') {
       this.#end(connection, 'BANNED')
       this.#caller.giveUpMessages(connection.uid)
-    } else if (connection && reason === 'signed-out') this.#end(connection, 'SIGNED_OUT')
-    else if (connection) this.#kick(connection, reason, by)
+    } else if (reason === 'signed-out') this.#end(connection, 'SIGNED_OUT')
+    else this.#kick(connection, reason, by)
   }
 
   /** The lease has expired: all routes are invalid, and all clients have to reconnect. */

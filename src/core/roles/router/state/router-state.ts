@@ -56,7 +56,7 @@ export interface MachineListener extends RecordListener {
   /** A connection was registered. @param replaced the connections that it has replaced. */
   registered(route: Route, replaced: readonly Route[]): void
   /** An operator has ended these connections. */
-  ended(routes: readonly Route[], reason: 'kicked' | 'banned' | 'signed-out'): void
+  ended(routes: readonly Route[], reason: 'kicked' | 'banned' | 'signed-out' | 'role-changed'): void
   /** The connection has ended, whether it still had a route or not. */
   unregistered(route: Route): void
   /** A user has a new connection, or has lost one. */

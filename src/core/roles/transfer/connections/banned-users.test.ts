@@ -2,10 +2,11 @@ import { position } from '@ringset/test/support/heartbeats.ts'
 import { TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { describe, expect, it } from 'vitest'
 import { errorCodes } from '#base/error-codes/error-codes.ts'
+import type { EvictionReason } from '#protocol/packets/layouts.ts'
 import { packet } from '#protocol/packets/packet.ts'
 
 describe('a gateway', () => {
-  const evict = (harness: TransferHarness, connId: number, reason: 'banned' | 'kicked'): void => {
+  const evict = (harness: TransferHarness, connId: number, reason: EvictionReason): void => {
     const { transferBootId } = harness.transfer
     const payload = { transferBootId, connId, reason, by: undefined }
     harness.transfer.onPacket('router/s1/1', packet('EVICT', payload))
@@ -21,6 +22,15 @@ describe('a gateway', () => {
     expect(harness.links.take(banned, 'KICK')).toEqual([])
     expect(harness.links.take(kicked, 'KICK')).toMatchObject([{ payload: { reason: 'kicked' } }])
     expect(harness.links.closed.has(kicked)).toBe(true)
+  })
+
+  it('lets a client reconnect whose role has changed', () => {
+    const harness = new TransferHarness()
+    const connId = harness.online()
+    evict(harness, connId, 'role-changed')
+    expect(harness.links.take(connId, 'RECONNECT')).toHaveLength(1)
+    expect(harness.links.take(connId, 'KICK')).toEqual([])
+    expect(harness.links.closed.has(connId)).toBe(true)
   })
 
   it('repeats no message of a banned user', () => {

@@ -72,7 +72,7 @@ async function clearHistory(
   if (clearedTo <= (state?.settings?.clearedTo ?? 0)) return
   let version = state?.settings?.version ?? 0
   const clear = async (): Promise<void> => {
-    const request = { uid, session, version, patch: { clearedTo, archived: true, pinned: false } }
+    const request = { uid, session, version, patch: { clearedTo, pinned: false } }
     const { settings } = await asBackend().request(uid, 'SETTINGS', request)
     version = settings?.version ?? 0
     // The user's set clears only the messages that its copy already has.

@@ -207,11 +207,11 @@ export function disconnect(
   state: RouterState,
   entry: AppliedEntry,
   user: { readonly slot: number; readonly uid: string },
-  reason: 'banned' | 'kicked' | 'signed-out'
+  reason: 'banned' | 'kicked' | 'signed-out' | 'role-changed'
 ): number {
   const ended = state.presence.clear(entry.rows, user.slot, user.uid)
   state.listener.ended(ended, reason)
-  reportPresence(state, entry, user, reason)
+  reportPresence(state, entry, user, reason === 'role-changed' ? 'kicked' : reason)
   return ended.length
 }
 
