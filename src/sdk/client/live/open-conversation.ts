@@ -64,8 +64,11 @@ const visitorPollMaxMs = 8_000
  * hardly notice the delay, and on a good link it saves drawing the conversation twice.
  */
 const copyAfterMs = 200
-/** With more than a page of unread messages, the answer may replace the copy, which waits. */
-const partialCopyAfterMs = 2_000
+/**
+ * With more than a page of unread messages, the answer may replace the copy and move the view. So
+ * the copy waits a little longer on a silent link, and much longer once the first page has arrived.
+ */
+const partialCopyAfterMs = { silent: 500, answering: 2_000 }
 
 /** What a `LiveConversation` reads and follows between `open` and `close`. */
 export class OpenConversation {
@@ -81,6 +84,7 @@ export class OpenConversation {
   isStored = false
   /** The stored copy begins after the first unread message. */
   lacksUnread = false
+  #hasFirstPage = false
   storedGroup: GroupInfo | undefined
   readonly #root: number | undefined
   readonly #session: string
@@ -192,12 +196,17 @@ export class OpenConversation {
       isLate = true
       consider()
     }
+    const { silent, answering } = partialCopyAfterMs
+    const showIfSilent = (): void => {
+      if (this.#hasFirstPage) timer = setTimeout(onLate, answering - silent)
+      else onLate()
+    }
     let timer = setTimeout(async () => {
       await store.ready
       if (signal.aborted) return
       const { conversations, uid } = this.#env
       if (uid() !== '' && conversations.of(this.#session).unread <= pageItems) onLate()
-      else timer = setTimeout(onLate, partialCopyAfterMs - copyAfterMs)
+      else timer = setTimeout(showIfSilent, silent - copyAfterMs)
     }, copyAfterMs)
     signal.addEventListener('abort', () => clearTimeout(timer))
     client.on('state', consider, { signal })
@@ -228,6 +237,7 @@ export class OpenConversation {
   async #readFirstRange(read: ReadPage): Promise<void> {
     const { timeline } = this
     const newest = await this.#pageBefore(read, Number.MAX_SAFE_INTEGER, pageItems)
+    this.#hasFirstPage = true
     // Without the state, all messages would look read.
     await this.#stateRead.running
     await this.#stateRead.retry()
