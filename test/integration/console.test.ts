@@ -149,7 +149,7 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     await expectAccessible()
     const pages = [
       ['Metrics', page.getByRole('img', { name: /Throughput: messages per second.* s1: / })],
-      ['Statistics', page.getByRole('row', { name: /not measured for six days/ })],
+      ['Statistics', page.getByRole('row', { name: /still being measured/ })],
       ['Alerts', page.getByRole('row', { name: /fail nodes node a1/ })],
       ['Integrations', page.getByText('No API keys')],
       ['Settings', page.getByText('limits.bodyBytes')],

@@ -68,7 +68,7 @@ const rule = (
 
 const watermark = (resource: 'cpu' | 'memory' | 'disk', name: string) =>
   perNode(
-    `is above the watermark of its ${name}`,
+    `has high ${name} usage`,
     (_, figures, { watermarks }) =>
       (figures[`${resource}Share`] ?? 0) > watermarks[`${resource}Percent`] / 100
   )
@@ -185,7 +185,7 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
     'warning',
     10,
     'Move other programs away, or add a machine.',
-    watermark('cpu', 'CPUs')
+    watermark('cpu', 'CPU')
   ),
   ClockDifference: rule('warning', 5, 'Check NTP.', ({ sample }) =>
     sample.nodes

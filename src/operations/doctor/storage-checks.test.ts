@@ -90,7 +90,7 @@ it('otherwise names the disk that is full first, or says that it is too early', 
     ok('disk-forecast', 'the disk of m2 is full in about 200 days')
   ])
   expect(forecastFor({ m1: { disk_id: 1 } })).toEqual([
-    ok('disk-forecast', 'the disk of m1 is not measured for six days yet')
+    ok('disk-forecast', 'the disk of m1 is still being measured (takes six days)')
   ])
   expect(forecastFor({ older: {} })).toEqual([])
 })

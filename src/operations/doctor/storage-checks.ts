@@ -73,7 +73,7 @@ function forecastText(metrics: NodeStatus['metrics']): string {
   const { disk_full_in_ms: fullInMs, disk_growth_bytes_per_day: growth } = metrics
   if (metrics.disk_nearly_full) return 'full'
   if (fullInMs === 0) return 'too full for uploads'
-  if (growth === undefined) return 'not measured for six days yet'
+  if (growth === undefined) return 'still being measured (takes six days)'
   if (fullInMs === undefined) return 'not full within two years'
   if (fullInMs < timeUnits.d) return 'full in less than a day'
   return `full in about ${counted(Math.round(fullInMs / timeUnits.d), 'day')}`

@@ -25,7 +25,7 @@ export function GuestList() {
               <Link key="name" kind="user" name={uid} title={name} />,
               <State key="state" state={state} />,
               groups.join(', '),
-              untilMs === 0 ? 'never' : moment(untilMs),
+              untilMs === 0 ? 'No expiry' : moment(untilMs),
               invitedBy,
               <div key="tools" class="tools">
                 <FormButton form={<ExtendForm {...guest} />} label={`Extend ${name || uid}`}>

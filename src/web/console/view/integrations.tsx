@@ -142,7 +142,7 @@ function Keys() {
               scopes.join(', '),
               tenant || 'all',
               moment(createdAtMs),
-              expiresAtMs ? moment(expiresAtMs) : 'never',
+              expiresAtMs ? moment(expiresAtMs) : 'No expiry',
               <div key="tools" class="tools">
                 <FormButton
                   form={<ScopesForm name={name} scopes={scopes} />}

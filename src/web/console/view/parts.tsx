@@ -29,6 +29,8 @@ export function Card({ title, note, tools, class: kind = '', children }: CardPro
 }
 
 interface TableProps {
+  /** On a phone, the cells of a row are below each other. */
+  readonly stacks?: boolean
   readonly label: string
   /** A title that begins with `#` is that of a column of numbers. */
   readonly columns: readonly string[]
@@ -36,13 +38,13 @@ interface TableProps {
   readonly empty: ComponentChildren
 }
 
-export function Table({ label, columns, rows, empty }: TableProps) {
+export function Table({ label, columns, rows, empty, stacks }: TableProps) {
   if (rows.length === 0) return <p class="empty">{empty}</p>
   const kindOf = (i: number) => (columns[i]!.startsWith('#') ? 'numeric' : undefined)
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it.
     <section class="scrolling" aria-label={`Table of ${label}`} tabIndex={0}>
-      <table>
+      <table class={stacks ? 'stacked' : undefined}>
         <thead>
           <tr>
             {columns.map((title, i) => (
@@ -56,7 +58,7 @@ export function Table({ label, columns, rows, empty }: TableProps) {
           {rows.map((cells, row) => (
             <tr key={row}>
               {cells.map((cell, i) => (
-                <td key={i} class={kindOf(i)}>
+                <td key={i} data-title={(stacks && columns[i]) || undefined} class={kindOf(i)}>
                   {cell}
                 </td>
               ))}

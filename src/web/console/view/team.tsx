@@ -85,6 +85,7 @@ export function PagedTable<
         <>
           {isPartial && <p class="failure">A set is down, and its {label} are missing.</p>}
           <Table
+            stacks
             label={label}
             columns={columns}
             empty={`There are no ${label}.`}
