@@ -279,7 +279,7 @@ describe('four people on the chat page', () => {
     await ann.choose('Actions for bob', 'Transfer ownership', 'Make owner')
     await bob.sees('ann made you the owner')
     await ann.choose('Leave group', 'Leave')
-    await ann.sees('You have left this group')
+    await ann.sees('You are no longer in this group')
     await bob.choose('Members and settings', 'Delete group', 'Delete')
     await cleo.sees('This group was deleted')
   })
@@ -316,12 +316,12 @@ describe('four people on the chat page', () => {
   it('do not join the group of demo mode again after leaving it', async () => {
     await ann.go('group/general')
     await ann.choose('Members and settings', 'Leave group', 'Leave')
-    await ann.sees('You have left this group')
+    await ann.sees('You are no longer in this group')
     await ann.choose('Settings', 'Sign out')
     const offered = ann.page.waitForResponse('**/v1/demo-group')
     await ann.signIn('ann')
     await offered
-    await ann.listed(/general.*You have left/).click()
+    await ann.listed(/general.*No longer a member/).click()
     await ann.choose('Join')
     await ann.field.waitFor()
   })

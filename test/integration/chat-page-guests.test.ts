@@ -90,6 +90,8 @@ it('an administrator invites a guest, who sees only that group', async () => {
   await ann.page.keyboard.press('Escape')
 
   kim = await accept(link, true)
+  await header(kim).getByText('Has guests').waitFor()
+  await kim.page.evaluate("location.hash = '#/'")
   await kim.listed(/^legal Private group Has guests/).waitFor()
   expect(await kim.page.locator('.conversation-item').count()).toBe(1)
   await inspect(kim, 'own-list')
@@ -130,6 +132,7 @@ it('an administrator gives a guest a further group, and then makes the guest a m
 })
 
 it('a member who becomes a guest loses the other groups, also on an open page', async () => {
+  await kim.page.reload()
   await kim.sees('draft of the contract')
   await ann.choose('Team menu', 'Guests', 'Convert a member')
   await ann.dialog.getByLabel('People').fill('@kim.guest')
@@ -137,8 +140,14 @@ it('a member who becomes a guest loses the other groups, also on an open page', 
   await inspect(ann, 'demote')
   await ann.choose('Convert to guest')
   await ann.dialog.getByText(/^No expiry · design$/).waitFor()
-  await kim.choose('Use here')
   await kim.page.locator('.obstacle').waitFor()
   await expect.poll(() => kim.page.getByText('draft of the contract').count()).toBe(0)
   await kim.picture('guests-demoted')
+  await kim.page.evaluate("location.hash = '#/'")
+  await kim.page.locator('footer .guest-label').waitFor()
+  expect(await kim.listed(/^legal/).count()).toBe(0)
+  await api().promoteGuest({ uid: 'kim@studio.example' })
+  await api().addGroupMembers({ group: 'legal', uids: ['kim@studio.example'] })
+  await kim.listed(/^legal/).waitFor()
+  await kim.page.locator('footer .guest-label').waitFor({ state: 'detached' })
 })

@@ -122,7 +122,11 @@ it('a lost answer schedules one message, which its conversation shows and can se
   expect(await scheduled()).toHaveLength(1)
   await check('scheduled', [phone])
   await row.getByRole('button', { name: 'Send now' }).click()
+  const neighbour = phone.page.locator('.scheduled-here > li', { hasText: 'ferry' })
+  await neighbour.getByRole('button', { name: 'Send now' }).dispatchEvent('click', { detail: 2 })
   await phone.message('Only once').waitFor()
+  const ferry = (await schedule.list()).find(({ content }) => content.text.includes('ferry'))
+  expect(ferry?.atMs).toBeGreaterThan(Date.now())
 })
 
 it('the notes show a reminder without recalled text, and why a message was not sent', async () => {
@@ -147,7 +151,7 @@ it('the notes show a reminder without recalled text, and why a message was not s
     await Promise.all([person.sees('Who books'), person.sees('was not sent')])
   await check('notes')
   await phone.choose('Snooze', 'In 1 hour', 'Set reminder')
-  await desk.sees(/^Done$/)
+  await desk.sees(/^Snoozed$/)
   await poll(async () => (await schedule.list()).filter(({ about }) => about)).toHaveLength(1)
   await bob.recall({ group: 'lake' }, 2)
   await desk.page.locator('main').getByText('Who books').waitFor({ state: 'detached' })

@@ -61,3 +61,12 @@ export const chineseErrors: Texts['errors'] = {
   USER_UNKNOWN: '该用户不存在。',
   WRONG_CLUSTER: '服务器已被更换或重置，请刷新页面。'
 }
+
+/** Failures that have no error code of their own. */
+export const chineseCauses = {
+  storeDamaged: '此浏览器中保存的数据已损坏，未发送的消息可能已丢失。',
+  guestExpired: '你的访客权限已结束。请联系邀请人延长。',
+  offline: '此设备处于离线状态。',
+  provider: '身份验证服务出现故障。请联系管理员。',
+  proxy: (status: string) => `代理代替服务器作出了响应（状态 ${status}）。`
+}

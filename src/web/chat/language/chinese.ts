@@ -1,5 +1,5 @@
 /** All texts of the page in Simplified Chinese, in the order of english.ts. */
-import { chineseErrors } from './chinese-errors.ts'
+import { chineseCauses, chineseErrors } from './chinese-errors.ts'
 import type { Texts } from './english.ts'
 
 const list = new Intl.ListFormat('zh-Hans', { style: 'narrow' })
@@ -157,7 +157,7 @@ export const chinese: Texts = {
     },
     dissolved: '已解散',
     formerStates: {
-      left: '你已退出',
+      left: '已不是成员',
       removed: '你已被移出',
       requested: '你已申请加入',
       none: '你不是群成员'
@@ -508,7 +508,7 @@ export const chinese: Texts = {
     removed: '你已被移出此群组。',
     requested: '你已申请加入，请等待管理员审批。',
     withdraw: '撤回申请',
-    left: '你已退出此群组。',
+    left: '你已不在此群组中。',
     notMember: '你不是群成员。',
     needsInvitation: reason => `${reason}需要邀请才能加入。`,
     join: '加入',
@@ -518,6 +518,7 @@ export const chinese: Texts = {
   },
 
   groupEvents: {
+    ownEnd: '你的成员身份已结束',
     ready: '此群组现在可以发送新消息',
     sentence: (who, what) => `${who} ${what}`,
     you: '你',
@@ -640,11 +641,6 @@ export const chinese: Texts = {
 
   otherError: text => `操作失败：${text}`,
 
-  causes: {
-    guestExpired: '你的访客权限已结束。请联系邀请人延长。',
-    offline: '此设备处于离线状态。',
-    provider: '身份验证服务出现故障。请联系管理员。',
-    proxy: status => `代理代替服务器作出了响应（状态 ${status}）。`
-  },
+  causes: chineseCauses,
   errors: chineseErrors
 }

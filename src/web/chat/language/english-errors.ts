@@ -66,3 +66,12 @@ export const englishErrors = {
   USER_UNKNOWN: 'Person not found.',
   WRONG_CLUSTER: 'The server was replaced or reset. Reload the page.'
 } satisfies Partial<Record<ErrorCode, string>>
+
+/** Failures that have no error code of their own. */
+export const englishCauses = {
+  storeDamaged: 'The data stored in this browser was damaged. Unsent messages may have been lost.',
+  guestExpired: 'Your guest access has ended. Ask the person who invited you to extend it.',
+  offline: 'This device is offline.',
+  provider: 'Single sign-on failed. Contact an administrator.',
+  proxy: (status: string) => `A proxy has answered instead of the server (status ${status}).`
+}

@@ -2,7 +2,7 @@
  * All texts of the page in English. The type of this object requires the same of other languages.
  * A text with variable parts is a function, so that each language has its own order and plurals.
  */
-import { englishErrors } from './english-errors.ts'
+import { englishCauses, englishErrors } from './english-errors.ts'
 
 const list = new Intl.ListFormat('en-GB')
 const number = new Intl.NumberFormat('en').format
@@ -180,7 +180,7 @@ export const english = {
     },
     dissolved: 'Deleted',
     formerStates: {
-      left: 'You have left',
+      left: 'No longer a member',
       removed: 'You were removed',
       requested: 'You have asked to join',
       none: 'You are not a member'
@@ -551,7 +551,7 @@ export const english = {
     removed: 'You were removed from this group.',
     requested: 'You have asked to join. An admin will decide.',
     withdraw: 'Withdraw',
-    left: 'You have left this group.',
+    left: 'You are no longer in this group.',
     notMember: 'You are not a member.',
     needsInvitation: (reason: string) => `${reason} You need an invitation to join.`,
     join: 'Join',
@@ -562,6 +562,7 @@ export const english = {
 
   /** The parts of a sentence about a change of a group. */
   groupEvents: {
+    ownEnd: 'Your membership ended',
     sentence: (who: string, what: string) => `${who} ${what}`,
     ready: 'This group is ready for new messages',
     you: 'you',
@@ -691,11 +692,6 @@ export const english = {
   /** @param text of the error, in English */
   otherError: (text: string) => text,
 
-  causes: {
-    guestExpired: 'Your guest access has ended. Ask the person who invited you to extend it.',
-    offline: 'This device is offline.',
-    provider: 'Single sign-on failed. Contact an administrator.',
-    proxy: (status: string) => `A proxy has answered instead of the server (status ${status}).`
-  },
+  causes: englishCauses,
   errors: englishErrors
 }

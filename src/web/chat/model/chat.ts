@@ -123,6 +123,9 @@ export class Chat {
     client.on('threads', threads => {
       this.threads.value = threads
     })
+    client.on('membership', ({ uids }) => {
+      if (uids.includes(uid)) this.people.checkOwnRole()
+    })
     client.on('reset', () => this.#reload())
     void this.#showStored()
     this.#effects = [

@@ -19,6 +19,8 @@ export class Connection {
   readonly interruption: ReadonlySignal<Interruption>
   /** Messages that the cluster has not stored yet. */
   readonly waiting = signal(0)
+  /** The browser's store was damaged, and has or may have lost unsent messages. */
+  readonly hasLostUnsent = signal(false)
   readonly stop: () => void
   readonly #client: BasicClient
   readonly #isProbing = signal(false)
@@ -29,6 +31,7 @@ export class Connection {
     const interrupted = signal(false)
     const countWaiting = (): void => {
       this.waiting.value = client.unsentCounts.waiting
+      this.hasLostUnsent.value = !!client.storeDamage && client.storeDamage.lostUnsent !== 0
     }
     countWaiting()
     client.on('outgoing', countWaiting)

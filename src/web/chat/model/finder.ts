@@ -42,8 +42,11 @@ export class Finder {
   readonly folders = computed(() => {
     const folders: Record<Folder, Conversation[]> = { chats: [], requests: [], archived: [] }
     for (const conversation of this.#list.items.value) {
-      const { isRequest, settings, isBlocked } = conversation
-      const isHidden = settings.archived || (isRequest && isBlocked)
+      const { isRequest, settings, isBlocked, group } = conversation
+      // As after a demotion. Unlike the setting `archived`, this ends when the user rejoins.
+      const isGone =
+        (group?.state === 'left' || group?.state === 'removed') && settings.clearedTo > 0
+      const isHidden = settings.archived || isGone || (isRequest && isBlocked)
       folders[isHidden ? 'archived' : isRequest ? 'requests' : 'chats'].push(conversation)
     }
     return folders

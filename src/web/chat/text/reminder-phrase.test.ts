@@ -65,6 +65,9 @@ it.each([
 it.each([
   'me to plan every Monday at 9',
   'me daily at 9 to plan',
+  'me biweekly Friday plan',
+  'me fortnightly on Friday to plan',
+  'me daily 9am plan',
   'me on Mondays to plan',
   'me every 2 weeks to plan',
   '每周一9点开会'

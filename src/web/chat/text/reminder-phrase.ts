@@ -9,7 +9,7 @@ const partOfDay = /morning|noon|evening|night|[早午晚夜晨]/i
 const isChinese = (text: string): boolean => /[\p{sc=Han}]/u.test(text)
 
 const repetition =
-  /\b(?:(?:every|each)\s+(?:other\s+|\d+\w*\s+)?(?:\w*day|week|month|year|quarter|hour|min|morning|afternoon|evening|night|mon|tue|wed|thu|fri|sat|sun|\d)|everyday|(?:mon|tues|wednes|thurs|fri|satur|sun|week)days|weekends|(?:daily|(?:bi)?weekly|monthly|yearly|hourly|annually)(?=\s+(?:at|on|to)\b|\W*$))|每[个個隔逢]?[\d一二两三四五六十半]*[个個]?[天日周週月年晚早星礼禮小分工]|工作日|天天/i
+  /\b(?:(?:every|each)\s+(?:other\s+|\d+\w*\s+)?(?:\w*day|week|month|year|quarter|hour|min|morning|afternoon|evening|night|mon|tue|wed|thu|fri|sat|sun|\d)|everyday|(?:mon|tues|wednes|thurs|fri|satur|sun|week)days|weekends|(?:daily|nightly|weekly|biweekly|fortnightly|(?:bi)?monthly|quarterly|yearly|hourly|annually)(?=\s+(?:at|on|to|from|starting|(?:mon|tues|wednes|thurs|fri|satur|sun)day)\b|\s+\d+(?::|\s*[ap]m)|\W*$))|每[个個隔逢]?[\d一二两三四五六十半]*[个個]?[天日周週月年晚早星礼禮小分工]|工作日|天天/i
 /** A text that ends like this has a part of the time that was not understood. */
 const danglingBefore =
   /(?:\d(?:st|nd|rd|th)?|\b(?:before|after|until|of|next|last|this|past|half|quarter|from|or|and|week|weekend|month)|[月号號周週年底末初下大每])[\s,，]*$/i

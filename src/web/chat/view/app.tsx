@@ -4,7 +4,7 @@ import { t } from '../language/language.ts'
 import type { Account } from '../model/account.ts'
 import type { Chat } from '../model/chat.ts'
 import type { Destination } from '../model/destination.ts'
-import { teamName } from '../model/people/names.ts'
+import { isGuest, teamName } from '../model/people/names.ts'
 import { Announcer } from './announcer.tsx'
 import { Banner } from './banner.tsx'
 import { CallLayer } from './calls/call-buttons.tsx'
@@ -83,12 +83,11 @@ function Messenger({ account, chat }: SectionProps) {
   )
   useSignalEffect(() => {
     if (!isAttentive.value || chat.connection.status.value.state !== 'connected') return
-    // Another device may have scheduled something.
-    chat.later.refresh()
     // The next look at the page tries again.
     import('../installed/alerts.ts').then(alerts => alerts.followTimeZone(chat)).catch(() => {})
   })
   useLayoutEffect(() => void saveChosenName(chat), [chat])
+  useRefresh(chat)
   useShortcuts({ account, chat })
   const open = chat.open.value
   const thread = chat.thread.value
@@ -107,12 +106,36 @@ function Messenger({ account, chat }: SectionProps) {
       )}
       {thread && <ThreadView key={thread} chat={chat} open={thread} />}
       {open?.kind === 'room' && <RoomView key={open} chat={chat} open={open} />}
-      {!open && <main class="nothing-open">{!isNarrow.value && <Home chat={chat} />}</main>}
+      {!open && (
+        <main class="nothing-open">{(!isNarrow.value || isGuest()) && <Home chat={chat} />}</main>
+      )}
       <CallLayer chat={chat} />
       <Overlays chat={chat} />
       <Announcer chat={chat} />
     </div>
   )
+}
+
+const refreshIntervalMs = 60_000
+
+/**
+ * No event reports what another device has scheduled, or that a guest has become a member. So the
+ * page asks when the user returns or opens a conversation, and now and then while it is in use.
+ */
+function useRefresh(chat: Chat): void {
+  useSignalEffect(() => {
+    if (!isAttentive.value || chat.connection.status.value.state !== 'connected') return
+    const refresh = (): void => {
+      chat.later.refresh()
+      if (isGuest()) chat.people.loadOwn().catch(() => {})
+    }
+    const timer = setInterval(refresh, refreshIntervalMs)
+    const unsubscribe = chat.open.subscribe(refresh)
+    return () => {
+      clearInterval(timer)
+      unsubscribe()
+    }
+  })
 }
 
 async function saveChosenName({ uid, notices, people }: Chat): Promise<void> {

@@ -1,4 +1,4 @@
-import { useLayoutEffect } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import { t } from '../language/language.ts'
 import type { Account } from '../model/account.ts'
 import type { Chat } from '../model/chat.ts'
@@ -17,9 +17,23 @@ export function Banner({ account, chat }: { readonly account: Account; readonly 
   const waiting = chat.connection.waiting.value
   const lost = account.wouldLoseMessages ? t.connection.lostKeepOpen : t.connection.lost
   const failures = chat.drafts.unseenFailures.value
+  const [isLossSeen, setLossSeen] = useState(false)
+  const showsLoss = chat.connection.hasLostUnsent.value && !isLossSeen && !interruption
   return (
-    <div class="banner" role="status" data-shown={!!interruption || failures.length > 0}>
-      {!interruption && failures.length > 0 && (
+    <div
+      class="banner"
+      role="status"
+      data-shown={!!interruption || showsLoss || failures.length > 0}
+    >
+      {showsLoss && (
+        <p>
+          {t.causes.storeDamaged}
+          <button type="button" class="text-button" onClick={() => setLossSeen(true)}>
+            {t.common.close}
+          </button>
+        </p>
+      )}
+      {!interruption && !showsLoss && failures.length > 0 && (
         <p>
           {t.connection.notSent(failures.length)}
           <button

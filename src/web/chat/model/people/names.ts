@@ -77,7 +77,7 @@ export const namesOfAll = ['all', 'channel', 'here', 'everyone', '所有人', '�
 
 /** What the page calls itself, and the changes that no person has made. */
 export function teamName(): string {
-  return people.value?.own.value?.teamName ?? 'ringset'
+  return people.value?.teamName.value || 'ringset'
 }
 
 /** Whether the cluster has a feature on. While that is unknown, as offline, the page offers it. */

@@ -12,6 +12,7 @@ import type { DraftStore } from '../draft.ts'
 
 /** A profile is requested again when it is shown after this time. The SDK keeps it longer. */
 const checkedMs = 30_000
+const roleSettlesMs = 3_000
 const retryMs = 5_000
 /** Profiles in memory, and those that the browser keeps for a start without a network. */
 const knownMax = 20_000
@@ -23,6 +24,7 @@ const storedMax = 200
 const saveDelayMs = 200
 const storeKey = 'people'
 const teamKey = 'team'
+const teamNameKey = 'team name'
 
 interface Person {
   /** Undefined while it is loaded; null without one, or if it could not be loaded. */
@@ -53,6 +55,8 @@ export class People {
    * start.
    */
   readonly isTeam = signal(false)
+  /** Empty without one. It is stored for a start without a network. */
+  readonly teamName = signal('')
   /** The `foldedName`s that several known users have. */
   readonly sharedNames = signal<ReadonlySet<string>>(new Set())
   readonly #uidsByName = new Map<string, string>()
@@ -65,6 +69,7 @@ export class People {
   readonly #changes: (() => void)[] = []
   #retry: ReturnType<typeof setTimeout> | undefined
   #saving: ReturnType<typeof setTimeout> | undefined
+  #roleCheck: ReturnType<typeof setTimeout> | undefined
   #isStopped = false
 
   constructor(
@@ -77,6 +82,7 @@ export class People {
     this.directory = new Directory(client)
     this.#store = store
     this.isTeam.value = !!store?.draftOf(teamKey)
+    this.teamName.value = store?.draftOf(teamNameKey) ?? ''
     for (const profile of storedProfiles(store)) this.#set(profile)
   }
 
@@ -128,11 +134,26 @@ export class People {
 
   /** After a failure, the next connection tries again. */
   async loadOwn(): Promise<OwnProfile> {
-    return this.#setOwn(await this.directory.own())
+    return this.setOwn(await this.directory.own())
+  }
+
+  /**
+   * A change of the user's groups may be part of a demotion or promotion. The profile can lag
+   * behind, so it is read now and once more when the changes have ended.
+   */
+  checkOwnRole(): void {
+    if (this.#isStopped) return
+    const load = (): void => void this.loadOwn().catch(() => {})
+    if (this.#roleCheck === undefined) load()
+    clearTimeout(this.#roleCheck)
+    this.#roleCheck = setTimeout(() => {
+      this.#roleCheck = undefined
+      load()
+    }, roleSettlesMs)
   }
 
   async updateOwn(change: ProfileChange): Promise<void> {
-    this.#setOwn(await this.directory.update(change))
+    this.setOwn(await this.directory.update(change))
   }
 
   /** Never rejects. After a failure it is retried in the background. */
@@ -175,6 +196,7 @@ export class People {
     this.#isStopped = true
     clearTimeout(this.#retry)
     clearTimeout(this.#saving)
+    clearTimeout(this.#roleCheck)
     for (const { pictureUrl } of this.#known.values()) URL.revokeObjectURL(pictureUrl.peek() ?? '')
   }
 
@@ -197,8 +219,13 @@ export class People {
     this.#personOf(profile.uid).profile.value = profile
   }
 
-  #setOwn(own: OwnProfile): OwnProfile {
+  setOwn(own: OwnProfile): OwnProfile {
     this.own.value = own
+    const { teamName = '' } = own
+    if (teamName !== this.teamName.peek() && !this.#isStopped) {
+      this.#store?.saveDraft(teamNameKey, teamName)
+      this.teamName.value = teamName
+    }
     const isTeam = own.teamName !== undefined || own.refusesUnknownUsers
     if (isTeam !== this.isTeam.peek() && !this.#isStopped) {
       this.#store?.saveDraft(teamKey, isTeam ? 'yes' : '')

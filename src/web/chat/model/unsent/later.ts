@@ -23,6 +23,8 @@ type NewItem = Pick<Scheduled, 'kind' | 'session' | 'content' | 'about' | 'atMs'
 export interface LaterItem extends Scheduled {
   /** Set while the item is in the outbox: its key in the store, and its idempotency key. */
   readonly key?: string
+  /** The user has deleted it from the outbox, but the cluster may have it and does not know yet. */
+  readonly isDeleted?: boolean
 }
 
 export class Later {
@@ -30,7 +32,8 @@ export class Later {
   readonly outbox = signal<readonly LaterItem[]>([])
   /** All items, the earliest first. */
   readonly items = computed((): LaterItem[] => {
-    const listed = this.#listed.value
+    const deleted = this.outbox.value.filter(item => item.isDeleted)
+    const listed = this.#listed.value.filter(({ id }) => !deleted.some(item => item.id === id))
     const unlisted = this.outbox.value.filter(({ id }) => !listed.some(item => item.id === id))
     return [...listed, ...unlisted].sort((a, b) => a.atMs - b.atMs)
   })
@@ -67,7 +70,11 @@ export class Later {
       clearTimeout(this.#retry)
       if (this.#isStopped) return
       try {
-        for (const item of this.#readOutbox()) if (!item.error) await this.#submit(item)
+        for (const { key } of this.#readOutbox()) {
+          const item = this.#stored(key)
+          if (item?.isDeleted) await this.#finishDeletion(item)
+          else if (item && !item.error) await this.#submit(item)
+        }
       } catch (error) {
         this.#retry = setTimeout(() => this.refresh(), retryMs)
         throw error
@@ -82,7 +89,7 @@ export class Later {
   /** Rejects as `Schedule.change`. */
   async change(item: LaterItem, atMs: number, content = item.content): Promise<void> {
     if (item.key) {
-      await this.cancel(item)
+      await this.#inTurn(() => this.#withdraw(item)).finally(() => this.refresh())
       return this.add({ ...item, atMs, content })
     }
     const body = item.kind === 'message' ? content : content.text
@@ -91,19 +98,40 @@ export class Later {
     await this.#schedule.change(item.id, change).finally(() => this.refresh())
   }
 
-  /** Rejects as `Schedule.cancel`. The cluster may also have an item that is in the outbox. */
-  cancel({ id, key }: LaterItem): Promise<void> {
-    return this.#inTurn(async () => {
-      await this.#schedule.cancel(id).catch((error: RingsetError) => {
-        if (error.code !== 'SCHEDULED_NOT_FOUND') throw error
-      })
-      if (key) this.#save(key, undefined)
-    }).finally(() => this.refresh())
+  /** Rejects as `Schedule.cancel`. For an item in the outbox, it needs no connection. */
+  async cancel(item: LaterItem): Promise<void> {
+    try {
+      if (item.key) this.#save(item.key, { ...item, isDeleted: true })
+      else await this.#inTurn(() => this.#withdraw(item))
+    } finally {
+      this.refresh()
+    }
   }
 
   stop(): void {
     this.#isStopped = true
     clearTimeout(this.#retry)
+  }
+
+  /** The cluster may also have an item that is in the outbox. */
+  async #withdraw({ id, key }: LaterItem): Promise<void> {
+    await this.#schedule.cancel(id).catch((error: RingsetError) => {
+      if (error.code !== 'SCHEDULED_NOT_FOUND') throw error
+    })
+    this.#listed.value = this.#listed.peek().filter(other => other.id !== id)
+    if (key) this.#save(key, undefined)
+  }
+
+  async #finishDeletion(item: LaterItem): Promise<void> {
+    await this.#withdraw(item).catch((error: RingsetError) => {
+      if (isOutage(error) || error.code === 'RATE_LIMITED') throw error
+      // The conversation or the list then shows what has become of it.
+      this.#save(item.key!, undefined)
+    })
+  }
+
+  #stored(key: string | undefined): LaterItem | undefined {
+    return this.#readOutbox().find(item => item.key === key)
   }
 
   async #submit({ key, ...item }: LaterItem): Promise<void> {
@@ -113,10 +141,11 @@ export class Later {
         ? this.#schedule.send(session, content, { atMs }, { key })
         : this.#schedule.remind({ text: content.text, about }, { atMs }, { key }))
       this.#listed.value = [...this.#listed.peek().filter(other => other.id !== id), item]
-      this.#save(key!, undefined)
+      if (!this.#stored(key)?.isDeleted) this.#save(key!, undefined)
     } catch (error) {
       const { code } = error as RingsetError
       if (isOutage(error) || code === 'RATE_LIMITED') throw error
+      if (this.#stored(key)?.isDeleted) return
       const reason = code === 'BAD_REQUEST' && atMs < Date.now() ? 'SCHEDULE_MISSED' : code
       this.#save(key!, { ...item, key: key!, state: 'failed', error: reason })
     }

@@ -1,13 +1,15 @@
 import { type ErrorCode, RingsetError } from '@ringset/sdk/client'
 import { locale } from '../../language/language.ts'
 import { laterTexts } from '../../language/later-texts.ts'
-import { explanation, PageError } from '../../model/explanation.ts'
+import { explanation, isOutage, PageError } from '../../model/explanation.ts'
 
 const ownText = (code: string): string | undefined =>
   (laterTexts().errors as Record<string, string>)[code]
 
 /** Throws the errors of the schedule as a `PageError`, and others as they are. */
 export function explainSchedule(error: unknown): never {
+  // The request may have arrived, even if the device is offline now.
+  if (isOutage(error)) throw new PageError(laterTexts().unconfirmed)
   const text = error instanceof RingsetError && ownText(error.code)
   throw text ? new PageError(text) : error
 }

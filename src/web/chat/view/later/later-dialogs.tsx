@@ -37,13 +37,14 @@ function suggestedTimes() {
 interface TimeDialogProps {
   readonly title: string
   readonly action: string
+  readonly kind: Scheduled['kind']
   /** By default tomorrow morning. With null, the user has to choose a time. */
   readonly atMs?: number | null | undefined
   onSubmit(values: { atMs: number; text: string }): unknown
   readonly children?: ComponentChildren
 }
 
-function TimeDialog({ title, action, atMs: givenMs, onSubmit, children }: TimeDialogProps) {
+function TimeDialog({ title, action, kind, atMs: givenMs, onSubmit, children }: TimeDialogProps) {
   const texts = laterTexts()
   const id = useId()
   const [suggested] = useState(suggestedTimes)
@@ -91,6 +92,7 @@ function TimeDialog({ title, action, atMs: givenMs, onSubmit, children }: TimeDi
         <p class="hint" id={`${id}-zone`}>
           <b class="chosen-time">{value && momentText(new Date(value).getTime())}</b>
           {texts.zone(new Intl.DateTimeFormat().resolvedOptions().timeZone)}
+          {kind === 'message' && ` ${texts.signOutHolds}`}
         </p>
       </div>
     </FormDialog>
@@ -168,7 +170,13 @@ export function RemindDialog({
     chat.notices.inform(isConnected ? texts.reminderSet(momentText(atMs)) : texts.pending)
   }
   return (
-    <TimeDialog title={title} action={texts.setReminder} atMs={atMs} onSubmit={submit}>
+    <TimeDialog
+      kind="reminder"
+      title={title}
+      action={texts.setReminder}
+      atMs={atMs}
+      onSubmit={submit}
+    >
       {note && (
         <p class="later-note" role="alert">
           {note}
@@ -197,7 +205,9 @@ export function SendLaterDialog({ chat, open }: ConversationProps) {
     )
     uploads.attached.value = uploads.attached.peek().filter(one => !attached.includes(one))
   }
-  return <TimeDialog title={t.later.send} action={texts.schedule} onSubmit={submit} />
+  return (
+    <TimeDialog kind="message" title={t.later.send} action={texts.schedule} onSubmit={submit} />
+  )
 }
 
 /** A content with another text, and with the mentions of that text. */
@@ -217,7 +227,13 @@ export function EditDialog({ chat, item }: { readonly chat: Chat; readonly item:
     chat.notices.inform(texts[kind === 'message' ? 'scheduled' : 'reminderSet'](momentText(atMs)))
   }
   return (
-    <TimeDialog title={texts.edit[kind]} action={t.common.save} atMs={item.atMs} onSubmit={submit}>
+    <TimeDialog
+      kind={kind}
+      title={texts.edit[kind]}
+      action={t.common.save}
+      atMs={item.atMs}
+      onSubmit={submit}
+    >
       <TextField
         label={kind === 'message' ? texts.message : texts.note}
         text={content.text}

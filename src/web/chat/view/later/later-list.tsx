@@ -13,6 +13,18 @@ import { showView } from '../sidebar/shown-view.ts'
 import { explainSchedule, failureText, momentText } from './later-calls.ts'
 import { EditDialog, RemindDialog } from './later-dialogs.tsx'
 
+/** The longest usual interval of a double click. */
+const doubleClickMs = 500
+let pressedAtMs = Number.NEGATIVE_INFINITY
+
+/**
+ * A row that is sent or deleted makes room for its neighbour, which the second half of a double
+ * click would hit. Touch screens do not always count taps, so the time since *Send now* counts too.
+ */
+function ignoreRepeatedClick(event: MouseEvent): void {
+  if (event.detail > 1 || event.timeStamp - pressedAtMs < doubleClickMs) event.stopPropagation()
+}
+
 /** The user's reminders and scheduled messages. */
 export function LaterView({ chat }: { readonly chat: Chat }) {
   const isConnected = chat.connection.status.value.state === 'connected'
@@ -23,7 +35,7 @@ export function LaterView({ chat }: { readonly chat: Chat }) {
       <p class="hint" role="status">
         {result ? (result.failure ?? (items.length === 0 && laterTexts().empty)) : t.common.loading}
       </p>
-      <ul class="later-list">
+      <ul class="later-list" onClickCapture={ignoreRepeatedClick}>
         {items.map(item => (
           <LaterRow key={item.id} chat={chat} item={item} />
         ))}
@@ -41,7 +53,11 @@ export function ScheduledMessages({
   readonly items: readonly LaterItem[]
 }) {
   return (
-    <ul class="later-list scheduled-here" aria-label={laterTexts().here}>
+    <ul
+      class="later-list scheduled-here"
+      onClickCapture={ignoreRepeatedClick}
+      aria-label={laterTexts().here}
+    >
       {items.map(item => (
         <LaterRow key={item.id} chat={chat} item={item} title={laterTexts().here} />
       ))}
@@ -61,8 +77,19 @@ function LaterRow({
   const texts = laterTexts()
   const { key, kind, session, content, about, error } = item
   const cancel = () => chat.later.cancel(item).catch(explainSchedule)
-  const sendNow = () => chat.later.change(item, Date.now()).catch(explainSchedule)
+  const sendNow = ({ timeStamp }: MouseEvent): void => {
+    pressedAtMs = timeStamp
+    void chat.notices.attempt(() => chat.later.change(item, Date.now()).catch(explainSchedule))
+  }
   const isDue = !error && !key && item.atMs <= Date.now()
+  if (item.isDeleted) {
+    return (
+      <li>
+        <s dir="auto">{content.text}</s>
+        <p class="later-pending">{texts.deleting}</p>
+      </li>
+    )
+  }
   return (
     <li>
       <div class="later-head">
@@ -73,7 +100,7 @@ function LaterRow({
           <small>{isDue ? texts.sending : momentText(item.atMs)}</small>
         </p>
         {kind === 'message' && (
-          <button type="button" class="text-button" onClick={() => chat.notices.attempt(sendNow)}>
+          <button type="button" class="text-button" onClick={sendNow}>
             {texts.sendNow}
           </button>
         )}
@@ -106,26 +133,29 @@ function LaterRow({
   )
 }
 
-/** A reaction marks a reminder as done, so that all devices of the user agree. */
-const doneEmoji = '✅'
+/** A reaction marks a reminder as done or snoozed, so that all devices of the user agree. */
+const marks = { done: '✅', snoozed: '💤' }
 
 const reminderText = ({ text }: MessageItem): string => text.replace(/^⏰ ?/, '')
 
 function ReminderActions({ chat, item }: { readonly chat: Chat; readonly item: MessageItem }) {
   const texts = laterTexts()
-  if (item.reactions.some(({ emoji }) => emoji === doneEmoji)) {
+  const state = (['done', 'snoozed'] as const).find(name =>
+    item.reactions.some(({ emoji }) => emoji === marks[name])
+  )
+  if (state) {
     return (
       <small class="later-done">
-        <CheckIcon />
-        {texts.done}
+        {state === 'done' ? <CheckIcon /> : <ClockIcon />}
+        {texts[state]}
       </small>
     )
   }
   const { session, msgid } = (item.content.fields ?? {}) as Partial<MessageRef>
   const about = session && msgid ? { session, msgid } : undefined
-  const markDone = () =>
+  const mark = (emoji: string) =>
     chat.notices.attempt(() =>
-      chat.client.react(p2pSession(chat.uid, chat.uid), item.msgid!, doneEmoji)
+      chat.client.react(p2pSession(chat.uid, chat.uid), item.msgid!, emoji)
     )
   const snooze = () =>
     showOverlay(
@@ -134,12 +164,12 @@ function ReminderActions({ chat, item }: { readonly chat: Chat; readonly item: M
         title={texts.snooze}
         text={reminderText(item)}
         about={about}
-        onSet={markDone}
+        onSet={() => mark(marks.snoozed)}
       />
     )
   return (
     <div class="buttons">
-      <button type="button" class="secondary" onClick={markDone}>
+      <button type="button" class="secondary" onClick={() => mark(marks.done)}>
         {texts.markDone}
       </button>
       <button type="button" class="secondary" onClick={snooze}>

@@ -61,6 +61,7 @@ export function Sidebar({ account, chat }: SectionProps) {
   const { uid } = chat
   const isSearch = sideView.value?.kind === 'search'
   const showsView = isSearch || (sideView.value !== undefined && chat.finder.name.value === '')
+  const held = chat.later.items.value.filter(({ error }) => error).length
   const hasSections = useSections(chat)
   return (
     <section
@@ -117,7 +118,8 @@ export function Sidebar({ account, chat }: SectionProps) {
         <CallButtons chat={chat} place={p2pSession(uid, uid)} />
         <IconButton
           icon={ClockIcon}
-          label={t.later.title}
+          class={held > 0 ? 'needs-attention' : ''}
+          label={held > 0 ? `${t.later.title}: ${t.connection.notSent(held)}` : t.later.title}
           onClick={() => showView({ kind: 'later' })}
         />
         <button type="button" class="secondary" onClick={() => showSettings({ account, chat })}>
@@ -196,7 +198,7 @@ function focusComposer(): void {
 }
 
 /** The name then needs the room of the link *Switch user*, which moves to the menu. */
-const hasTeamName = (chat: Chat): boolean => chat.people.own.value?.teamName !== undefined
+const hasTeamName = (chat: Chat): boolean => chat.people.teamName.value !== ''
 
 const switchUser = () => ({
   label: t.list.addUser,

@@ -6,7 +6,7 @@ import { placeOf } from '../../model/destination.ts'
 import { teamName } from '../../model/people/names.ts'
 import { isolated } from '../../text/event-text.ts'
 import { Rings } from '../icons.tsx'
-import { replaceAddress } from '../page-state.ts'
+import { isNarrow, replaceAddress } from '../page-state.ts'
 import { ConversationItem } from '../sidebar/conversation-item.tsx'
 import './team.css'
 
@@ -15,6 +15,7 @@ const shownMax = 6
 /**
  * The first screen of a wide window. Opening a conversation marks it as read, so the page does that
  * by itself only for a newcomer to a team, who has just one group.
+ * A guest's phone uses only that part.
  */
 export function Home({ chat }: { readonly chat: Chat }) {
   const texts = teamTexts()
@@ -25,6 +26,7 @@ export function Home({ chat }: { readonly chat: Chat }) {
     const isIdle = location.hash === '' && chat.finder.text === ''
     if (only && isIdle) replaceAddress(placeOf(only))
   }, [!only])
+  if (isNarrow.value) return null
   const unread = new Set(chat.catchUp.stops.value.map(({ conversation }) => conversation))
   const shown = [...new Set([...unread, ...chats])].slice(0, shownMax)
   // Without sections, the sidebar already shows these previews.

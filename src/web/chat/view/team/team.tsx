@@ -36,7 +36,7 @@ const nameLength = 64
 
 async function nameTeam({ client, people }: Chat, name: string, ifNew: boolean): Promise<void> {
   const isChanged = await new Team(client).setName(name, { ifNew })
-  if (isChanged) people.own.value = { ...people.own.peek()!, teamName: name }
+  if (isChanged) people.setOwn({ ...people.own.peek()!, teamName: name })
 }
 
 /** Has no effect unless the user is the first one. */
