@@ -13,8 +13,9 @@ import type { RouterState } from '../router-state.ts'
 
 /**
  * Makes the `Access` row of a user agree with the user's guest record, in the entry that writes the
- * record. A gateway learns at the sign-in that a user is a guest, so clients have to reconnect.
- * They are kicked when an erasure deletes the record, which must not act as a promotion.
+ * record. A gateway learns at the sign-in that a user is a guest, so older connections end. After
+ * a demotion clients reconnect; after an invitation they are somebody else's, and are kicked.
+ * They also end when an erasure deletes the record, which must not act as a promotion.
  */
 export function followGuestRecord(
   state: RouterState,
@@ -29,7 +30,10 @@ export function followGuestRecord(
   const endsConnections = stored
     ? !access.isGuest(entry.rows, slot, uid)
     : records.get(entry.rows, write, recordKey('shared', erasureTask, '')) !== undefined
-  if (endsConnections) disconnect(state, entry, { slot, uid }, stored ? 'role-changed' : 'kicked')
+  if (endsConnections) {
+    const isDemotion = stored && recordFields(teamRecords.guest, stored.value)?.keeps !== undefined
+    disconnect(state, entry, { slot, uid }, isDemotion ? 'role-changed' : 'kicked')
+  }
   access.setGuest(entry.rows, slot, uid, stored && expiryOf(stored.value))
 }
 
