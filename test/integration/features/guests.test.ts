@@ -270,7 +270,7 @@ describe('the demotion of a member', () => {
       return started
     }
     let client = await start()
-    const stored = async () => JSON.stringify(await client.stored())
+    const stored = async () => [...(await options.store.load()).values()].join()
     await api.sendMessage({ from: 'root', group, text: 'figures' })
     await eventually(stored).toContain('figures')
     if (uid === 'offline') await client.close()
