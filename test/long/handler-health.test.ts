@@ -79,7 +79,7 @@ const startService = (name: string, port: number) =>
   start(programPath('Python'), '-c', service, name, `${port}`)
 
 function startNginx(port: number, upstream: number) {
-  const file = join(cluster.directory, 'nginx.conf')
+  const file = join(cluster.directory, `nginx-${port}.conf`)
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
     kind => `${kind}_temp_path ${kind};`
   )
@@ -131,6 +131,35 @@ it('an endpoint that is frozen, answers 502 or is killed is found without reques
   await setEndpoints({ a }, { healthPath: '/healthz' })
   await expect.poll(problems, soon).toContain('a fails its health check: status 501')
 })
+
+const fragileService = `
+require('node:http').createServer(async (request, response) => {
+  const body = await require('node:stream/consumers').text(request)
+  if (body.includes('"data":"crash"')) process.exit(1)
+  if (body.includes('"data":"block"')) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)
+  response.end('"ok"')
+}).listen(process.argv[1], '127.0.0.1')`
+
+it.for(['crash', 'block'])(
+  'one user can %s only two of three endpoints behind nginx',
+  async name => {
+    const [a = 0, b = 0, c = 0, ...upstreams] = await freePorts(6)
+    for (const [i, port] of [a, b, c].entries()) {
+      start(process.execPath, '-e', fragileService, `${upstreams[i]}`)
+      startNginx(port, upstreams[i]!)
+      await expect.poll(async () => (await fetch(`http://127.0.0.1:${port}`)).ok, soon).toBe(true)
+    }
+    await setEndpoints({ a, b, c }, { names: [name] })
+    await expect.poll(() => answersTo(name), soon).toEqual(['ok'])
+    const options = name === 'crash' ? { key: 'poison' } : { timeoutMs: 3_000 }
+    const attempt = () => users[0]!.request(name, name, options).catch(({ code }) => code)
+    const refusal = name === 'crash' ? 'HANDLER_CRASHED' : 'RATE_LIMITED'
+    await expect.poll(attempt, { timeout: 40_000 }).toBe(refusal)
+    // Each gateway finds the outages by its own checks. No endpoint recovers in this test.
+    await expect.poll(() => answersTo(name), soon).toEqual(['RATE_LIMITED', 'ok'])
+    expect((await cli.run('route', 'user0')).stdout).toContain(`paused at ${name}`)
+  }
+)
 
 async function startInstance(name: string, handler: string, version: string) {
   const options = { addresses: [cluster.peerAddress('m1')], credential: cluster.credential, name }

@@ -208,6 +208,7 @@ async function runUndo(given: string | undefined, options: ClusterOptions): Prom
       handlerFigureViews(await control.sample()).filter(row => row.version === version)
     const rows = await read()
     const rule = before.rules.find(rule => rule.version === version)
+    if (rule === undefined && rows.length === 0) await assertKnown(control, version, before)
     // The instances of a canary that keeps crashing may all be down, so its service is unknown.
     const isUnknown = rows.length === 0 && rule?.logics.length === 0
     const services = servicesOf(rows.filter(({ isStable }) => !isStable))
@@ -236,6 +237,20 @@ async function runUndo(given: string | undefined, options: ClusterOptions): Prom
       `${version} is the stable version of ${briefly(stable)}. To roll back, run \`ringset grey promote\` with the earlier version`
     )
   }
+}
+
+/** Throws USAGE for a version that the cluster does not know, which is probably a typing error. */
+async function assertKnown(
+  control: ClusterControl,
+  version: string,
+  { rules, others }: Pick<GreyReport, 'rules' | 'others'>
+): Promise<void> {
+  const sample = await control.sample()
+  const known = [...others, ...handlerViews(sample), ...(sample.table?.rejectedVersions ?? [])]
+  if (known.some(one => one.version === version)) return
+  const versions = rules.map(rule => rule.version).join(', ')
+  const existing = versions === '' ? 'there are no rules' : `there are rules for ${versions}`
+  throw new RingsetError('USAGE', `no rule and no instance has version ${version}: ${existing}`)
 }
 
 const servicesOf = (rows: readonly HandlerFigureView[]): string[] => [

@@ -1,5 +1,10 @@
+import { GreyOperator } from '@ringset/operations/operators/grey-operator.ts'
 import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
-import { type HandlerRoute, handlerRoutes } from '@ringset/server/services/control/handler-views.ts'
+import {
+  type HandlerRoute,
+  handlerRoutes,
+  handlerViews
+} from '@ringset/server/services/control/handler-views.ts'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'
@@ -13,14 +18,21 @@ export function configureRoute(command: Command): void {
 }
 
 async function route(uid: string, options: ClusterOptions): Promise<void> {
-  const answer = await withControl(options, async control => {
+  const { answer, isRuleOfHandlers } = await withControl(options, async control => {
     const found = await control.any(({ calls }) => calls.route({ uid }))
-    return { ...found, handlers: handlerRoutes(await control.sample(), found) }
+    const sample = await control.sample()
+    const rules = found.version === '' ? [] : (await new GreyOperator(control).list()).rules
+    const hasVersion = ({ version }: { version: string }) => version === found.version
+    return {
+      answer: { ...found, handlers: handlerRoutes(sample, found) },
+      isRuleOfHandlers:
+        rules.find(hasVersion)?.logics.length === 0 && handlerViews(sample).some(hasVersion)
+    }
   })
   if (answer.unavailable) process.exitCode = exitCodes.degraded
   if (options.json) printJson(answer)
   else {
-    describe(answer)
+    describe(answer, isRuleOfHandlers)
     describeHandlers(answer.handlers)
   }
 }
@@ -35,15 +47,19 @@ function describeHandlers(routes: readonly HandlerRoute[]): void {
   ])
   for (const line of ['', ...tableLines(['handler', 'version', 'instance', 'by'], rows)])
     print(line)
+  for (const { name, pausedForMs } of routes.filter(one => one.pausedForMs > 0)) {
+    const reason = 'instances were lost while they ran requests of this user'
+    print(paint(`paused at ${name} for ${Math.ceil(pausedForMs / 1_000)} s: ${reason}`, 'yellow'))
+  }
 }
 
-function describe(answer: ResponseOf<'route'>): void {
+function describe(answer: ResponseOf<'route'>, isRuleOfHandlers: boolean): void {
   const { uid, slot, slotCount, slotEpoch, set, why, leader, online, epoch } = answer
   print(`${paint(uid, 'bold')} lives in set ${paint(set, 'bold')}: ${why}`)
   print(
     `slot ${slot} of ${slotCount} (slot epoch ${slotEpoch}, table epoch ${epoch}), leader ${leader || 'not known yet'}`
   )
-  print(servedText(answer))
+  print(servedText(answer, isRuleOfHandlers))
   const rows = online.map(device => [
     device.deviceId,
     device.class,
@@ -56,9 +72,13 @@ function describe(answer: ResponseOf<'route'>): void {
   for (const line of rows.length === 0 ? [absence] : tableLines(head, rows)) print(line)
 }
 
-function servedText({ version, rule, logics, asRuled }: ResponseOf<'route'>): string {
+function servedText(
+  { version, rule, logics, asRuled }: ResponseOf<'route'>,
+  isRuleOfHandlers: boolean
+): string {
   const names = logics.map(logic => `${logic.id} (${logic.version})`).join(', ')
   const served = `logic services: ${names || 'none is up'}`
+  if (isRuleOfHandlers) return served
   if (version !== '') {
     const missing = asRuled ? '' : ', but no logic service of that version is up'
     return `${served}; the rule for ${rule} selects version ${version}${missing}`

@@ -152,7 +152,8 @@ describe('the checks of a cluster', () => {
         relays: [],
         handlers: [],
         handlerFigures: [],
-        handlerServices: []
+        handlerServices: [],
+        handlerPauses: []
       },
       {
         id: 't2',
@@ -163,7 +164,8 @@ describe('the checks of a cluster', () => {
         relays: [],
         handlers: [],
         handlerFigures: [],
-        handlerServices: []
+        handlerServices: [],
+        handlerPauses: []
       }
     ] as unknown as NodeStatus['transfers']
     expect(wrong({ say: onNode(2, { transfers }) })).toMatchObject([

@@ -74,6 +74,11 @@ it('a new version gets no user until it is promoted, and a service that is gone 
   await cli.json('grey', 'set', '2b7d004', '--users', 'user1')
   await expect.poll(() => users[1]!.request('shop.get'), soon).toBe('new')
   expect(await cli.json('route', 'user1')).toMatchObject({ handlers: [{ instance: 'new' }] })
+  expect((await cli.run('route', 'user1')).stdout).not.toContain('no logic service')
+  expect(await cli.run('grey', 'undo', 'typo')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('there are rules for 2b7d004')
+  })
   expect(await cli.json('grey', 'undo')).toMatchObject({ version: '2b7d004', rejected: ['shop'] })
   await expect.poll(() => answersTo('shop.get'), soon).toEqual(['old'])
   await cli.json('grey', 'promote', '2b7d004')

@@ -90,6 +90,7 @@ const outcomes = [
  * - `full`, with `busy`: the instance has no room. Another one may take the request.
  * - `later`, with `busy`: the handler has said that it has done nothing, or earlier ones hang.
  * - `later`, with `failed`: a proxy has answered for an HTTP endpoint, so the result is not kept.
+ * - `lost`, with `failed`: the same, and the endpoint has then failed its health check.
  * - `lost`, with `forgotten`: the connection to an HTTP endpoint has ended during the request.
  */
 const causes = ['user', 'full', 'later', 'lost'] as const

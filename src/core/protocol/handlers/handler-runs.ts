@@ -15,6 +15,8 @@ export interface EndpointFacts {
   readonly tenant: string
   /** Why its health check fails; empty if it passes. */
   readonly problem: string
+  /** Whether the check fails because the endpoint does not respond. */
+  readonly isBlocked: boolean
 }
 
 /** An instance repeats its offer at this interval. */

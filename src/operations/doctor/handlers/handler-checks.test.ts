@@ -14,3 +14,12 @@ it('examines many handlers in linear time, and reports a bounded number', () => 
   expect(problems[0]).toMatchObject({ kind: 'gone', subject: 'orders.n0 of acme' })
   expect(problems.at(-1)).toMatchObject({ subject: 'other of beta' })
 })
+
+it('does not advise starting endpoints that fail their health checks', () => {
+  const handlers = [{ instance: 'a', tenant: '', names: ['web'], state: 'down' }]
+  const nodes = [{ status: { transfers: [{ handlers, handlerFigures: [], handlerServices: [] }] } }]
+  const table = { stableVersions: [{ tenant: '', name: 'web', version: '1' }] }
+  expect(handlerProblems({ nodes, table } as unknown as ClusterSample)).toMatchObject([
+    { kind: 'gone', remedy: expect.stringContaining('repair its endpoints') }
+  ])
+})

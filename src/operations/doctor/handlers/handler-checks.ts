@@ -27,6 +27,8 @@ export interface HandlerProblem {
    * recently.
    */
   readonly hasErrors: boolean
+  /** What to do, if the usual remedy of its kind does not apply. */
+  readonly remedy?: string
 }
 
 export const handlerRemedies = {
@@ -41,6 +43,9 @@ export const handlerRemedies = {
     'start or repair the instances. If fewer are intended, state their number in `handlers.services`',
   restarting: 'read the log of the instance, and that of its supervisor'
 } as const
+
+const downRemedy =
+  'repair its endpoints. If they run, look for a request that blocks or crashes them: the gateways log `handler_user_paused`'
 
 const subjectOf = ({ name, tenant }: { name: string; tenant: string }): string =>
   name + (tenant && ` of ${tenant}`)
@@ -60,12 +65,21 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
   const running = new Set(all.filter(({ instances }) => instances > 0).map(serviceOf))
   const bySubject = new Map<string, HandlerFigureView[]>()
   for (const row of all) getOrInsert(bySubject, subjectOf(row), () => []).push(row)
+  const withDownEndpoints = new Set(
+    handlerViews(sample)
+      .filter(({ state }) => state === 'down')
+      .flatMap(({ names, tenant }) => names.map(name => subjectOf({ name, tenant })))
+  )
   const problemsOf = (subject: string, rows: HandlerFigureView[]): HandlerProblem[] => {
     const unserved = sum(rows, ['unavailable'])
     if (rows.every(({ instances }) => instances === 0)) {
       // A service that runs has only dropped this name, unless its users still call it.
       const isMissed = rows.some(({ isStable }) => isStable) && !running.has(serviceOf(rows[0]!))
       const refused = unserved > 0 ? `, and ${counted(unserved, 'request')} found none` : ''
+      if (withDownEndpoints.has(subject)) {
+        const text = `handler ${subject} has no endpoint that passes its health check${refused}`
+        return [{ kind: 'gone', subject, text, hasErrors: unserved > 0, remedy: downRemedy }]
+      }
       const text = `handler ${subject} has no instance${refused}`
       return isMissed || unserved > 0
         ? [{ kind: 'gone', subject, text, hasErrors: unserved > 0 }]
@@ -141,6 +155,7 @@ function impairment(
 const instanceTexts = {
   full: ['runs as many handlers as it may', 'look for handlers that hang, and restart it'],
   ejected: ['is ejected, because its requests fail', 'read its log'],
+  recovering: ['was ejected, and no request has succeeded since', 'read its log'],
   down: ['fails its health check', 'repair it, or remove it from `handlers.endpoints`'],
   silent: ['does not respond', 'look for a handler that blocks it, and for a frozen machine']
 } as const
@@ -149,18 +164,15 @@ const instanceTexts = {
 export function handlerChecks(sample: ClusterSample): Finding[] {
   const instances = handlerViews(sample)
   const found = [
-    ...handlerProblems(sample).map(({ kind, text, hasErrors }) =>
-      (hasErrors ? fail : warn)(check, text, handlerRemedies[kind])
+    ...handlerProblems(sample).map(({ kind, text, hasErrors, remedy }) =>
+      (hasErrors ? fail : warn)(check, text, remedy ?? handlerRemedies[kind])
     ),
     ...instances.flatMap(({ instance, state, problem }) => {
       if (state === 'up' || state === 'draining') return []
       const [text, remedy] = instanceTexts[state]
+      const effect = state === 'recovering' ? '' : '; others get its users'
       return [
-        warn(
-          check,
-          `instance ${instance} ${text}${problem ? `: ${problem}` : '; others get its users'}`,
-          remedy
-        )
+        warn(check, `instance ${instance} ${text}${problem ? `: ${problem}` : effect}`, remedy)
       ]
     })
   ]

@@ -9,9 +9,9 @@ type GatewayStatus = NodeStatus['transfers'][number]
 
 /** What the status of a node says about the handlers of one gateway. */
 export function handlerStatus(
-  { instances, figures }: HandlerRequests,
+  { instances, figures, pauses }: HandlerRequests,
   nowMs: number
-): Pick<GatewayStatus, 'handlers' | 'handlerFigures' | 'handlerServices'> {
+): Pick<GatewayStatus, 'handlers' | 'handlerFigures' | 'handlerServices' | 'handlerPauses'> {
   const handlers = instances.all().map(one => {
     const { instanceId: id, instance, version, tenant, report, running: pending } = one
     const { requests, failures } = report ?? one
@@ -28,7 +28,7 @@ export function handlerStatus(
       pending,
       requests,
       failures,
-      state: one.stateAt(nowMs),
+      state: one.shownStateAt(nowMs),
       problem: one.problem,
       concurrency: report?.concurrency ?? 0,
       hasOwnCounts: report !== undefined && !isHttpEndpoint(one.endpoint),
@@ -47,7 +47,7 @@ export function handlerStatus(
   const handlerServices = instances
     .services()
     .filter(({ desired, healthy, restarts }) => healthy < desired || restarts > 0)
-  return { handlers, handlerFigures, handlerServices }
+  return { handlers, handlerFigures, handlerServices, handlerPauses: pauses }
 }
 
 /** Adds the series of each handler and version at one gateway. */

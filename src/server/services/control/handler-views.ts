@@ -20,6 +20,7 @@ const gatewaysOf = ({ nodes }: Pick<Sample, 'nodes'>): Gateway[] =>
  * sees.
  */
 const badStates = ['down', 'silent', 'ejected', 'full'] as const
+const shownStates = [...badStates, 'recovering'] as const
 const severities: readonly unknown[] = badStates.toReversed()
 
 const isServing = ({ stopping, state }: Use): boolean => !stopping && state !== 'down'
@@ -43,7 +44,7 @@ export function handlerViews(sample: Pick<Sample, 'nodes'>): HandlerView[] {
     const sets = [...new Set(own.map(({ set }) => set))].sort()
     const linked = own.map(({ gateway }) => gateway)
     const others = gateways.filter(({ id, set }) => sets.includes(set) && !linked.includes(id))
-    const state = badStates.find(bad => own.some(use => use.state === bad)) ?? 'up'
+    const state = shownStates.find(bad => own.some(use => use.state === bad)) ?? 'up'
     return {
       instance,
       version,
@@ -119,6 +120,8 @@ export interface HandlerRoute {
   readonly avoided: readonly { readonly instance: string; readonly state: string }[]
   /** The part of the grey rule that selects the user; empty if none does. */
   readonly rule: string
+  /** How much longer a gateway refuses the user's requests after lost instances; otherwise 0. */
+  readonly pausedForMs: number
 }
 
 /**
@@ -137,14 +140,24 @@ export function handlerRoutes(
     for (const name of use.names) getOrInsert(pools, poolIdOf({ ...use, name }), () => []).push(use)
   }
   const names = [...new Set(gateway?.handlers.flatMap(use => use.names))].sort()
+  const pauses = gatewaysOf(sample)
+    .flatMap(({ handlerPauses }) => handlerPauses)
+    .filter(pause => pause.uid === uid)
   return names.flatMap(name => {
     const own = [tenant, ''].map(one => pools.get(poolIdOf({ tenant: one, name })) ?? [])
     const pool = own.find(uses => uses.some(isServing)) ?? own.flat()
-    return pool.length === 0 ? [] : [routeIn(pool, name, uid, sample.table?.grey ?? [])]
+    if (pool.length === 0) return []
+    const pausedForMs = Math.max(0, ...pauses.map(one => (one.name === name ? one.remainingMs : 0)))
+    return { ...routeIn(pool, name, uid, sample.table?.grey ?? []), pausedForMs }
   })
 }
 
-function routeIn(pool: Use[], name: string, uid: string, grey: readonly GreyRule[]): HandlerRoute {
+function routeIn(
+  pool: Use[],
+  name: string,
+  uid: string,
+  grey: readonly GreyRule[]
+): Omit<HandlerRoute, 'pausedForMs'> {
   const statesOf = (uses: Use[]) => uses.map(({ instance, state = 'up' }) => ({ instance, state }))
   const serving = pool.filter(isServing)
   const usual = serving.find(({ usualNames }) => usualNames.includes(name)) ?? serving[0]

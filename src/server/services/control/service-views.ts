@@ -20,8 +20,9 @@ export interface HandlerView {
   /**
    * The state of the instance. If it is `full`, `ejected` or `silent`, a gateway prefers the other
    * instances. An HTTP endpoint that fails its health check is `down`, and gets no requests.
+   * A `recovering` instance gets requests again after an ejection, but none has succeeded yet.
    */
-  readonly state: 'up' | 'draining' | 'full' | 'ejected' | 'silent' | 'down'
+  readonly state: 'up' | 'draining' | 'full' | 'ejected' | 'recovering' | 'silent' | 'down'
   /** Why the instance is `down`; otherwise empty. */
   readonly problem: string
   /** The name of the instance's API key, and the tenant of that key. Each may be empty. */

@@ -9,6 +9,8 @@ import { type HandlerInstance, lateCrash, type SentRequest } from './handler-ins
 const suspicionMs = 60_000
 /** The requests, the users and the instances that a gateway remembers, of each kind. */
 const entriesMax = 10_000
+/** The paused users that the status of a gateway lists. */
+const listedPausesMax = 100
 /** The weight of a loss that may have another cause than the user. */
 const doubtfulWeight = 0.5
 
@@ -21,7 +23,9 @@ interface Loss {
    * and has not returned.
    */
   weight: number
-  /** The instance had not crashed, so the loss counts against no key. */
+  /** The loss is an outage of an HTTP endpoint, which may have begun before its requests. */
+  readonly isOutage: boolean
+  /** The instance had not crashed, or the outage has ended. */
   hasReturned: boolean
 }
 
@@ -51,8 +55,11 @@ export class CrashGuard {
   stopOf(request: Suspect): RingsetError | undefined {
     if (request.key === undefined || this.#ofRequests.size === 0) return undefined
     const losses = this.#recent(this.#ofRequests, requestIdOf(request), handlerLimits.keepMs)
-    const crashes = losses.filter(({ hasReturned }) => !hasReturned)
-    return crashes.length > this.#settings.retries ? new RingsetError('HANDLER_CRASHED') : undefined
+    const crashes = losses.filter(({ hasReturned }) => !hasReturned).length
+    // A key may only have run into an outage, so it gets one more attempt after the repair.
+    const repaired = losses.filter(({ isOutage, hasReturned }) => isOutage && hasReturned).length
+    const count = crashes + Math.max(repaired - 1, 0)
+    return count > this.#settings.retries ? new RingsetError('HANDLER_CRASHED') : undefined
   }
 
   /** Returns RATE_LIMITED while the user may not call the handler. */
@@ -68,6 +75,16 @@ export class CrashGuard {
     return new RingsetError('RATE_LIMITED', text, { retryAfterMs })
   }
 
+  /** The users who are paused now, the latest last. */
+  pauses(): { name: string; uid: string; remainingMs: number }[] {
+    return [...this.#pausedUntilMs.keys()].slice(-listedPausesMax).flatMap(id => {
+      const name = id.split(' ', 1)[0]!
+      const uid = id.slice(name.length + 1)
+      const pause = this.pauseOf({ name, uid, key: undefined })
+      return pause ? { name, uid, remainingMs: Number(pause.facts.retryAfterMs) } : []
+    })
+  }
+
   /** A handler has answered a request, which is evidence in favour of a suspected user. */
   served(request: Suspect): void {
     if (this.#ofUsers.size === 0) return
@@ -80,19 +97,28 @@ export class CrashGuard {
    * An instance, or one connection to an HTTP endpoint, was lost.
    * @param requests those that it may have begun, or has just answered.
    * @param running the number of its handlers that are known to have run, also for other gateways.
+   * @param isOutage whether an endpoint has failed its health check. It is one loss until it ends.
    */
-  lost(instance: HandlerInstance, requests: readonly SentRequest[], running: number): void {
+  lost(
+    instance: HandlerInstance,
+    requests: readonly SentRequest[],
+    running: number,
+    isOutage = false
+  ): void {
     if (requests.length === 0) return
     const { log } = this.#env
     const isAlone = running <= requests.length && requests.every(r => r.uid === requests[0]!.uid)
-    const loss = {
+    const known = isOutage ? this.#ofInstances.get(instance.instanceId) : undefined
+    const loss = known ?? {
       atMs: this.#env.nowMs(),
       firstId: instance.firstId,
       weight: isAlone ? 1 : doubtfulWeight,
+      isOutage,
       hasReturned: false
     }
-    // An endpoint is offered all the time, so an offer does not show that it has survived.
-    if (!isHttpEndpoint(instance.endpoint)) remember(this.#ofInstances, instance.instanceId, loss)
+    // An endpoint that has dropped a connection may have crashed, even if it is up again.
+    if (isOutage || !isHttpEndpoint(instance.endpoint))
+      remember(this.#ofInstances, instance.instanceId, loss)
     for (const request of requests) {
       const { uid, name, key } = request
       const ofRequest = this.#recent(this.#ofRequests, requestIdOf(request), handlerLimits.keepMs)
@@ -114,17 +140,21 @@ export class CrashGuard {
     const id = userIdOf(request)
     const earlier = this.#lossesOf(request)
     // The losses of one outage count once: a user must have sent a request after the last one.
-    if (earlier.some(({ atMs }) => atMs >= request.sentAtMs)) return
+    if (earlier.includes(loss) || earlier.some(({ atMs }) => atMs >= request.sentAtMs)) return
     const wasServed = loss.atMs - (this.#servedAtMs.get(id) ?? loss.atMs) >= lateCrash.withinMs
     while (wasServed && earlier.at(-1)?.firstId === loss.firstId) earlier.pop()
     this.#servedAtMs.delete(id)
     remember(this.#ofUsers, id, [...earlier, loss])
   }
 
-  /** The same start of an instance has connected again. A request may still have blocked it. */
+  /**
+   * The same start of an instance has connected again, or the outage of an endpoint has ended. A
+   * request may still have been the cause.
+   */
   returned(instanceId: number): void {
     const loss = this.#ofInstances.get(instanceId)
     if (loss === undefined) return
+    this.#ofInstances.delete(instanceId)
     loss.hasReturned = true
     loss.weight = doubtfulWeight
   }

@@ -1,5 +1,5 @@
 import { Tally } from '#base/collections/tally.ts'
-import type { EndpointId } from '#protocol/endpoint.ts'
+import { type EndpointId, isHttpEndpoint } from '#protocol/endpoint.ts'
 import type { InstanceReport } from '#protocol/handlers/handler-runs.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { ApiKey } from '#protocol/table/api-keys.ts'
@@ -36,6 +36,10 @@ export interface SentRequest {
   readonly sentAtMs: number
 }
 
+interface OverdueRequest extends SentRequest {
+  readonly sequence: number
+}
+
 interface Admission {
   readonly endpoint: EndpointId
   /**
@@ -68,6 +72,8 @@ export class HandlerInstance {
    * Why the health check of an HTTP endpoint fails. Empty if it passes, and for other instances.
    */
   problem = ''
+  /** Whether an HTTP endpoint is down because it does not respond. */
+  isBlocked = false
   /** The `instanceId` of the first start, which identifies an instance across its restarts. */
   firstId: number
   /** The times of its recent restarts. `Roster` maintains both fields. */
@@ -85,9 +91,10 @@ export class HandlerInstance {
   readonly pendingOfUsers = new Tally()
   /**
    * The requests that have missed their deadlines since the last packet of the instance. One of
-   * them may block it.
+   * them may block it. An HTTP endpoint keeps each until it ends, because its offers come from the
+   * gateway's own node.
    */
-  overdue: SentRequest[] = []
+  overdue: OverdueRequest[] = []
   /**
    * The requests of this gateway since the admission. `failures` counts those whose outcome is
    * unknown.
@@ -134,6 +141,12 @@ export class HandlerInstance {
     return ['up', 'full'].includes(this.stateAt(nowMs)) && !this.#isOnProbation(nowMs)
   }
 
+  /** The state for operators. A `recovering` instance gets requests like one that is `up`. */
+  shownStateAt(nowMs: number): (typeof instanceStates)[number] | 'recovering' {
+    const state = this.stateAt(nowMs)
+    return state === 'up' && this.#isOnProbation(nowMs) ? 'recovering' : state
+  }
+
   stateAt(nowMs: number): (typeof instanceStates)[number] {
     if (this.problem !== '') return 'down'
     if (nowMs - this.heardAtMs > quietMs) return 'silent'
@@ -163,7 +176,24 @@ export class HandlerInstance {
 
   heard(nowMs: number): void {
     this.heardAtMs = nowMs
-    if (this.overdue.length > 0) this.overdue = []
+    if (this.overdue.length === 0) return
+    if (!isHttpEndpoint(this.endpoint) || this.running === 0) this.overdue = []
+  }
+
+  /** Removes and returns the overdue request that has now got its answer. */
+  takeOverdue(sequence: number): SentRequest | undefined {
+    const index = this.overdue.findIndex(request => request.sequence === sequence)
+    return index < 0 ? undefined : this.overdue.splice(index, 1)[0]
+  }
+
+  /**
+   * The requests that may have blocked an endpoint: those sent before its last answer, and the next
+   * one. The later ones have probably only queued behind them.
+   */
+  blockers(open: readonly SentRequest[]): SentRequest[] {
+    const all = [...this.overdue, ...open].sort((a, b) => a.sentAtMs - b.sentAtMs)
+    const answeredAtMs = this.#answered.at(-1)?.atMs ?? 0
+    return all.slice(0, all.findLastIndex(({ sentAtMs }) => sentAtMs < answeredAtMs) + 2)
   }
 
   answered({ uid, name, sentAtMs }: SentRequest, atMs: number): void {
@@ -177,7 +207,7 @@ export class HandlerInstance {
     return this.#answered.flatMap(one => (nowMs - one.atMs < lateCrash.withinMs ? one.request : []))
   }
 
-  missedDeadline(request: SentRequest): void {
+  missedDeadline(request: OverdueRequest): void {
     if (this.overdue.length < overdueMax) this.overdue.push(request)
   }
 

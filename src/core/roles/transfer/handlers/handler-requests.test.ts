@@ -36,8 +36,17 @@ class Harness extends TransferHarness {
   /** Offers an HTTP endpoint. */
   endpoint(id: number, problem = '', version = '1'): void {
     const identity = { instance: `e${id}`, instanceId: id, startedAtMs: id, version, key: '' }
-    const offer = { ...identity, names: ['orders.get'], isStopping: false, report }
-    this.transfer.handlers.offer(`endpoint/${id}`, offer, { tenant: '', problem })
+    const offer = {
+      ...identity,
+      names: ['orders.get'],
+      isStopping: false,
+      report: { ...report, running: 1 }
+    }
+    this.transfer.handlers.offer(`endpoint/${id}`, offer, {
+      tenant: '',
+      problem,
+      isBlocked: problem === 'no answer'
+    })
   }
 
   get service() {
@@ -380,6 +389,9 @@ it('failures of several users eject an instance, and those of one user do not', 
     return h.transfer.handlers.instances.all()[0]!.stateAt(h.env.now)
   })
   expect(states).toEqual(['up', 'up', 'ejected'])
+  const first = h.transfer.handlers.instances.all()[0]!
+  first.heard(h.env.now + 11_000)
+  expect(first.shownStateAt(h.env.now + 11_000)).toBe('recovering')
   h.offer(2, { report })
   for (const uid of uids.slice(3)) {
     h.request(h.online(uid))
@@ -532,3 +544,93 @@ it.for(['drain', 'stop'])('a %s of the gateway lets a request at an endpoint fin
   h.pass(100)
   expect(h.links.take(connId, 'RECONNECT')).toHaveLength(1)
 })
+
+function withEndpoints() {
+  const h = withStable()
+  const repair = () => {
+    for (const id of [1, 2, 3]) h.endpoint(id)
+  }
+  repair()
+  return { h, repair, connId: h.online() }
+}
+
+it('a key that crashes endpoints behind a proxy is stopped, with one attempt after a repair', () => {
+  const { h, repair, connId } = withEndpoints()
+  const request = () => h.request(connId, { mode: 'keyed', id: 'poison' })
+  const detail = { cause: 'lost', retryAfterMs: 0 } as const
+  for (const crashes of [2, 1, 0]) {
+    for (let i = 0; i < crashes; i++) {
+      request()
+      const handle = placed(h)
+      h.reply(handle, 'HANDLE_OK', { ...done, outcome: 'failed', detail })
+      h.endpoint(Number(handle.to.at(-1)), 'status 502')
+      h.pass(100)
+    }
+    request()
+    expect(h.errors(connId)).toEqual([...Array(crashes).fill('HANDLER_FAILED'), 'HANDLER_CRASHED'])
+    repair()
+  }
+})
+
+it.for([
+  ['no answer', 4_000, true],
+  ['no answer', 100, true],
+  ['status 503', 4_000, false]
+] as const)('"%s" during requests of %d ms pauses their user: %s', ([problem, timeoutMs, is]) => {
+  const h = new Harness()
+  const uids = uidsOfSet(h).slice(0, 2)
+  const connIds = uids.map(uid => h.online(uid))
+  for (const id of [1, 2]) {
+    for (const connId of connIds) {
+      h.endpoint(id)
+      h.request(connId, { timeoutMs })
+      h.pass(300)
+    }
+    h.endpoint(id, problem)
+    h.pass(100)
+  }
+  expect(h.transfer.handlers.pauses.map(({ uid }) => uid)).toEqual(is ? [uids[0]] : [])
+})
+
+const canary = { version: '2', percent: 0, uids: ['ann'], prefixes: [] }
+
+it('a canary serves all users while the stable version is down, but is not promoted', () => {
+  const h = withStable({ grey: [canary] })
+  expect(promotes(h, () => h.offer(2, { version: '2' }))).toBe(false)
+  h.request(h.online())
+  expect(asked(h, 'done')).toBe('client/2 any')
+})
+
+it('each outage of an endpoint counts as a restart', () => {
+  const { h, repair } = withEndpoints()
+  for (let i = 0; i < 3; i++) {
+    h.endpoint(2, 'ECONNREFUSED')
+    repair()
+  }
+  expect(h.service).toMatchObject({ restarts: 3, restarted: 'e2' })
+})
+
+it('rejected and unused versions do not count as instances of their service', () => {
+  const h = withStable({ grey: [canary], rejectedVersions: [{ service: '', version: '3' }] })
+  for (const id of [1, 2, 3, 4]) h.offer(id, { version: `${id}` })
+  expect(h.service).toMatchObject({ desired: 2, healthy: 2 })
+})
+
+it.for([
+  ['1', 5, ['i2']],
+  ['3', 5, ['i2']],
+  ['2', 5, ['i1', 'i2']],
+  ['1', 130, ['i1', 'i2']]
+] as const)(
+  'after a surge of version %s for %d s, %j are missing',
+  ([version, seconds, missing]) => {
+    const h = withStable({ grey: [canary] })
+    for (let i = -10; i < seconds; i++) {
+      for (const id of [1, 2]) h.offer(id)
+      if (i >= 0) h.offer(3, { version })
+      h.pass(1_000)
+    }
+    for (const id of [1, 2]) h.transfer.onPeer(`client/${id}`, false)
+    expect(h.service).toMatchObject({ missing, restarts: 0 })
+  }
+)

@@ -150,6 +150,7 @@ export class HandlerRequests implements Ticking {
       settings,
       hashKey: options.hashApiKey,
       onAdmitted: instance => this.#admitted(instance),
+      onBlocked: instance => this.#blocked(instance),
       onRemoved: instance => this.#lost(instance)
     })
     this.#budgets = new WorkQueue('handlerWork', env, options, pendingMax.ofUser, pending =>
@@ -159,6 +160,11 @@ export class HandlerRequests implements Ticking {
 
   get pending(): number {
     return this.#pending.size
+  }
+
+  /** The users who may not call a handler now, because instances were lost with their requests. */
+  get pauses(): ReturnType<CrashGuard['pauses']> {
+    return this.#guard.pauses()
   }
 
   /** A request of an open connection. */
@@ -200,7 +206,7 @@ export class HandlerRequests implements Ticking {
   offer(from: EndpointId, offer: PayloadOf<'OFFER'>, facts?: EndpointFacts): number | RingsetError {
     const instance = this.instances.offer(from, offer, facts)
     if (instance instanceof RingsetError) return instance
-    this.#guard.returned(instance.instanceId)
+    if (instance.problem === '') this.#guard.returned(instance.instanceId)
     for (const pending of [...this.#unplaced]) {
       if (instance.names.includes(pending.name)) this.#place(pending)
     }
@@ -385,16 +391,20 @@ export class HandlerRequests implements Ticking {
 
   /** Only the instance that has a request can answer it. */
   #answered(from: EndpointId, { bootId, sequence, payload }: Packet<'HANDLE_OK'>): void {
-    this.instances.at(from)?.heard(this.#env.nowMs())
+    const sender = this.instances.at(from)
+    const overdue = bootId === this.#env.bootId ? sender?.takeOverdue(sequence) : undefined
+    if (sender && overdue) this.#countLoss(sender, overdue, payload)
+    sender?.heard(this.#env.nowMs())
     const pending = bootId === this.#env.bootId ? this.#pending.get(sequence) : undefined
     const instance = pending?.instance
     if (pending === undefined || instance?.endpoint !== from) return
     const { outcome, detail } = payload
     const { uid, name, tenant, isLookUp } = pending
     if (detail?.cause === 'lost') {
-      this.#guard.lost(instance, [pending], instance.pending)
+      this.#countLoss(instance, pending, payload)
       this.#judge(pending, false)
-      this.#endLost(pending)
+      if (outcome === 'failed') this.#end(pending, resultOf(payload))
+      else this.#endLost(pending)
     } else if (isLookUp && (outcome === 'stranger' || outcome === 'forgotten')) {
       const pools = this.instances.poolsOf(name, tenant)
       if (outcome === 'stranger') this.instances.notFound(pools, uid, instance)
@@ -429,9 +439,31 @@ export class HandlerRequests implements Ticking {
     this.#place(pending)
   }
 
-  #lost(instance: HandlerInstance): void {
+  /** Counts an answer that reports a loss. That of a blocked endpoint has been counted already. */
+  #countLoss(
+    instance: HandlerInstance,
+    request: SentRequest,
+    { outcome, detail }: PayloadOf<'HANDLE_OK'>
+  ): void {
+    if (detail?.cause !== 'lost' || instance.isBlocked) return
+    this.#guard.lost(instance, [request], instance.pending, outcome === 'failed')
+  }
+
+  /** The requests of a blocked endpoint stay open, because it may still answer them. */
+  #blocked(instance: HandlerInstance): void {
+    const open = this.#pendingAt(instance).filter(({ isLookUp }) => !isLookUp)
+    this.#guard.lost(instance, instance.blockers(open), 0, true)
+  }
+
+  #pendingAt(instance: HandlerInstance): Pending[] {
     const all = instance.pending === 0 ? [] : [...this.#pending.values()]
-    const own = all.filter(pending => pending.instance === instance)
+    return all.filter(pending => pending.instance === instance)
+  }
+
+  #lost(instance: HandlerInstance): void {
+    // Replacing an endpoint in the configuration also ends its outage.
+    if (isHttpEndpoint(instance.endpoint)) this.#guard.returned(instance.instanceId)
+    const own = this.#pendingAt(instance)
     const begun = [...instance.overdue, ...own.filter(({ isLookUp }) => !isLookUp)].filter(
       ({ sentAtMs }) => sentAtMs <= instance.heardAtMs + unreadAfterMs
     )
@@ -451,7 +483,8 @@ export class HandlerRequests implements Ticking {
   readonly #expire = (pending: Pending): void => {
     const { instance, uid, name, key, tenant, sentAtMs, deadlineAtMs, isLookUp } = pending
     if (instance !== undefined) {
-      if (!isLookUp) instance.missedDeadline({ uid, name, key, sentAtMs })
+      if (!isLookUp)
+        instance.missedDeadline({ uid, name, key, sentAtMs, sequence: pending.sequence })
       if (deadlineAtMs - sentAtMs >= fairDeadlineMs) this.#judge(pending, false)
       this.#end(pending, new RingsetError('TIMEOUT'))
     } else if (!this.#unplaced.has(pending)) this.#end(pending, new RingsetError('RATE_LIMITED'))

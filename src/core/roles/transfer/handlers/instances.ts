@@ -39,6 +39,8 @@ export interface InstancePorts {
   /** Returns the hash that the routing table has of an API key. */
   hashKey(key: string): string
   onAdmitted(instance: HandlerInstance): void
+  /** An HTTP endpoint has stopped responding. */
+  onBlocked(instance: HandlerInstance): void
   onRemoved(instance: HandlerInstance): void
 }
 
@@ -70,7 +72,7 @@ export class Instances {
 
   /** The desired and the actual state of each service. */
   services(): ServiceState[] {
-    return this.#roster.services(this.all())
+    return this.#roster.services(this.all(), this.pools)
   }
 
   all(): HandlerInstance[] {
@@ -91,14 +93,17 @@ export class Instances {
   offer(
     endpoint: EndpointId,
     offer: PayloadOf<'OFFER'>,
-    { tenant, problem }: EndpointFacts = { tenant: '', problem: '' }
+    { tenant, problem, isBlocked }: EndpointFacts = { tenant: '', problem: '', isBlocked: false }
   ): HandlerInstance | RingsetError {
     const nowMs = this.#env.nowMs()
     const known = this.#byEndpoint.get(endpoint)
     if (known?.instanceId === offer.instanceId) {
       const wasServing = known.isServing
       known.renew(offer, nowMs)
+      if (known.problem !== '' && problem === '') this.#roster.restarted(known)
+      if (isBlocked && !known.isBlocked) this.#ports.onBlocked(known)
       known.problem = problem
+      known.isBlocked = isBlocked
       if (known.isServing !== wasServing) this.#changed()
       return known
     }

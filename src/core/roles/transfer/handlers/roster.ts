@@ -5,6 +5,7 @@ import { serviceOfHandler } from '#protocol/table/handlers/rejected-versions.ts'
 import { poolIdOf } from '#protocol/table/table-rules.ts'
 import type { HandlerSettings } from '../transfer-options.ts'
 import type { HandlerInstance } from './handler-instance.ts'
+import type { Pool } from './pool.ts'
 import type { StableWatch } from './stable-watch.ts'
 
 /*
@@ -20,6 +21,11 @@ const missingMs = 3_600_000
 /** A restart counts for this time. */
 const restartWindowMs = 300_000
 const restartsMax = 100
+/**
+ * In a surge rollout, an instance ends within `overlapMs` after its replacement has started.
+ * Instances that start within `togetherMs` of each other are peers instead.
+ */
+const surge = { overlapMs: 120_000, togetherMs: 5_000 } as const
 /** The former instances that a gateway remembers for each API key. */
 const formerPerKey = 64
 
@@ -30,8 +36,10 @@ type Identity = Pick<
 
 interface FormerInstance extends Identity {
   readonly leftAtMs: number
-  /** It has left without a drain. */
+  /** It has left without a drain, and without a replacement. */
   readonly isLost: boolean
+  /** A rollout has put another instance in its place. */
+  isReplaced: boolean
 }
 
 /** The desired and the actual state of one service. */
@@ -57,6 +65,8 @@ export class Roster {
   readonly #stable: StableWatch
   /** By the name of the API key, so that one key cannot displace the entries of others. */
   readonly #former = new Map<string, FormerInstance[]>()
+  /** The instances that have joined without taking the place of another one. */
+  readonly #additions = new WeakSet<HandlerInstance>()
 
   constructor(env: RoleEnv, settings: HandlerSettings, stable: StableWatch) {
     this.#env = env
@@ -75,7 +85,13 @@ export class Roster {
       lost.findLast(one => one.instance === instance.instance) ??
       related.findLast(one => one.instance === instance.instance) ??
       lost.findLast(({ version }) => version === instance.version)
-    if (predecessor === undefined) return
+    if (predecessor === undefined) {
+      const sinceMs = instance.admittedAtMs - surge.overlapMs
+      const vacated = related.find(one => !one.isReplaced && one.leftAtMs > sinceMs)
+      if (vacated === undefined) this.#additions.add(instance)
+      else vacated.isReplaced = true
+      return
+    }
     former.splice(former.indexOf(predecessor), 1)
     this.#succeed(predecessor, instance)
   }
@@ -95,12 +111,20 @@ export class Roster {
       this.#succeed(gone, successor)
       return
     }
-    const isLost = !gone.isStopping
+    const replacement = present.find(one => this.#replaces(one, gone))
+    const isReplaced = replacement !== undefined
+    if (isReplaced) this.#additions.delete(replacement)
+    const isLost = !gone.isStopping && !isReplaced
     if (isLost) this.#env.log.warn('handler_instance_lost', { instance, version })
     const identity = { tenant, instance, instanceId, firstId, version, names, restartsAtMs }
     const former = getOrInsert(this.#former, keyOf(gone), () => [])
-    former.push({ ...identity, isLost, leftAtMs: this.#env.nowMs() })
+    former.push({ ...identity, isLost, isReplaced, leftAtMs: this.#env.nowMs() })
     if (former.length > formerPerKey) former.shift()
+  }
+
+  /** Counts a restart. For an HTTP endpoint, which never leaves, that is the end of an outage. */
+  restarted(instance: HandlerInstance): void {
+    instance.restartsAtMs = [...instance.restartsAtMs, this.#env.nowMs()].slice(-restartsMax)
   }
 
   /** Forgets the instances that left long ago. */
@@ -112,7 +136,7 @@ export class Roster {
   }
 
   /** The state of each service that has instances, has lost some, or is declared. */
-  services(present: readonly HandlerInstance[]): ServiceState[] {
+  services(present: readonly HandlerInstance[], pools: ReadonlyMap<string, Pool>): ServiceState[] {
     const nowMs = this.#env.nowMs()
     const states = new Map<string, ServiceState>()
     const stateOf = (tenant: string, name: string): ServiceState =>
@@ -128,8 +152,11 @@ export class Roster {
       return own
     }
     for (const one of present) {
+      const { tenant, version, names } = one
+      const used = names.filter(name => this.#stable.isInUse({ tenant, name, version }, pools))
+      const served = new Set(used.map(serviceOfHandler))
       for (const state of statesOf(one)) {
-        if (one.isStopping) continue
+        if (one.isStopping || !served.has(state.name)) continue
         state.desired++
         if (one.isHealthyAt(nowMs)) state.healthy++
       }
@@ -153,12 +180,27 @@ export class Roster {
     return [...states.values()]
   }
 
+  /** Whether `next` was started to take the place of `gone`. A canary replaces no other version. */
+  #replaces(next: HandlerInstance, gone: HandlerInstance): boolean {
+    const { version, names, admittedAtMs } = next
+    return (
+      this.#additions.has(next) &&
+      next.isServing &&
+      admittedAtMs - gone.admittedAtMs > surge.togetherMs &&
+      this.#env.nowMs() - admittedAtMs < surge.overlapMs &&
+      keyOf(next) === keyOf(gone) &&
+      sharesServiceWith(gone)(next) &&
+      (version === gone.version ||
+        names.every(name => this.#stable.isPromotable({ name, version })))
+    )
+  }
+
   #succeed(predecessor: Identity, instance: HandlerInstance): void {
     // A new version is a deployment, and starts without a history.
     if (predecessor.version !== instance.version) return
-    const restart = predecessor.instanceId === instance.instanceId ? [] : [this.#env.nowMs()]
     instance.firstId = predecessor.firstId
-    instance.restartsAtMs = [...predecessor.restartsAtMs, ...restart].slice(-restartsMax)
+    instance.restartsAtMs = predecessor.restartsAtMs
+    if (predecessor.instanceId !== instance.instanceId) this.restarted(instance)
   }
 }
 

@@ -58,6 +58,19 @@ export class StableWatch {
     return this.#isStable(handler) || this.#hasRule(handler.version)
   }
 
+  /** Whether a version is wanted, or stands in for the stable one without being rejected. */
+  isInUse(handler: StableVersion, pools: ReadonlyMap<string, Pool>): boolean {
+    if (this.isWanted(handler)) return true
+    const pool = pools.get(poolIdOf(handler))
+    const standsIn = !pool?.isServing || pool.members.version === handler.version
+    return standsIn && !this.#isRejected(handler)
+  }
+
+  /** Whether a version may become stable by itself, unlike a canary or a rejected one. */
+  isPromotable(handler: Pick<StableVersion, 'name' | 'version'>): boolean {
+    return !this.#hasRule(handler.version) && !this.#isRejected(handler)
+  }
+
   /** Whether the users of a pool get a rejected version, because no other one runs. */
   servesRejected({ isServing, members }: Pool): boolean {
     return isServing && !this.#isStable(members) && this.#isRejected(members)
@@ -85,9 +98,9 @@ export class StableWatch {
     for (const [id, pool] of pools) {
       const { tenant, name, version } = pool.members
       const from = this.#stored.get(id)?.version ?? ''
-      if (from === version || pool.isLearning(nowMs) || this.servesRejected(pool)) continue
+      if (from === version || pool.isLearning(nowMs) || !this.isPromotable(pool.members)) continue
       const change = { tenant, name, from, to: version }
-      const isDue = from === '' ? !this.#hasRule(version) : this.hasEnded(change, pools)
+      const isDue = from === '' || this.hasEnded(change, pools)
       if (!isDue || !validStableVersion(pool.members)) continue
       if (from === '' && tenant !== '' && count(tenant).get(tenant)! > storedPerTenant) continue
       changes.push(change)

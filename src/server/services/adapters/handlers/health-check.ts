@@ -4,6 +4,8 @@ import { reasonOf } from '@ringset/core/base/errors.ts'
 const intervalMs = { passing: 2_000, failing: 500 } as const
 /** The number of checks in a row that change the state, in either direction. */
 const threshold = 2
+/** A check that takes this long to fail has found an endpoint that is blocked. */
+const blockedMs = 1_500
 
 /**
  * The active health check of one HTTP endpoint, modelled on Envoy's. Only checks bring an endpoint
@@ -12,6 +14,8 @@ const threshold = 2
 export class HealthCheck {
   /** Why the endpoint is down; empty while it is up. */
   problem = ''
+  /** Whether it is down because it does not respond, unlike one that drains or has ended. */
+  isBlocked = false
   readonly #probe: () => Promise<void>
   #running: Promise<void> | undefined
   #dueAtMs = 0
@@ -46,6 +50,14 @@ export class HealthCheck {
     this.#isInDoubt = true
   }
 
+  /** Whether the endpoint is still up after a failed request. An earlier check cannot tell. */
+  async hasSurvived(): Promise<boolean> {
+    this.doubt()
+    await this.#running
+    this.doubt()
+    return await this.isUp()
+  }
+
   /** Marks the endpoint as down at once. */
   fail(error: unknown): void {
     this.problem = reasonOf(error) || 'no connection'
@@ -53,10 +65,11 @@ export class HealthCheck {
   }
 
   #check(): Promise<void> {
+    const startMs = performance.now()
     this.#running ??= this.#probe()
       .then(
         () => this.#passed(),
-        error => this.#failed(error)
+        error => this.#failed(error, performance.now() - startMs)
       )
       .then(() => {
         const isPassing = this.problem === '' && this.#contradictions === 0
@@ -70,11 +83,13 @@ export class HealthCheck {
   #passed(): void {
     if (this.problem !== '' && ++this.#contradictions < threshold) return
     this.problem = ''
+    this.isBlocked = false
     this.#contradictions = 0
   }
 
-  #failed(error: unknown): void {
+  #failed(error: unknown, durationMs: number): void {
     if (this.problem !== '' || this.#isInDoubt || ++this.#contradictions >= threshold)
       this.fail(error)
+    this.isBlocked ||= this.problem !== '' && durationMs >= blockedMs
   }
 }

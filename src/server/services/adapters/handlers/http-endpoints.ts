@@ -88,7 +88,11 @@ export class HttpEndpoints {
         const { id: instance, version, names, affinity: hasAffinity, tenant = '' } = config
         const report = { ...runs.report(), hasAffinity, peers: 0 }
         const identity = { instance, instanceId, startedAtMs: position, version, names, key: '' }
-        const facts = { tenant, problem: handler.health.problem }
+        const facts = {
+          tenant,
+          problem: handler.health.problem,
+          isBlocked: handler.health.isBlocked
+        }
         this.#gateway.offer(from, { ...identity, isStopping: served.isStopping, report }, facts)
       }
       if (!isOver) continue

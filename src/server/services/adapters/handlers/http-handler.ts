@@ -82,9 +82,8 @@ export class HttpHandler {
     } catch (error) {
       this.#warn(error)
       if (!proxyFailures.includes(answer.status)) return plainResult('failed')
-      this.health.doubt()
       // This is not the handler's result, so a retry of the key after the repair must not get it.
-      return plainResult('failed', 'later')
+      return plainResult('failed', (await this.health.hasSurvived()) ? 'later' : 'lost')
     }
   }
 
