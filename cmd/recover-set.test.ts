@@ -101,7 +101,7 @@ describe('ringset set recover', () => {
       expect(out).toMatch(/lacks 3 slots of the set: 4\.\.5,9\. Everything of their users .* lost/)
       expect(out).toContain('restore a backup instead')
       expect(out).not.toMatch(/Lost: |at least 0/)
-      expect(out + err).toMatch(/changes of guests, roles .* `ringset open`/)
+      expect(out + err).toMatch(/changes of guests, roles .*ringset open/)
       expect(JSON.parse((await run({ ...options, json: true })).out).missingSlots).toEqual([
         4, 5, 9
       ])

@@ -173,7 +173,9 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await atEntry('find-groups', { text: 'club' }, token)
     for (let i = 0; i < randomIds; i++) {
       const { id, url } = await atEntry('webhooks/create', { group, name: 'alerts' }, token)
-      expect((await fetch(url, { method: 'POST', body: '{"text":"a"}' })).status).toBe(200)
+      for (const address of [url, url.replace(/\/([^/]+)$/, '.$1')]) {
+        expect((await fetch(address, { method: 'POST', body: '{"text":"a"}' })).status).toBe(200)
+      }
       expect(await atEntry('webhooks/list', { group }, token)).toMatchObject([{ id }])
       await atEntry('webhooks/remove', { group, id }, token)
     }

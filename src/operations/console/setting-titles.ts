@@ -40,6 +40,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   handlers: {
     silenceMs: 'Timeout of a silent instance',
     retries: 'Retries after the loss of an instance',
+    services: 'Desired instances per service',
     endpoints: 'HTTP endpoints'
   },
   events: {
