@@ -1,3 +1,23 @@
+/*
+ * What one caller may still use of one rate limit. A `Limiter` (limiter.ts) creates an account for
+ * each caller, and serves its queue.
+ *
+ * A rate alone does not protect other callers: a burst within the rate can still block the event
+ * loop or fill the memory. So an account limits up to four things:
+ * - the rate, with a token bucket;
+ * - the cost per *turn*, which is an iteration of the event loop or a time slice of `turnMs`;
+ * - the requests in progress, each of which occupies a *seat*;
+ * - the memory that those requests hold.
+ *
+ * The cost of most work is known only afterwards. So work may overdraw the bucket, and later work
+ * waits until the refill has paid that debt.
+ *
+ * Invariants:
+ * - Work is refused only before it starts (`take`, `enter`, `admit`). `charge` never fails.
+ * - Queued work starts only while the bucket and the turn have room. It starts in order of rank,
+ *   except that a waiter which is not ready may be overtaken.
+ */
+
 import type { RingsetError } from '#base/errors.ts'
 import type { LimitAction } from '#base/ports.ts'
 import { TokenBucket } from '#base/token-bucket.ts'
@@ -13,13 +33,13 @@ const smoothing = 1 / 4
 const seatRetryMs = 1_000
 
 /**
- * How a port spreads the work of one caller over time. The rate is the same at every port, but
- * the ports differ in what they can hold back. A missing field sets no limit.
+ * How the work of one caller is spread over time, in addition to its rate limit. Each user of a
+ * `Limiter` sets the fields that it can enforce. A missing field sets no limit.
  */
 export interface Pacing {
   /** The seats of a caller: how many of its requests may be in progress at once. */
   readonly seats?: number
-  /** The cost of a caller in one turn. The last piece of work may exceed it. */
+  /** The cost that one caller may incur per turn. The last piece of work may exceed it. */
   readonly turnCost?: number
   /** The shortest time of a turn. It applies only while the limit has a rate. */
   readonly turnMs?: number
@@ -35,14 +55,14 @@ export interface Pacing {
 export interface Waiter {
   /** Waiters start in ascending order of this number, and equal ones in their order of arrival. */
   readonly rank: number
-  /** The expected cost, for the time that later work would wait. */
+  /** The expected cost. `admit` uses the sum over the queue to estimate the waiting time. */
   readonly cost: number
   /**
    * A waiter with this method decides itself whether it needs a seat or memory, and later waiters
    * pass it while it returns false. A waiter without it waits for a free seat.
    */
   isReady?(): boolean
-  /** The waiter has left the queue. It must charge its own cost, and may enter the queue again. */
+  /** Starts the work after it has left the queue. It must charge its own cost, and may requeue. */
   start(): void
 }
 
@@ -54,20 +74,16 @@ export interface AccountOwner {
   readonly turn: number | undefined
   nowMs(): number
   charged(cost: number): void
-  /** The account must be served in a later turn. */
+  /** Asks the limiter to call `serve` on this account in a later turn. */
   wake(account: Account): void
   report(account: Account, action: LimitAction): void
   refusal(retryAfterMs: number): RingsetError
 }
 
-/**
- * What one caller has used of one limit: a token bucket, the seats and the memory of its requests
- * in progress, and the work that waits. The cost of most work is known only afterwards, so the
- * last piece may overdraw the bucket, and later work waits until the debt is paid (ADR 310).
- */
+/** The token bucket, the requests in progress and the queue of one caller under one limit. */
 export class Account {
   readonly caller: string
-  /** The moving average of the costs that `end` has got; 0 before the first one. */
+  /** The moving average of the actual costs passed to `end`; 0 before the first one. */
   meanCost = 0
   readonly #owner: AccountOwner
   readonly #rate = { perSecond: Infinity, capacity: Infinity }
@@ -81,7 +97,7 @@ export class Account {
   #turn: number | undefined
   #turnCost = 0
   #turnEndMs = 0
-  /** Refused work was asked to retry before this time. */
+  /** The earliest retry time that `admit` can give to the next refused request. */
   #promisedMs = 0
   #isServing = false
 
@@ -133,7 +149,7 @@ export class Account {
     return this.#heldBytes
   }
 
-  /** The time until the bucket would have paid for this cost too. */
+  /** The time until the bucket holds `cost` tokens; 0 if it does now. */
   waitMsAfter(cost: number): number {
     const { tokens } = this.#bucket
     return cost <= tokens ? 0 : ((cost - tokens) * 1_000) / this.#rate.perSecond
@@ -167,7 +183,7 @@ export class Account {
     this.#turnCost += turnCost
     this.#owner.charged(cost)
     if (!fillsTurn || pacing.burstPauseMs === undefined) return
-    // Without the pause, a burst would be in each of the turns that another user's message needs.
+    // Pause a caller that sends a burst, so that other users get turns of the event loop.
     const isInBurst = bucket.tokens < (1 - burstShare) * this.#rate.capacity
     if (isInBurst) this.#turnEndMs = bucket.atMs + pacing.burstPauseMs
   }
@@ -251,7 +267,10 @@ export class Account {
     if (changeBytes < 0 && this.hasWaiters) this.#owner.wake(this)
   }
 
-  /** Whether this request may use more memory. The largest always may, so that one of them ends. */
+  /**
+   * Whether a request may use more memory. Above the limit only the largest holder may, so that one
+   * request can finish and free its memory instead of all waiting for each other.
+   */
   mayHold(holder: object): boolean {
     if (this.#heldBytes <= (this.#owner.pacing.heldBytes ?? Infinity)) return true
     const ownBytes = this.#holders!.get(holder) ?? 0
@@ -264,7 +283,7 @@ export class Account {
     return this.#waiting.some(waiter => waiter.rank < rank && (waiter.isReady?.() ?? this.hasSeat))
   }
 
-  /** The waiter starts in `serve`, at the latest in the first turn that has room for it. */
+  /** Queues work by its rank. `serve` starts it when the bucket and the turn have room. */
   enqueue(waiter: Waiter): void {
     const at = this.#waiting.findLastIndex(other => other.rank <= waiter.rank) + 1
     this.#waiting.splice(at, 0, waiter)
@@ -283,7 +302,7 @@ export class Account {
 
   /** Starts the waiters for which there is room. Returns whether it has started one. */
   serve(): boolean {
-    // Work may end before its `start` returns.
+    // Guard against reentry: work that ends inside its `start` calls `serve` again.
     if (this.#isServing) return false
     this.#isServing = true
     const startsMax = this.#owner.pacing.startsPerTurn ?? Infinity

@@ -44,9 +44,10 @@ export class Baseline {
 }
 
 /**
- * The controller of every adaptive concurrency limit (ADR 310). As in TCP (RFC 5681), the size
- * doubles in each round until the first congestion, then grows slowly and shrinks by a factor. Its
- * owner decides what congestion is, and must not count the latency of other systems.
+ * A limit that finds an unknown capacity by trial. As in TCP (RFC 5681), its size doubles in each
+ * round until the first congestion (slow start). After that it grows slowly, and shrinks by a
+ * factor on congestion. The owner defines a round and detects congestion. It must leave out the
+ * latency of external systems, which a smaller window would not reduce.
  */
 export class AdaptiveWindow {
   readonly #rule: WindowRule

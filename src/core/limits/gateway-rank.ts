@@ -24,8 +24,8 @@ export interface GatewayFacts {
 }
 
 /**
- * The rank of a gateway for new work; the lowest is the best. Every choice of a gateway begins with
- * it, and adds only its own order among equals (ADR 310).
+ * Ranks a gateway for new work; the lowest rank is the best. All code that chooses a gateway sorts
+ * by this rank first and only breaks ties itself, so that all avoid the same gateways.
  */
 export function gatewayRank(
   table: RoutingTable | undefined,

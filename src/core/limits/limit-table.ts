@@ -1,12 +1,12 @@
-/** One rate limit on callers. Every port that applies it uses the same rule (ADR 310). */
+/** The definition of one per-caller rate limit, shared by all code that enforces it. */
 export interface LimitRule {
   /** What the limit counts, as `doctor` and the console show it. */
   readonly counts: string
-  /** The field of the configuration that has the amount. Without it, the amount is a constant. */
+  /** The configuration field that sets the allowed amount. Missing if that is a constant. */
   readonly setting?: string
-  /** A caller may use the amount in this time. */
+  /** The period of the rate: a caller may use the allowed amount once in this time. */
   readonly periodMs: number
-  /** After a pause, a caller may use the amount of this time at once. Default: `periodMs`. */
+  /** The capacity of the token bucket, as the time to refill it. Default: `periodMs`. */
   readonly burstMs?: number
   /** The names of the callers may contain secrets, so no report has them. */
   readonly hidesCallers?: boolean

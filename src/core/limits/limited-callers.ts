@@ -4,7 +4,7 @@ import { type LimitName, type LimitRule, limitTable } from './limit-table.ts'
 
 /** A report covers the present period and the one before it. */
 export const periodMs = 5 * 60_000
-/** The callers of one limit that are counted in one period, and those that a report names. */
+/** For each limit: how many callers are tracked per period, and how many a report names. */
 const countedMax = 32
 const namedMax = 5
 

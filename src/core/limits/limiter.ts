@@ -1,12 +1,33 @@
+/*
+ * Per-caller rate limiting.
+ *
+ * All callers of a process (users, API keys, addresses) share one event loop, so one busy caller
+ * could delay all others. A `Limiter` applies one rule of limit-table.ts, and gives each caller its
+ * own `Account` (account.ts): a token bucket, a concurrency limit and a queue.
+ *
+ * Code that accepts requests calls `of(caller)`. It then either takes a token and refuses the
+ * request if there is none, or enqueues the work. The limiter starts queued work in *turns*, which
+ * are iterations of the event loop if it has a `schedule` function. Delays and refusals are
+ * reported to the metrics under the rule's name.
+ *
+ * Invariants:
+ * - Work waits only for its own caller's account, never behind another caller.
+ * - An account with running or queued work is never evicted. Below `accountsMax`, an account is
+ *   evicted only when its bucket is full again, so eviction gives the caller no extra tokens.
+ * - `tick` visits only accounts with queued work, so idle callers cost no CPU time.
+ *
+ * docs/internals/rate-limiting.md shows where each limit applies.
+ */
+
 import { RingsetError } from '#base/errors.ts'
 import { type Live, present } from '#base/live-options.ts'
 import type { Metrics } from '#base/ports.ts'
 import { Account, type AccountOwner, type Pacing } from './account.ts'
 import { type LimitName, type LimitRule, limitTable } from './limit-table.ts'
 
-/** Above this number of accounts, those without work in progress are forgotten, also with debts. */
+/** From this many accounts on, idle ones are evicted even if their buckets are not full. */
 const accountsMax = 100_000
-/** The interval at which accounts without room are examined. */
+/** How often queued work is checked again while it waits for tokens or for its next turn. */
 const retryMs = 5
 
 /** What a limiter measures and reports with. */
@@ -34,17 +55,14 @@ export interface LimiterOptions extends Pacing {
   readonly metric?: string
 }
 
-/**
- * Applies one rule of the `limitTable` to all callers of a port. Each caller has an `Account`, so
- * that no caller waits for another one. It reports each delay and refusal (ADR 310).
- */
+/** Applies one rule of the `limitTable`, with a separate `Account` for each caller. */
 export class Limiter {
   readonly #env: LimiterEnv
   readonly #amount: Live<number>
   readonly #options: LimiterOptions
   readonly #owner: AccountOwner & { turn: number | undefined }
   readonly #accounts = new Map<string, Account>()
-  /** The position of the search for accounts that can be forgotten. */
+  /** The cursor of the incremental scan for accounts to evict. */
   #sweep = this.#accounts.values()
   /** The accounts with waiters. */
   readonly #delayed = new Set<Account>()

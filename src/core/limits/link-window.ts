@@ -3,7 +3,7 @@ import { AdaptiveWindow, Baseline, type WindowRule } from './adaptive-window.ts'
 /** Bounds of the window. The upper bound is above the limit of each transfer. */
 export const windowBytesMin = 8 * 1024
 export const windowBytesMax = 16 * 1024 * 1024
-/** The delay gives the factor of each decrease. */
+/** `decrease` is a placeholder: `#adapt` computes each factor from the measured delay. */
 const linkRule: WindowRule = {
   first: 32 * 1024,
   min: windowBytesMin,
@@ -16,7 +16,7 @@ const linkRule: WindowRule = {
 const delaysMs = { low: 100, target: 200, high: 300 }
 /** A probe follows this many bytes, or an eighth of the window if that is more. */
 const probeEveryBytes = 16 * 1024
-/** A probe or its answer may have been dropped by a full queue. */
+/** A probe counts as lost after this time. A full queue may have dropped it or its answer. */
 const probeLostMs = 30_000
 /** The time constant of the average of the sent bytes. */
 const recentMs = 1_000
@@ -40,14 +40,21 @@ interface Episode {
 }
 
 /**
- * Limits the bytes that each transfer has in flight on one link, so that other packets wait only
- * briefly behind them (ADR 249). A probe follows the data on the same connection, and the excess of
- * its round trip over the shortest one is the queueing delay, as in LEDBAT (RFC 6817). The window
- * grows only while it is in use, because light traffic says nothing about the capacity (RFC 7661).
+ * Congestion control for bulk data, such as snapshots, on one link between nodes. It limits the
+ * bytes that each transfer has in flight, so that heartbeats and requests wait only briefly behind
+ * them.
+ *
+ * A probe follows the data on the same connection. The excess of its round trip over the shortest
+ * one is the queueing delay, as in LEDBAT (RFC 6817). The window shrinks when that delay is high.
+ * It grows only while it is in use, because light traffic says nothing about the capacity (RFC
+ * 7661).
  */
 export class LinkWindow {
   readonly #window = new AdaptiveWindow(linkRule)
-  /** A transfer can fill the link for any time, so the shortest round trip never expires. */
+  /**
+   * The shortest round trip. It never expires, because a long transfer would then make its own
+   * queueing delay the baseline.
+   */
   readonly #baseline = new Baseline(Infinity)
   /** The last probe. `sentBytes` counts all data of the link before it. */
   #probe = { atMs: 0, sentBytes: Number.NEGATIVE_INFINITY, isAnswered: true }
@@ -94,7 +101,7 @@ export class LinkWindow {
     const delayMs = roundTripMs - this.#baseline.latencyMs - lagMs
     this.#adapt(delayMs, roundTripMs)
     this.#record(delayMs, nowMs)
-    // A pause of a process delays only one probe.
+    // Take the smaller of the last two delays, so that one stall of a process is ignored.
     const repeatedMs = Math.round(Math.min(delayMs, this.#lastDelayMs))
     this.#lastDelayMs = delayMs
     if (repeatedMs < Math.max(delaysMs.low / 2, this.queueMs(nowMs) / 2)) return
@@ -125,7 +132,7 @@ export class LinkWindow {
     } else if (
       window.congested(Math.min(window.size, this.#recentBytes), delaysMs.target / delayMs)
     ) {
-      // The delay belongs to the path itself.
+      // Even the smallest window has not reduced the delay, so the path itself has become slower.
       this.#baseline.replace(roundTripMs)
     }
   }

@@ -13,7 +13,10 @@ export interface SentRates {
   readonly userRequestBytesPerSecond: number
 }
 
-/** The limit `sentBytes`, as all ports apply it: requests to handlers pay above their allowance. */
+/**
+ * Limits the bytes that each user sends. Requests to handlers use a separate allowance first, and
+ * count against the limit `sentBytes` only when that is used up.
+ */
 export class SentBytes {
   readonly #sent: Limiter
   readonly #allowances: Limiter

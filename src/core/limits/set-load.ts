@@ -5,14 +5,17 @@ import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
 /** Queueing delays above which signals are dropped, and reads wait. */
 const signalDelayMs = 25
 const deferDelayMs = 75
-/** The same for the refusal of messages: of the user with the lowest rank, and with the highest. */
+/** Queueing delays above which messages are refused, for the lowest and the highest `rankOf`. */
 const lowestRankDelayMs = 150
 const highestRankDelayMs = 300
 /** Each user passes through all ranks in this time. */
 const rankPeriodMs = 10_000
-/** A shorter queue has no delay worth a refusal, and does not show the capacity of the set. */
+/** Below this many unanswered requests, nothing is refused and the capacity is not measured. */
 const shortQueue = 64
-/** The queues on the way are fair: further requests of a user delay only that user. */
+/**
+ * At most this many requests of one user count towards the queue length. The queues on the way to
+ * the set are fair, so further requests delay only that user.
+ */
 const countedPerUser = 32
 /** Answers per millisecond, before any were measured. */
 const firstCapacity = 5
@@ -42,12 +45,13 @@ export interface Sender {
 }
 
 /**
- * The load that a gateway puts on one set, and the admission of further requests (ADR 79). The
- * queueing delay follows from Little's law: unanswered requests divided by the rate of answers. It
- * covers all queues on the way, and rises with each request, before any answer is late. The mean
- * time at the hook is subtracted, because refusing requests would not shorten it.
+ * Load shedding at a gateway: estimates the queueing delay of one set, and decides which requests
+ * to admit. As the delay grows, signals such as typing are dropped first, then reads are deferred,
+ * and finally the messages of more and more users are refused.
  *
- * This is no `AdaptiveWindow`: it decides which requests to refuse (ADR 310).
+ * The delay follows from Little's law: unanswered requests divided by the rate of answers. This
+ * covers all queues on the way, and rises before any answer is late. The mean time spent in the
+ * operator's hook is subtracted, because refusing requests would not shorten it.
  */
 export class SetLoad {
   readonly roundTrip = new RoundTrip()
@@ -57,14 +61,14 @@ export class SetLoad {
   #queued = 0
   /** Answers per millisecond while the queue is not short. */
   #capacity = firstCapacity
-  /** Since the last tick. */
+  /** The number of answers since the last tick. */
   #answers = 0
   /** The moving average of the time for which requests wait for the hook. */
   #hookMs = 0
   #wasLong = false
   #tickedAtMs: number
   #silentTicks = 0
-  /** Refused connections were asked to retry before this time. */
+  /** The end of the schedule over which the retries of refused connections are spread. */
   #promisedMs = 0
 
   constructor(nowMs: number) {
@@ -150,8 +154,9 @@ export class SetLoad {
 }
 
 /**
- * From 0 to 1. Serving some users completely wastes less than serving all users partly (DAGOR: Zhou
- * et al., 2018). The rank falls with time and then starts at the top.
+ * A user's priority under overload, from 0 (refused first) to 1. Serving some users completely
+ * wastes less than serving all users partly (DAGOR: Zhou et al., 2018). The rank falls with time
+ * and wraps around, so that no user is refused for long.
  */
 function rankOf(uid: string, nowMs: number): number {
   return 1 - ((hashValue(extendHash(emptyHash, uid)) / 2 ** 32 + nowMs / rankPeriodMs) % 1)

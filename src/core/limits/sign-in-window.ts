@@ -13,7 +13,7 @@ export const signInRule = {
 const lateFactor = 1.5
 export const lateMarginMs = 15
 const baselinePeriodMs = 60_000
-/** A late message pauses admission for at most this time, unless another one follows. */
+/** After a late message, sign-ins proceed one at a time for at most this long. */
 const pauseMs = 250
 
 /** Whether an answer is late. @param margins how many times the margin is allowed. */
@@ -21,13 +21,13 @@ const isLate = (tookMs: number, { latencyMs }: Baseline, margins = 1): boolean =
   tookMs > lateFactor * latencyMs + margins * lateMarginMs
 
 /**
- * How many sign-ins a gateway may have in progress (ADR 310).
+ * An adaptive limit on the sign-ins that a gateway has in progress. It keeps a reconnection storm
+ * from delaying the messages of connected users, which share the same queues and CPUs.
  *
- * Sign-ins and messages share the queues on the way to the leader, and the CPUs. So the window
- * follows the delay, as in TCP Vegas (Brakmo, Peterson 1995): it grows while sign-ins take their
- * usual time, and shrinks when they take longer. The set then works at its capacity, whatever that
- * is, and a message finds short queues. A distant set or a slow disk has a long usual time, and
- * gets a large window.
+ * The window follows the latency, as in TCP Vegas (Brakmo and Peterson, 1995): it grows while
+ * sign-ins take their usual time, and shrinks when they take longer. The set then works at its
+ * capacity, with short queues. A distant set or a slow disk has a long usual time, and gets a large
+ * window.
  */
 export class SignInWindow {
   readonly #window = new AdaptiveWindow(signInRule)
@@ -74,7 +74,8 @@ export class SignInWindow {
     if (!isLate(meanMs, this.#signIns)) {
       this.#window.succeeded(hasQueue && nowMs >= this.#pausedUntilMs)
     } else if (this.#window.congested()) {
-      // Two sign-ins do not cause the delay. The leader has moved away, or the machine is busy.
+      // The delay persists at the smallest window, so it has another cause, such as a more distant
+      // leader. Accept it as the new baseline.
       this.#signIns.replace(meanMs)
     }
   }

@@ -1,5 +1,5 @@
 /*
- * Shares the CPU of one process between tenants (ADR 403).
+ * Shares the CPU of one process between tenants.
  *
  * The problem: each user has a rate limit, but a tenant can have any number of users, and its API
  * keys must be fast. A fixed rate for a tenant would either waste an idle machine or fail to
@@ -112,8 +112,8 @@ export class TenantWork {
     const rate = tenant === noTenant ? 0 : this.rate
     activity.roundBytes += workBytes
     if (rate === 0) return
-    // One large request must not stop all users of its tenant for long. The account of its user or
-    // key has the whole debt.
+    // Cap the charge, so that one large request does not block the whole tenant for long. The user
+    // or key that sent it is still charged in full.
     const burstBytes = (rate * limitTable.tenantWork.burstMs!) / 1_000
     this.#limiter.of(tenant, rate).charge(Math.min(workBytes, burstBytes))
     const roundRate = (activity.roundBytes * 1_000) / roundMs
@@ -128,7 +128,7 @@ export class TenantWork {
     this.#options.schedule(this.#probe, probeMs)
   }
 
-  /** The timer runs only while a tenant is busy, so a quiet process does not wake up for it. */
+  /** Measures how late the event loop runs this timer. It repeats only while a tenant is busy. */
   readonly #probe = (): void => {
     const nowMs = this.#env.nowMs()
     this.#countLateness(nowMs)

@@ -1,3 +1,23 @@
+/*
+ * Leader election (§3.4 of Ongaro's dissertation).
+ *
+ * A group must replace a failed leader quickly, but a replica that was merely cut off must not
+ * depose a healthy one. So an election has two rounds. In the *pre-vote* (§9.6), a replica whose
+ * timer has expired asks whether the voters would elect it, without raising any term. Only with a
+ * majority does it enter the next term and request real votes. A voter that has recently heard from
+ * its leader ignores both requests, unless they have `force`, as in a hand-over.
+ *
+ * Invariants:
+ * - A replica votes at most once in a term, and only for a log at least as up to date as its own.
+ *   So every leader has all committed entries.
+ * - A vote counts only when it is on disk. That includes the candidate's vote for itself.
+ * - A replica that may have lost data (quarantine.ts) neither votes nor campaigns.
+ * - A replica does not campaign while it has a committed membership change that is not applied.
+ *
+ * raft.ts calls these functions after it has compared terms. The winner appends a no-op entry, and
+ * continues in replication.ts.
+ */
+
 import { assert } from '#base/errors.ts'
 import { jointVote } from './quorum.ts'
 import { appendOwn, countOwnDisk } from './replication.ts'
@@ -50,7 +70,10 @@ function mayCampaign(state: RaftState): boolean {
   return state.role !== 'leader' && state.promotable() && !hasUnappliedChange(state)
 }
 
-/** A replica must not count votes by a membership that it knows to be replaced. */
+/**
+ * Whether a membership change is committed but not applied. The replica must not campaign then,
+ * because it would count votes by an outdated membership.
+ */
 function hasUnappliedChange(state: RaftState): boolean {
   const { log } = state
   let index = log.applied + 1
@@ -81,8 +104,8 @@ function startRound(state: RaftState, type: 'preVote' | 'vote', force: boolean):
     state.role = 'candidate'
     state.enterTerm(term)
     state.answerTo = 0
-    // A vote for a rival that is still unsent is dropped. It would wait for the disk, and then make
-    // the rival campaign in the same term.
+    // Drop unsent pre-vote answers. They would wait for the disk write of this new term, and a late
+    // grant would make another replica campaign in the same term.
     state.outbox = state.outbox.filter(message => message.type !== 'preVoteAnswer')
     state.voteFor(state.id)
     term = state.term
@@ -209,8 +232,8 @@ export function handleVoteRequest(state: RaftState, request: VoteRequest): boole
   const commitTerm = state.log.term(commit) ?? 0
   if (isPreVote) {
     const answer = { type: 'preVoteAnswer', from, to, term, granted, commit, commitTerm } as const
-    // This answer must not overtake a vote that waits for the disk, and that makes another term
-    // unnecessary.
+    // If this replica's real vote still waits for the disk, queue the answer behind it. That vote
+    // may decide the current election, which makes a further term unnecessary.
     if (state.voteSequence === 0) state.send(answer)
     else state.sendDurable(answer)
     if (granted) yieldPreVote(state, request)
@@ -230,9 +253,9 @@ export function handleVoteRequest(state: RaftState, request: VoteRequest): boole
 }
 
 /**
- * Whether this replica should campaign at once in place of a candidate that lacks entries, as a
- * spare follower usually does. This replica has no leader either, so waiting for its own timeout
- * would only delay the election.
+ * Whether to campaign at once after refusing a pre-vote. A thrifty leader lets some followers lag
+ * (see replication.ts), so the first one to time out often cannot win. This replica has no leader
+ * either, and waiting for its own timeout would only delay the election.
  */
 function replacesCandidate({ config, role, term }: RaftState, request: VoteRequest): boolean {
   return config.thrifty === true && config.preVote && role === 'follower' && request.term > term
@@ -276,7 +299,8 @@ export function handleVoteAnswer(state: RaftState, answer: VoteAnswer): void {
     if (!state.votes.has(answer.from)) state.votes.set(answer.from, answer.granted)
     decide(state)
   } else if (termVotes !== undefined && answer.granted) {
-    // A pre-vote has changed neither the term nor the log, so a vote from a slow disk still counts.
+    // This vote arrived after the candidate had timed out and begun the next pre-vote. It still
+    // counts, because a pre-vote changes neither the term nor the log.
     termVotes.set(answer.from, true)
     if (jointVote(membership.voters, membership.outgoing, termVotes) === 'won') becomeLeader(state)
   }

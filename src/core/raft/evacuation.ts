@@ -28,8 +28,9 @@ const forgetAfterMs = 10_000
 const drainedTimeoutFactor = 3
 
 /**
- * Keeps the leadership away from the replicas of drained zones (ADR 297). They still vote, and they
- * lead if no other replica can. Safety does not depend on any of this.
+ * Moves the leadership out of the zones that an operator has drained. A drained leader hands over.
+ * If it is too slow even for that, a follower outside the zone forces an election. Drained replicas
+ * still vote, and lead if no other replica can. Safety does not depend on any of this.
  */
 export class Evacuation {
   readonly #ports: EvacuationPorts

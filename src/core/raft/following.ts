@@ -1,3 +1,17 @@
+/*
+ * The follower's side of log replication (§3.5 of Ongaro's dissertation). raft.ts calls it for
+ * messages from the leader of the current term, whose side is in replication.ts.
+ *
+ * A follower's log may end in entries of a deposed leader. So each append names the index and term
+ * of the entry before it. If the follower has that entry, both logs are equal up to it, and the
+ * follower takes the new entries. Otherwise it rejects the append, with a hint where the logs may
+ * match, and the leader retries from an earlier index.
+ *
+ * Invariants:
+ * - An index is acknowledged only when the log is on disk up to it.
+ * - The commit index advances only over entries that are known to match the leader's log.
+ */
+
 import { assert } from '#base/errors.ts'
 import type { RaftState } from './state.ts'
 import type { LogEntry, MessageOf, ReplicaId } from './types.ts'
@@ -98,8 +112,8 @@ export function sendRejection(
 }
 
 export function handleHeartbeat(state: RaftState, message: MessageOf<'heartbeat'>): void {
-  // After damage, the log may lack entries that this leader saw acknowledged, or have other entries
-  // in their place.
+  // Commit only entries that an append has verified. After disk damage, the log may lack entries
+  // that this leader saw acknowledged, or have others in their place.
   state.log.commitTo(Math.min(message.commit, state.verifiedIndex))
   state.mayRepair = message.mayRepair === true
   state.send({

@@ -1,3 +1,11 @@
+/*
+ * Checks an operator's request for a hand-over or a membership change against the leader's status.
+ *
+ * The Raft core refuses what is unsafe, but a safe change can still stop a group, such as removing
+ * a healthy voter while another is down. These functions refuse such requests with an error that
+ * explains why. They change nothing: the caller passes their result to the replica.
+ */
+
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
 import { bestOf } from './hand-over.ts'
@@ -9,11 +17,6 @@ import type { MembershipTarget, ReplicaId } from './types.ts'
  * have to wait for it.
  */
 export const behindEntriesMax = 200
-
-/**
- * What an operator may request of a group, judged by its leader's status. Each rule throws a coded
- * error. The core checks the safety conditions again.
- */
 
 /**
  * The voter that is to lead: `to`, or without it the most suitable one. The leader itself if it is

@@ -135,8 +135,8 @@ export class Progress {
    */
   silentTicks = 0
   /**
-   * The last commit did not need this member. A thrifty leader then collects its entries, and sends
-   * them in a batch with the next heartbeat (ADR 171).
+   * Whether the last commit was reached without this member. A thrifty leader then saves packets by
+   * sending its entries in one batch with the next heartbeat.
    */
   spare = false
   /**

@@ -1,3 +1,18 @@
+/*
+ * How a replica that may have lost data rejoins its group.
+ *
+ * Raft assumes that a disk keeps what it has acknowledged. A replica with a damaged, empty or
+ * outdated disk breaks that assumption: its vote could elect a leader that lacks committed entries.
+ * Such a replica is in *quarantine*. It receives entries, but it neither votes nor campaigns, and
+ * its acknowledgements commit nothing. If it may also have lost its term and its vote, it is
+ * *amnesiac*.
+ *
+ * The replica asks the leader for a target index that covers everything it may have helped to
+ * commit. It is *healed*, and leaves the quarantine, only when that index is committed and on its
+ * own disk. The leader's side is `readForPeer` in replication.ts. The store detects damage, and
+ * replica/vouching.ts detects an empty or outdated disk.
+ */
+
 import type { RaftState } from './state.ts'
 import type { RaftMessage } from './types.ts'
 

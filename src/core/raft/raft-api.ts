@@ -135,8 +135,9 @@ export interface RaftConfig {
   readonly preVote: boolean
   readonly checkQuorum: boolean
   /**
-   * A thrifty leader sends at once only what a commit needs. The commit index, and the entries for
-   * further followers, wait for the next heartbeat at the latest (ADR 171). Default: false.
+   * Saves packets and follower CPU time: the leader sends at once only what a commit needs. The
+   * commit index, and the entries for the other followers, wait at most until the next heartbeat.
+   * Default: false.
    */
   readonly thrifty?: boolean
 }

@@ -1,3 +1,29 @@
+/*
+ * The Raft consensus algorithm for one replica. Section numbers in this folder refer to Ongaro's
+ * dissertation, "Consensus: Bridging Theory and Practice" (2014).
+ *
+ * The replicas of a group must apply the same commands in the same order, although processes crash
+ * and messages are lost, duplicated or reordered. They elect a leader for a *term*. The leader
+ * appends commands to its log and replicates them, and an entry is *committed* once no later leader
+ * can lack it.
+ *
+ * As in etcd, this core does no I/O and reads no clock, so a simulation can run it from a seed. Its
+ * *host*, replica/replica.ts, calls `step` for each message and `tick` as time passes. Then it
+ * calls `ready` to learn what to write, send and apply. All input between two calls of `ready` is
+ * batched into one disk write.
+ *
+ * Invariants:
+ * - A term has at most one leader, and a replica votes at most once in a term.
+ * - The term and the commit index never decrease, and a committed entry is never replaced.
+ * - A vote or an acknowledgement is sent only after the state that it promises is on disk.
+ * - A replica that may have lost data is in *quarantine*: it neither votes nor campaigns, and its
+ *   acknowledgements commit nothing. This is an addition to Raft: see quarantine.ts.
+ *
+ * This file checks the term of each message and dispatches it. The rules are functions over
+ * `RaftState` (state.ts): election.ts, replication.ts (the leader's side), following.ts (the
+ * follower's side), membership.ts and hand-over.ts. raft-api.ts documents the methods.
+ */
+
 import { assert } from '#base/errors.ts'
 import type { Random } from '#base/ports.ts'
 import {
@@ -51,7 +77,7 @@ import {
   type SnapshotMeta
 } from './types.ts'
 
-/** A replica that misses this many heartbeats in a row needs every tick. */
+/** After this many missed heartbeats a timeout may be near, so the host must not skip ticks. */
 const heartbeatsMissed = 2
 
 /**
@@ -71,11 +97,7 @@ function ticksToNext(state: RaftState): number {
   return config.heartbeatTicks
 }
 
-/**
- * The Raft core of one replica (Ongaro's dissertation; the interface follows etcd's). Synchronous
- * and without I/O: it takes messages and ticks, and `ready()` returns what to write, send and
- * apply. All input of a turn therefore shares one append per follower, one answer and one write.
- */
+/** The Raft core of one replica. `RaftCore` documents its methods. */
 export class Raft implements RaftCore {
   readonly #state: RaftState
   readonly #readyBuilder: ReadyBuilder
@@ -94,7 +116,7 @@ export class Raft implements RaftCore {
     state.elapsed++
     if (state.quarantine !== undefined) state.quarantine.ticks++
     if (state.role === 'leader') this.#tickLeader(state, heartbeatDue)
-    // Until its vote is durable, a replica has sent nothing that could be answered.
+    // Do not time out while the own vote waits for the disk: no peer has heard of it yet.
     else if (state.elapsed >= state.timeoutTicks && state.voteSequence === 0) campaign(state)
   }
 
@@ -103,8 +125,8 @@ export class Raft implements RaftCore {
     if (state.elapsed >= state.checkQuorumTicks) {
       state.elapsed = 0
       leaveHungDisk(state)
-      // A spare follower may have become faster than the one that the commits rely on, so all get
-      // their entries again.
+      // Measure again which followers are fastest, by sending all of them their entries at once.
+      // One that gets only batches could otherwise never show that it has become faster.
       sendToAll(state)
     }
     const { checkQuorumTicks } = state
@@ -164,8 +186,8 @@ export class Raft implements RaftCore {
   }
 
   /**
-   * A sender with an old term must learn the current term, or it could neither lead nor follow
-   * (etcd's stuck candidate).
+   * Refuses a request from an older term. The answer carries the current term, without which the
+   * sender could neither win an election nor learn that it is deposed.
    */
   #answerOldTerm(state: RaftState, message: RaftMessage): void {
     if (isFromLeader(message)) {
@@ -319,7 +341,10 @@ export class Raft implements RaftCore {
     for (const { id, inflight } of this.#state.others) inflight.windowBytes = windowBytes(id)
   }
 
-  /** Begins a branch within the present term. Only a leader whose log has none may call this. */
+  /**
+   * Appends an entry that gives the log its first branch id (see lineage/lineage.ts), without
+   * waiting for the next term. Only a leader whose log has no branch may call this.
+   */
   beginBranch(): void {
     appendOwn(this.#state, entryKinds.noop, this.#state.branchEntry())
   }

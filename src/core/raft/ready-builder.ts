@@ -1,3 +1,17 @@
+/*
+ * Collects the output of the Raft core into a `Ready`: what its host must write, send and apply.
+ *
+ * A replica must not promise anything that a crash could make it forget, but making every message
+ * wait for the disk would add latency. So the rules queue promises (votes and acknowledgements) in
+ * `state.gated`, and other messages in `state.outbox`. This file turns the two queues into
+ * `afterAppend`, which the host sends when the write is durable, and `now`.
+ *
+ * Invariants:
+ * - While a new term or vote (the replica's *identity*) is not durable, all messages wait.
+ * - A `Ready` with messages in `afterAppend` has a write, if need be an empty one. Writes complete
+ *   in order, so these messages also wait for all earlier writes.
+ */
+
 import { flushAnswer } from './following.ts'
 import type { Ready } from './raft-api.ts'
 import { broadcastHeartbeat, confirmReads, pump } from './replication.ts'
@@ -17,7 +31,7 @@ const emptyReady: Ready = {
 
 type Mutable<T> = { -readonly [Key in keyof T]: T[Key] }
 
-/** Builds a `Ready` from the state, and decides which messages must wait for the disk. */
+/** Remembers what the host has already got, so that each `Ready` has only what is new. */
 export class ReadyBuilder {
   readonly #state: RaftState
   #handedHardState: HardState

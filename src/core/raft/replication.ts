@@ -1,3 +1,23 @@
+/*
+ * The leader's side of log replication (§3.5 of Ongaro's dissertation). The follower's side is in
+ * following.ts.
+ *
+ * The leader must get its entries onto a majority of disks without waiting for slow followers. It
+ * tracks each member in a `Progress`. Proposals and answers only update that state and set
+ * `pumpDue`; `pump` then sends what is due when the host asks for the next `Ready`. The leader
+ * writes its own disk in parallel, and counts it like that of a follower.
+ *
+ * A *thrifty* leader saves packets: a follower that the last commit did not need is *spare*, and
+ * gets its entries in one batch with the next heartbeat. If a needed follower becomes slow or
+ * unreachable, `sendToAll` ends the batching.
+ *
+ * Invariants:
+ * - The commit index advances only to an entry of the leader's own term that a majority has on
+ *   disk. During a joint membership change, both *halves* (old and new voters) need a majority.
+ * - Acknowledgements of a member that may have lost data (quarantine.ts) commit nothing.
+ * - The unanswered appends to each follower are bounded in number and in bytes.
+ */
+
 import { assert } from '#base/errors.ts'
 import { continueHandOver } from './hand-over.ts'
 import { entryBytes } from './log.ts'
@@ -194,9 +214,7 @@ function distrust(state: RaftState, member: Progress): void {
   state.pumpDue = true
 }
 
-/**
- * Any answer proves that the member is alive; its flag tells whether its acknowledgements count.
- */
+/** Marks the member as alive, and starts or ends its quarantine according to its answer. */
 function recordAnswer(state: RaftState, member: Progress, quarantined: boolean): void {
   member.markActive()
   if (quarantined && !member.quarantined) {
@@ -219,13 +237,13 @@ function endQuarantine(state: RaftState, member: Progress): void {
 }
 
 /**
- * Only a damaged replica sends this request, at least once after each start. From now on its
- * earlier acknowledgements are void, so that no entry after the returned index is committed through
- * them.
+ * Handles a quarantined replica's request for the index up to which it must catch up. Its earlier
+ * acknowledgements are discarded, so that they cannot commit an entry after that index. Normally a
+ * linearizable read provides the index.
  *
- * An amnesiac replica may also have voted for a candidate of a later term. So it gets the index of
- * an entry that is appended now and that a majority without it has to commit. A candidate that is
- * elected with the forgotten vote needs a vote from this majority, and lacks the entry.
+ * An *amnesiac* replica may also have forgotten a vote for a candidate of a later term. It gets the
+ * index of a new entry, once a majority without it has committed that entry. The candidate lacks
+ * the entry, and needs a vote from that majority, so the forgotten vote cannot elect it.
  */
 export function readForPeer(state: RaftState, request: MessageOf<'readIndex'>): void {
   const member = state.progress.get(request.from)
@@ -235,7 +253,8 @@ export function readForPeer(state: RaftState, request: MessageOf<'readIndex'>): 
     state.reads.add(request.token, request.from)
     return
   }
-  // An uncommitted entry was appended after this member stopped counting.
+  // Reuse the entry of an earlier request only while it is uncommitted. Its commit must come after
+  // this request, to prove that this replica still leads.
   if (member.healIndex <= state.log.commit) {
     member.healIndex = appendOwn(state, entryKinds.noop, noData)
   }
@@ -261,8 +280,8 @@ export function handleAppendAnswer(state: RaftState, answer: MessageOf<'appendAn
   recordAnswer(state, member, answer.quarantined)
   state.pumpDue = true
   if (answer.rejected) {
-    // Acknowledgements from before a restart may arrive late. While the member counts for no
-    // majority, its latest answer is valid.
+    // A late acknowledgement from before the data loss may have raised `match`. Reset it, or this
+    // rejection would be ignored as stale.
     if (member.quarantined && answer.index <= member.match) member.match = 0
     const hint =
       answer.hintTerm > 0

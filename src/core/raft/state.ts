@@ -128,7 +128,7 @@ export class RaftState {
   elections = 0
   /** Votes of this term's election, while a pre-vote for the next term is in progress. */
   termVotes: Map<ReplicaId, boolean> | undefined
-  /** The last term for which this replica has left its pre-vote to another one. */
+  /** The last term in which this replica gave up its pre-vote for another: see `yieldPreVote`. */
   yieldedTerm = 0
   /** The write that makes the vote of this replica durable; 0 = none pending. */
   voteSequence = 0
@@ -259,7 +259,7 @@ export class RaftState {
     this.timeoutTicks = (waitTicks + this.random.below(2 * waitTicks + 1)) * this.timeoutFactor
   }
 
-  /** Whether `id` is a voter of either half. */
+  /** Whether `id` is a voter. During a joint change, both the old and the new voters count. */
   isVoter(id: ReplicaId): boolean {
     return this.membership.voters.includes(id) || this.membership.outgoing.includes(id)
   }

@@ -10,9 +10,9 @@ export interface ApiKey {
   readonly tenant: string
   /** Milliseconds since 1970. */
   readonly createdAtMs: number
-  /** 0: never. */
+  /** When the key expires, in milliseconds since 1970; 0 = never. */
   readonly expiresAtMs: number
-  /** 0: as configured. */
+  /** The key's rate limit; 0 = that of the setting `api.callsPerSecond`. */
   readonly callsPerSecond: number
 }
 
@@ -42,7 +42,7 @@ export const apiScopes = {
   handlers: 'handle the requests of clients; not part of `all`'
 } as const
 
-/** It makes its holder an administrator, so an operator must name it. */
+/** The scope for assigning roles. It can create administrators, so `all` does not include it. */
 export const rolesScope: keyof typeof apiScopes = 'accounts:roles'
 
 export const dialScope: keyof typeof apiScopes = 'calls:dial'

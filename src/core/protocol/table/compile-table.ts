@@ -13,8 +13,9 @@ export function clusterTagOf(clusterId: string): number {
 }
 
 /**
- * @param encoded the canonical bytes of the table, if available. They are kept, so they must not be
- * a view of a reused buffer.
+ * Builds the indexes with which owners, sets and moves are looked up in constant time.
+ * @param encoded the table's canonical bytes. They are kept, so they must not be a view of a reused
+ * buffer.
  */
 export function compileTable(table: RoutingTable, encoded = encodeTable(table)): TableView {
   return new CompiledTable(table, encoded)

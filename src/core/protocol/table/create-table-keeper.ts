@@ -1,3 +1,17 @@
+/*
+ * Holds a process's copy of the routing table, and decides whether a received table replaces it.
+ *
+ * Tables spread from peer to peer with normal traffic, so they arrive late, twice or out of order.
+ * The keeper compares the *epoch* (the version number) in the header first, and skips old and
+ * duplicate tables without decoding them. It also keeps the last few tables, so that peers can
+ * exchange a delta (table-delta.ts) instead of a whole table.
+ *
+ * Invariants (E-2, E-3 and E-8 in docs/internals/routing-table.md):
+ * - Only a valid table of the same cluster with a higher epoch replaces the current one.
+ * - A table with the current epoch but other content is reported as a conflict, and not adopted.
+ * - Listeners run before `adopt` returns, and never see an older table after a newer one.
+ */
+
 import { getOrInsert } from '#base/collections/lookup.ts'
 import { RingsetError } from '#base/errors.ts'
 import { compileTable, emptyTableView } from './compile-table.ts'
@@ -27,15 +41,12 @@ export interface TableWork {
 /** Number of earlier tables that are kept, to create and apply deltas. */
 const formerMax = 8
 
-/** Throws BAD_PACKET. */
+/** Decodes a table and builds its view, with a copy of the bytes. Throws BAD_PACKET. */
 export function compileEncoded(encoded: Buffer, earlier?: TableView): TableView {
   return compileTable(decodeTable(encoded, earlier?.table), Buffer.from(encoded))
 }
 
-/**
- * A keeper without a table. Implements rules E-2, E-3, E-7 and E-8 of
- * docs/internals/routing-table.md: only a strictly newer epoch is adopted.
- */
+/** Creates a keeper that has no table yet. The first table that it adopts sets its cluster. */
 export function createTableKeeper(options: TableKeeperOptions = {}): TableKeeper {
   return new Keeper(options)
 }
@@ -47,9 +58,9 @@ class Keeper implements TableKeeper {
   readonly #work: TableWork
   readonly #listeners: ((view: TableView) => void)[] = []
   #view = emptyTableView
-  /** Newest last. Only their bytes are kept. */
+  /** The previous tables, newest last, as bases for deltas. */
   readonly #former: { readonly epoch: number; readonly encoded: Buffer }[] = []
-  /** Earlier epoch → update to the present table. */
+  /** The cached results of `updateFrom`, by the epoch that the receiver has. */
   readonly #updates = new Map<number, Buffer>()
 
   constructor(options: TableKeeperOptions) {
@@ -113,7 +124,10 @@ class Keeper implements TableKeeper {
     return next.bytes ?? 'gap'
   }
 
-  /** @param delta from which the table was made. It is passed on as it is. */
+  /**
+   * Makes `view` the current table, and notifies the listeners.
+   * @param delta the delta that produced it, if any. It is cached for forwarding to peers.
+   */
   #adopt(view: TableView, delta: Buffer | undefined): void {
     const { epoch, encoded } = this.#view
     if (epoch > 0) this.#former.push({ epoch, encoded })

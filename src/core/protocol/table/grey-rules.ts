@@ -27,7 +27,7 @@ const buckets = 10_000
  * the first rule in the table wins.
  */
 export class GreyRules {
-  /** Without rules, every logic service serves all users. */
+  /** True if there are no rules. Every logic service then serves all users. */
   readonly none: boolean
   readonly #versions: ReadonlySet<string>
   readonly #uids = new Map<string, GreyMatch>()

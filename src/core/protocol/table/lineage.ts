@@ -1,9 +1,22 @@
+/*
+ * What the routing table records about restores.
+ *
+ * A cluster that is restored from a backup gets a new id, and the original may still be running.
+ * They must not both write to the external *stores* (the archive and the file store) or call
+ * webhooks. So the table lists the cluster's *ancestors* and has a mode, and only `production` may
+ * change other systems. A `trial` enters production by a *takeover*. The former cluster becomes
+ * `replaced` when it finds another owner in a store.
+ *
+ * A *resumption* is the related record for one set: the history that an operator has chosen after
+ * its disks went back in time. The lineage of a Raft log is a different thing: see raft/lineage/.
+ */
+
 import { RingsetError } from '#base/errors.ts'
 import { id48, list, oneOf, optional, struct, text, u8, uint } from '#base/fields.ts'
 import { isClosed } from './access/access-rules.ts'
 import type { ClusterMode, Resumption, RoutingTable } from './table.ts'
 
-/** More restores than the ids of events have eras for. */
+/** The limit of a cluster's ancestors. Event ids run out of eras before it is reached. */
 export const ancestorsMax = 1_024
 
 export const lineageField = struct({
@@ -73,12 +86,15 @@ export function familyOf(table: Pick<RoutingTable, 'lineage' | 'clusterId'>): st
   return [...ancestorsOf(table), table.clusterId]
 }
 
-/** Also changes a cluster that is in production, so that all earlier reports become stale. */
+/**
+ * Puts the cluster into production. The epoch is recorded even if it is in production already, so
+ * that `withReplacement` ignores reports from before this takeover.
+ */
 export function withTakeover(table: RoutingTable, takeoverEpoch: number): RoutingTable {
   return { ...table, lineage: { mode: 'production', ancestors: ancestorsOf(table), takeoverEpoch } }
 }
 
-/** Completes `replacedAtMs`. An ancestor that has a time keeps it. */
+/** Sets `replacedAtMs` to `atMs` for each ancestor that has no time yet. */
 export function withAncestorsReplaced(table: RoutingTable, atMs: number): RoutingTable {
   const replacedAtMs = ancestorsOf(table).map((_, i) => table.replacedAtMs?.[i] ?? atMs)
   return replacedAtMs.length === 0 ? table : { ...table, replacedAtMs }

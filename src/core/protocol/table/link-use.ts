@@ -1,9 +1,7 @@
 import type { RoutingTable } from './table.ts'
 import type { TableView } from './table-view.ts'
 
-/**
- * An end sends signs of life for this time after the last packet. It expects them for half of it.
- */
+/** A link sends keepalives for this long after its last packet, and expects them for half of it. */
 export const idleAfterMs = 10_000
 
 /** For each table and node: the nodes with which it shares a set. */
@@ -21,9 +19,9 @@ function neighboursOf(table: RoutingTable, own: string): ReadonlySet<string> {
 }
 
 /**
- * Decides when one end of a link between two nodes sends and expects signs of life. Within a set it
- * always does, because a gateway must notice that it is cut off. The number of the other links
- * grows with the cluster, so they are watched only while they carry packets (ADR 173).
+ * Decides when one end of a link between two nodes sends and expects keepalives. Within a set it
+ * always does, because a gateway must notice that it is cut off. Other links are monitored only
+ * while they carry packets; otherwise an idle node's work would grow with the cluster.
  */
 export class LinkUse {
   readonly #own: string
@@ -42,7 +40,10 @@ export class LinkUse {
     this.#usedAtMs = nowMs
   }
 
-  /** A sign of life was sent. Each new table needs one, so that it spreads without the arbiters. */
+  /**
+   * Records that a keepalive has carried this epoch. Even an idle link sends one for each new
+   * table, so that tables spread without the arbiters.
+   */
   shown({ epoch }: TableView): void {
     this.#shownEpoch = epoch
   }

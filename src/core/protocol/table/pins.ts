@@ -3,7 +3,7 @@ import type { Pin, RoutingTable } from './table.ts'
 
 type Pinned = Pick<RoutingTable, 'pins' | 'slotCount' | 'tenants' | 'splits'>
 
-/** A split changes the slots of uids, so an entry is valid only for its number of splits. */
+/** The cache of `pinnedSlots`. A new split changes the slots of uids, and invalidates an entry. */
 const slotsOfPins = new WeakMap<
   readonly Pin[],
   { readonly splitCount: number; readonly slots: ReadonlyMap<number, string> }
@@ -48,7 +48,7 @@ export function pinNames(table: Pinned, slot: number): string {
   return `${names.slice(0, 3).join(', ')}${others}`
 }
 
-/** Empty for a tenant that does not exist. */
+/** The slots that a pin holds; none if it names a tenant that does not exist. */
 export function slotsOfPin(
   table: Pinned,
   { match, value }: Pick<Pin, 'match' | 'value'>

@@ -1,3 +1,19 @@
+/*
+ * Maps a key (a uid, or the id of a group or room) to its *slot*, the unit of data that the routing
+ * table assigns to a set.
+ *
+ * A cluster starts with `slotCount` *original* slots, and the CRC-32 of a key selects one. A
+ * tenant, which is all keys with some prefix, needs slots of its own so that it can be moved
+ * separately:
+ * - A tenant that is declared before the first start gets a range at the end of the original slots.
+ *   Other keys hash to the slots before these ranges.
+ * - A tenant that is added later gets a *split*: `slotCount` further slots. With 1,024 original
+ *   slots, its key in slot 7 gets slot 1,031 if the split is the first, or 2,055 if the second.
+ *
+ * The original slot of a key never changes. Routers store rows under it, so a split does not have
+ * to rewrite the rows of its users.
+ */
+
 import { firstWhere } from '#base/collections/lookup.ts'
 import { crc32OfString } from '#base/crc32.ts'
 import type { RoutingTable, SlotRange, Split } from './table.ts'

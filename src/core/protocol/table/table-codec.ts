@@ -1,3 +1,22 @@
+/*
+ * The binary encoding of the routing table (table.ts), for packets and for storage.
+ *
+ * Processes compare tables by hash, and every arbiter encodes each table on its own, possibly with
+ * another release. So the encoding must be canonical. Its layout is:
+ * - a header: format, cluster id, epoch, slot count and feature level;
+ * - the lists of `layoutOf`, in which a repeated string is replaced by its number;
+ * - the sections that later feature levels have added, in the order of `write`;
+ * - a hash of all previous bytes.
+ *
+ * Invariants:
+ * - Equal tables have equal bytes. `decodeTable` checks this by encoding its result again.
+ * - Only tables that pass `tableFault` (table-rules.ts) are encoded or returned.
+ * - The layout of a released feature level never changes. New fields go at the end, where older
+ *   readers skip them.
+ *
+ * Successive tables differ little, so the decoder reuses the unchanged parts of the previous one.
+ */
+
 import { ByteReader, ByteWriter } from '#base/bytes.ts'
 import { assert, RingsetError } from '#base/errors.ts'
 import {
@@ -27,7 +46,10 @@ interface TablePart {
   readonly bytes: Buffer
   /** The texts that occur here for the first time. */
   readonly texts: readonly string[]
-  /** The bytes have their meaning only if this many texts keep their numbers. */
+  /**
+   * The part refers to pooled texts by number. It can be reused only if this many texts at the
+   * start of the pool are unchanged.
+   */
   readonly neededTexts: number
   readonly value: unknown
 }
@@ -58,7 +80,9 @@ class StringPool implements DecodedParts {
   readonly #reused = new Map<unknown, TablePart>()
   readonly #encoded: Buffer
 
-  /** The arguments are only for reading. */
+  /**
+   * For decoding, pass the table's bytes and the previous table's parts. Encoding needs neither.
+   */
   constructor(encoded: Buffer = Buffer.alloc(0), earlier?: DecodedParts) {
     this.#encoded = encoded
     this.#earlier = earlier
@@ -112,8 +136,8 @@ class StringPool implements DecodedParts {
   }
 
   /**
-   * @param limitBytes a longer new text causes BAD_PACKET. A repeated text was checked when it was
-   * first read.
+   * A string field that is deduplicated through this pool.
+   * @param limitBytes a longer text causes BAD_PACKET where it first occurs.
    */
   text(limitBytes: number): Field<string> {
     const plain = text(limitBytes)
@@ -197,7 +221,7 @@ function layoutOf(pool: StringPool, level: number) {
     origin: optional(struct({ clusterId: text(12), backupAtMs: uint(), era: uint() })),
     settings: optional(struct({ version: uint(), values: settingsField }))
   }
-  // Such a table is read only to name its level in the refusal.
+  // A table from before 1.1.0 is decoded only so that the error can name its level.
   if (level < tableLevels['1.1.0']) return struct(common)
   const apiKeys = optional(list(apiKeyField, apiKeyLimits.keys))
   const released = { ...common, apiKeys, lineage: optional(lineageField) }
@@ -359,7 +383,8 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   recoveryField.write(writer, table.recovery)
   stableVersionsFieldOf(pool).write(writer, table.stableVersions)
   furtherMovesOf(pool).write(writer, table.moves.slice(tableLimits.moves))
-  // At its first level, this field is the last one, and an empty one is omitted.
+  // In 2.2.0 this is the last field, and is omitted when empty. Later levels always write it,
+  // because further fields follow.
   if (table.replacedAtMs !== undefined || table.level > tableLevels['2.2.0']) {
     replacedAtField.write(writer, table.replacedAtMs as number[] | undefined)
   }

@@ -1,10 +1,13 @@
 import type { TableView } from './table-view.ts'
 
 /**
- * `adopted`: strictly newer, now in use · `same` / `older`: nothing to do · `conflict`: same epoch
- * with different content; the old table stays, and an alarm is raised (E-3) · `foreign`: another
- * cluster id · `malformed`: invalid bytes · `gap`: a delta with an unknown base; the whole table
- * must be requested.
+ * The result of offering a table to a keeper. Only `adopted` changes the current table.
+ * - `adopted`: it is newer, and now in use.
+ * - `same`, `older`: it is not newer.
+ * - `conflict`: it has the current epoch but other content, which must never happen.
+ * - `foreign`: it belongs to another cluster.
+ * - `malformed`: its bytes are invalid.
+ * - `gap`: it is a delta with an unknown base, so the whole table must be requested.
  */
 export type Adoption = 'adopted' | 'same' | 'older' | 'conflict' | 'foreign' | 'malformed' | 'gap'
 
@@ -15,8 +18,8 @@ export type Adoption = 'adopted' | 'same' | 'older' | 'conflict' | 'foreign' | '
 export interface TableKeeper {
   view(): TableView
   /**
-   * @param encoded bytes of `TableView.encoded` or `updateFrom`. Malformed input is reported, never
-   * thrown.
+   * Adopts a received table if it is newer. Malformed input is reported, never thrown.
+   * @param encoded a whole table (`TableView.encoded`) or the result of `updateFrom`.
    */
   adopt(encoded: Buffer): Adoption
   /**

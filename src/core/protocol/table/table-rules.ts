@@ -1,3 +1,15 @@
+/*
+ * The limits and the validation of a routing table (table.ts).
+ *
+ * Tables arrive from the network, and the code that routes by them checks nothing again. So
+ * table-codec.ts calls `tableFault` whenever it encodes or decodes one. In a valid table, every
+ * slot has exactly one owner, slots, pins and moves refer only to existing sets, and the sorted
+ * lists have no duplicates.
+ *
+ * Each `…Fault` function describes the first violation that it finds, or returns undefined. The
+ * arbiters use the `valid…` functions to refuse a bad change before it gets into a table.
+ */
+
 import { apiKeyLimits, validApiKey } from './api-keys.ts'
 import { tableLevels } from './feature-level.ts'
 import { ancestorsMax } from './lineage.ts'

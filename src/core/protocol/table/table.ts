@@ -1,24 +1,44 @@
+/*
+ * The routing table, which says which set serves each user and where its processes run. A *set* is
+ * an independent partition of the cluster, with its own gateways, logic services and routers.
+ *
+ * Every process must route requests without asking a central service, while users move between
+ * sets. So each process has a copy of this table. A key, such as a uid, hashes to a *slot*
+ * (slot-of.ts), and the table assigns each slot to a set. Because the table reaches every node, it
+ * also carries the cluster-wide settings, the API keys and the access rules.
+ *
+ * A copy may be stale. Each version of the table has an *epoch*, and each slot has the epoch at
+ * which it got its owner. Requests carry this `slotEpoch`, and the routers check it. A stale table
+ * therefore costs a retry, but cannot make the wrong set execute a command.
+ *
+ * Invariants:
+ * - A table is immutable. New epochs are assigned where the arbiters apply their Raft log.
+ * - The epoch never decreases, and one epoch has one content.
+ * - Every slot has exactly one owner, also while it is moving.
+ *
+ * This file has the types. table-rules.ts validates a table, table-codec.ts encodes it, and
+ * create-table-keeper.ts holds a process's copy. Rules named E-1 to E-8 are in
+ * docs/internals/routing-table.md, and those named I-1 to I-9 in docs/architecture.md.
+ */
+
 import type { ApiKey } from './api-keys.ts'
 
-/**
- * The routing table. Immutable: a change is a new table with a higher epoch, created only where an
- * entry of the arbiter's log is applied (E-1).
- */
+/** One version of the routing table. */
 export interface RoutingTable {
   /**
    * 12 lowercase hex digits (48 bits), generated with the cluster. Only a change of this id permits
    * a lower epoch.
    */
   readonly clusterId: string
-  /** 1, 2, 3 …; never decreases (I-6). */
+  /** The version number of the table, from 1. */
   readonly epoch: number
   /** Feature level, from 1: every node knows it. It never decreases. See feature-level.ts. */
   readonly level: number
   /** The number of original slots: a power of two that never changes. See also `splits`. */
   readonly slotCount: number
-  /** The runs of slots, ascending and without gaps. They cover all slots: see `slotTotal`. */
+  /** The owners of all slots, run-length encoded: ascending and without gaps. */
   readonly runs: readonly SlotRun[]
-  /** Sorted by match and value. */
+  /** The users and tenants whose slots must stay in one set, sorted by match and value. */
   readonly pins: readonly Pin[]
   /** The tenants, sorted by prefix. Those in the original slots never change. */
   readonly tenants: readonly Tenant[]
@@ -38,11 +58,11 @@ export interface RoutingTable {
   readonly arbiters: readonly ReplicaEntry[]
   /** Defined if the cluster was restored from a backup. Never changes. */
   readonly origin?: TableOrigin | undefined
-  /** Missing until an operator changes a setting. */
+  /** The cluster-wide settings; missing until an operator changes one. */
   readonly settings?: Settings | undefined
   /** The keys of the server API, sorted by name. Missing if there are none. */
   readonly apiKeys?: readonly ApiKey[] | undefined
-  /** Missing until the cluster is restored or replaced. */
+  /** The cluster's mode and ancestors; missing until it is restored or replaced. */
   readonly lineage?: Lineage | undefined
   /**
    * For each ancestor in `lineage`, the time (wall clock) after which its sign-ins do not count
@@ -65,7 +85,10 @@ export interface RoutingTable {
   readonly stableVersions?: readonly StableVersion[] | undefined
 }
 
-/** The version of a handler that serves the users whom no grey rule selects: see ADR 332. */
+/**
+ * The version of a handler that serves the users whom no canary rule (`GreyRule`) selects. It is
+ * stored in the table so that all gateways agree on it, also after a restart.
+ */
 export interface StableVersion {
   /** The tenant of the instances; empty for those that serve all users. */
   readonly tenant: string
@@ -80,7 +103,10 @@ export interface RejectedVersion {
   readonly version: string
 }
 
-/** The recovery of lost sets: see ADR 321. */
+/**
+ * The latest recovery from a loss of data. Its sessions continue in a new *era*, a much higher
+ * range of msgids, so that the ids of lost messages are not used again.
+ */
 export interface LastRecovery {
   /**
    * Recovered slots continue at least in this era. It rises with each lost set, because the
@@ -98,7 +124,7 @@ export interface Resumption {
   readonly setId: string
   /** The replica that has the chosen history. */
   readonly replicaId: number
-  /** The run of its process that the operator has seen. A later one may have another disk. */
+  /** The boot id of that replica when the operator chose. A restart may have changed its disk. */
   readonly bootId: number
   /** The log of the set continues after this index. All histories below it are abandoned. */
   readonly index: number
@@ -114,7 +140,10 @@ export interface SlotSet {
   readonly bits: string
 }
 
-/** Data has gone back in time, and its users are not admitted until an operator opens it. */
+/**
+ * Keeps users out after a restore or a recovery, until an operator opens access again. The older
+ * data may lack bans and sign-outs, and would accept revoked credentials.
+ */
 export interface Closure {
   /** Missing if the whole cluster is closed, which also keeps out API keys and back ends. */
   readonly slots?: SlotSet | undefined
@@ -130,13 +159,13 @@ export interface Cutoff {
   readonly prefix: string
   /** If present, only the users in these slots are affected. */
   readonly slots?: SlotSet | undefined
-  /** Wall clock. */
+  /** Credentials issued before this wall-clock time are refused. */
   readonly beforeMs: number
-  /** The sign-ins were not revoked, but cannot be trusted. Their devices keep what they store. */
+  /** If true, the credentials count as expired instead of revoked, so devices keep their data. */
   readonly isVoid: boolean
 }
 
-/** A zone whose nodes get work only if no other node can do it: see ADR 296. */
+/** A zone that an operator has taken out of use. Its nodes get work only if no other can do it. */
 export interface DrainedZone {
   readonly zone: string
   /** The ids of the zone's nodes, ascending. The table has the zone of no other node. */
@@ -215,8 +244,9 @@ export interface Tenant extends SlotRange {
 }
 
 /**
- * Gives the keys with a prefix new slots, one for each original slot (ADR 292). The split with
- * index i has the slots from (i + 1) × slotCount on. Its prefix may extend that of an earlier one.
+ * Gives the keys with a prefix new slots, one for each original slot, so that a tenant can be added
+ * to a running cluster (see slot-of.ts). The split with index i has the slots from (i + 1) ×
+ * slotCount on. Its prefix may extend that of an earlier split.
  */
 export interface Split {
   readonly prefix: string
@@ -228,8 +258,8 @@ export interface Split {
 export interface TenantSplit extends Split {
   readonly tenant: string
   /**
-   * The epoch at which the tenant was added or removed, while the handles of its users may still be
-   * stored as before that. Afterwards it is 0.
+   * The epoch at which the tenant was added or removed. Handles (`@ann`) are stored per tenant and
+   * must be migrated after such a change. This becomes 0 when the migration is complete.
    */
   readonly changedEpoch: number
 }
@@ -334,7 +364,10 @@ export function nodesInUse({ arbiters, sets }: RoutingTable): Map<string, string
   return new Map(entries.map(({ nodeId, address }) => [nodeId, address]))
 }
 
-/** A router that has never run is starting, and does not count as failed. */
+/**
+ * Whether the table shows at least half of a set's voters as failed. A router that has never run is
+ * still starting, and does not count as failed.
+ */
 export function lacksMajority({ routers }: SetEntry): boolean {
   const voters = routers.filter(({ role }) => role === 'voter')
   const failed = voters.filter(({ state, bootId }) => state === 'down' && bootId !== 0)

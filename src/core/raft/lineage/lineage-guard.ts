@@ -1,3 +1,23 @@
+/*
+ * Keeps the messages of other histories away from the Raft core.
+ *
+ * After a majority of disks has gone back in time, two logs can have different entries with the
+ * same index and term, and Raft would silently mix them. To tell them apart, each leader starts a
+ * *branch* with a random id. A log's list of branches is its *lineage* (lineage.ts).
+ *
+ * replica.ts passes every message through `send` or `admits`. Each message names the last branch of
+ * its sender. If the receiver's log ends in the same branch, one log is a prefix of the other, so
+ * the usual cost is one comparison. Otherwise the message must carry the sender's lineage; if it
+ * does not, it is dropped and the two exchange lineages.
+ *
+ * Invariants:
+ * - A peer whose log has diverged is a *rival*. A replica with a rival *halts*: it keeps its log
+ *   and processes no Raft message, also after a restart.
+ * - It continues only when each rival has shown a compatible log, or when an operator has
+ *   *refounded* the group, that is, chosen one history (refounding.ts).
+ * - A log from before a refounding never halts a replica that knows of the refounding.
+ */
+
 import type { Log } from '#base/ports.ts'
 import { isFromLeader, type RaftMessage, type ReplicaId } from '../types.ts'
 import { commonIndex, type LogLineage, relationOf } from './lineage.ts'
@@ -22,17 +42,7 @@ export interface GuardPorts {
 /** A halted replica asks its peers for their lineages at this interval. */
 const askEveryMs = 500
 
-/**
- * Keeps the messages of other histories away from the Raft core.
- *
- * Each message names the last branch of its sender. If the receiver's log ends in the same branch,
- * one log is a prefix of the other, and that comparison is the whole cost. Otherwise the message
- * must carry the sender's lineage; if it does not, it is dropped and the two exchange lineages.
- *
- * A peer whose log has diverged is a *rival*. A replica with a rival *halts*: it keeps its log,
- * and takes part in nothing, also after a restart. It continues when each rival has shown a
- * compatible log, or when the group is refounded.
- */
+/** Filters the messages of one replica by comparing its lineage with that of each peer. */
 export class LineageGuard {
   rivals: readonly ReplicaId[]
   readonly #ports: GuardPorts
@@ -53,7 +63,8 @@ export class LineageGuard {
     const { own, send } = this.#ports
     const peerBranch = this.#peerBranches[message.to]
     if (own.branch !== 0) message.branch = own.branch
-    // Followers rarely hear from each other, and a dropped message would delay an election.
+    // Always attach the lineage to a vote request. Followers rarely hear from each other, so
+    // `peerBranch` may be stale, and a dropped request would delay the election.
     const isUnsure = message.type === 'preVote' || message.type === 'vote'
     if (peerBranch !== own.branch || isUnsure || message.type === 'lineage') {
       message.lineage = own.copy()
@@ -133,7 +144,8 @@ export class LineageGuard {
     if (other.refoundedAt < this.#newestRefounding()) return isRequestForHealing(message)
     if (other === own || other.refoundedAt > own.refoundedAt) return true
     if (!isFromLeader(message) || message.term < term()) return true
-    // A leader with other entries in the place of committed ones is a rival once it commits them.
+    // Do not follow a leader whose entries conflict with ones that are committed here. It is not a
+    // rival yet, but becomes one as soon as it commits them.
     return Math.min(own.commit, other.lastIndex) <= commonIndex(own, other)
   }
 

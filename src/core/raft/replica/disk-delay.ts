@@ -1,4 +1,4 @@
-/** A candidate waits for its own write, and then for that of a voter. */
+/** An election timeout must cover two synced writes: the candidate's, and then a voter's. */
 const writesPerTimeout = 2
 const factorMax = 32
 

@@ -1,6 +1,9 @@
 import type { ReplicaId } from '../types.ts'
 
-/** An election needs two round trips, and its random part must exceed the time of a message. */
+/**
+ * Round trips that an election timeout must cover: two for the election, and a margin so that
+ * randomized timeouts differ by more than a message's travel time.
+ */
 const roundTripsPerTimeout = 4
 const factorMax = 8
 /**
@@ -12,8 +15,8 @@ const queueFactorMax = 32
 const checkEveryMs = 500
 
 /**
- * Lengthens the timeouts of a replica whose voters are far away (ADR 243), or whose heartbeats wait
- * behind other data on a slow link (ADR 249).
+ * Lengthens the timeouts of a replica whose voters are far away, or whose heartbeats wait behind
+ * other data on a slow link. Timeouts that suit a local network would depose healthy leaders there.
  */
 export class Distance {
   /** The factor by which the election timeout and the check of the quorum are lengthened. */

@@ -1,3 +1,20 @@
+/*
+ * A write-back cache between the state machine and the database. Its *rows* are key-value pairs.
+ *
+ * Writing the rows of every applied entry would be expensive, and is unnecessary: after a crash,
+ * the Raft log restores them. So changes are held in memory, and a row that changes often is
+ * written once for many entries. Immutable rows (`add`) gain nothing from waiting, and may be
+ * written earlier in small batches. replica.ts calls `write` when it flushes.
+ *
+ * Invariants:
+ * - `get` returns the latest value, whether it is held, being written or stored.
+ * - Mutable rows are written all together, atomically with the applied index. Replaying the log
+ *   from the stored index therefore starts from the right state.
+ * - At most one write is in progress.
+ *
+ * Range scans and snapshots read the database directly, so they must wait in `whenStored`.
+ */
+
 import type { Membership } from '../types.ts'
 import { ReadAhead } from './read-ahead.ts'
 import type { LiveRow, Rows } from './state-machine.ts'
@@ -7,8 +24,8 @@ import type { GroupStore, RowRange } from './store.ts'
 const addedHeldMax = 128
 const addedHeldBytes = 256 * 1024
 /**
- * The other rows are written after a pause of the log, or else at the longer interval. A row that
- * changes often is then written once for many entries. After a crash the log restores the changes.
+ * Mutable rows are written when no entry was applied for `pauseMs`, when the last such write is
+ * `changedHeldMs` old, or when `changedHeldMax` rows have changed.
  */
 const pauseMs = 500
 const changedHeldMs = 10_000
@@ -42,10 +59,7 @@ interface Prepared {
   isReady: boolean
 }
 
-/**
- * Row changes of applied entries that the database does not have yet. At most one write is in
- * progress, so a row that changes while the disk is busy is written once.
- */
+/** The row changes of applied entries that the database does not have yet. */
 export class HeldRows implements Rows {
   /** The rows that were read in advance. All reads of the store go through it. */
   readonly ahead: ReadAhead
@@ -70,7 +84,7 @@ export class HeldRows implements Rows {
   #applied: number
   #appliedMs: number
 
-  /** Begins without changes. @param wake asks the replica to call `write` soon. */
+  /** @param wake asks the replica to call `write` soon. */
   constructor(store: GroupStore, nowMs: number, applied: number, wake: () => void) {
     this.#store = store
     this.ahead = new ReadAhead(store, wake)
@@ -96,7 +110,8 @@ export class HeldRows implements Rows {
 
   add(key: string, value: Buffer): void {
     this.ahead.forget(key)
-    // After a crash, the earlier entries are applied again, and must find the earlier row.
+    // This key has a held change, such as a deletion, so the new row must not be written early.
+    // Entries that are replayed after a crash must still find the old row.
     if (this.#changed.has(key)) {
       this.#changed.set(key, value)
       return
@@ -175,7 +190,11 @@ export class HeldRows implements Rows {
     return added
   }
 
-  /** A membership is valid as of this index, so its write cannot be spread over several turns. */
+  /**
+   * Writes all held rows. A large write is spread over several turns of the event loop, unless it
+   * includes a membership, which must be stored with exactly this applied index.
+   * @returns the applied index if the write was issued, or undefined while it is being prepared.
+   */
   #writeAll(nowMs: number, applied: number, membership?: Membership): number | undefined {
     if (membership === undefined && this.#encodeSome()) {
       this.#wake()

@@ -36,7 +36,8 @@ export class MessageGate {
       }
       this.#empty.delete(message.to)
     } else if (message.type === 'timeoutNow') {
-      // The followers vote by the membership that they have applied, so they need the commit index.
+      // Release the held commit index before a hand-over. Followers need it to apply the latest
+      // membership, by which the votes are counted.
       this.tick()
     }
     this.#pass(message)

@@ -33,9 +33,12 @@ const rowOverheadBytes = 200
 const notInMemory = Symbol('not in memory')
 
 /**
- * Reads stored rows in another thread before they are needed (ADR 261). A plan is tried on the rows
- * in memory, and each row that it lacks is noted. One round of reads is in progress, and the next
- * one collects keys. A change of a row discards what was read, so no result depends on this class.
+ * Prefetches rows in another thread, so that a read from disk does not block the event loop.
+ *
+ * A `ReadPlan` is a dry run of the reads of some work. It runs on the rows in memory, and each
+ * missing row is noted for the next batch of reads, called a round. One round is in progress while
+ * the next collects keys. Changing a row discards its prefetched value, so this class affects only
+ * speed, never results.
  */
 export class ReadAhead {
   readonly #store: Store

@@ -1,3 +1,29 @@
+/*
+ * One replica of a replicated state machine. Routers and arbiters each own one, and use it through
+ * `ReplicaApi` (replica-api.ts).
+ *
+ * The Raft core (../raft.ts) only decides what to write, send and apply. This file carries those
+ * decisions out without waiting for writes. `step`, `tick` and `propose` feed the core. `flush`
+ * then starts the log write, sends messages, and applies committed entries to the state machine,
+ * whose state consists of key-value *rows*. A completed write calls `wake` to get another flush.
+ *
+ * Invariants:
+ * - Entries are applied in index order, and only when they are committed and on the local disk.
+ * - A leader serves requests only after it has applied an entry of its own term. Its rows then
+ *   include everything that earlier leaders have committed.
+ * - The log is compacted only as far as the rows have been written, so it can restore the rest.
+ * - Neither log nor rows change while the store is replacing the log.
+ *
+ * The helpers, by task:
+ * - Rows: `HeldRows` buffers writes, and `ReadAhead` prefetches.
+ * - Compaction: `LogTrimmer`, `SnapshotSender` and `SnapshotReceiver`.
+ * - Data loss: `Vouching` detects that this replica's disk has gone back in time, and
+ *   `LineageGuard` that two replicas have different histories. An operator then *refounds* the
+ *   group from one log, or *abandons* the group to read what is left.
+ * - Timeouts: `Starvation`, `Distance` and `DiskDelay` lengthen them for a slow CPU, network or
+ *   disk. `Evacuation` moves the leadership out of drained zones.
+ */
+
 import { Queue } from '#base/collections/queue.ts'
 import { assert } from '#base/errors.ts'
 import { Evacuation } from '../evacuation.ts'
@@ -90,8 +116,8 @@ class Replica implements ReplicaApi {
   #refounding: PendingRefounding | undefined
   #applyQueue = new Queue<LogEntry>()
   /**
-   * The reads that entries wait for. The entries from each `index` on are applied only when its
-   * reads are ready.
+   * The prefetches in progress. Entries from each `index` on are applied only when its rows are in
+   * memory.
    */
   readonly #awaitedReads = new Queue<{ readonly index: number; readonly reads: Readiness }>()
   readonly #rows: HeldRows
@@ -127,7 +153,8 @@ class Replica implements ReplicaApi {
     )
     this.#rows = new HeldRows(store, nowMs, applied, wake)
     const joins = bootstrap.learners.includes(options.config.id)
-    // A new learner without data may have been started under another configuration before.
+    // A learner without data ignores its stored membership, which may be left from a start with
+    // another configuration.
     const recovered = joins && applied === 0 && store.lastIndex() === 0 ? undefined : membership
     if (recovered === undefined) {
       store.write({ rows: new Map(), applied, membership: bootstrap, sync: false }, () => {})
@@ -174,7 +201,10 @@ class Replica implements ReplicaApi {
     return raft
   }
 
-  /** The data of an entry that begins a branch; empty while a replica may not know branches. */
+  /**
+   * The data of a leader's first entry: a random branch id (see ../lineage/lineage.ts). It is empty
+   * until all replicas run a release that knows branches.
+   */
   #branchEntry(refoundedAt: number): Buffer {
     const { random, mayBranch } = this.#options
     const isKnown = this.#lineage.branch !== 0 || mayBranch?.() === true
@@ -331,7 +361,8 @@ class Replica implements ReplicaApi {
   }
 
   #salvage(): void {
-    // Data that a leader has already sent takes precedence over the damaged remains.
+    // Write pending entries first. Data from a leader replaces the damaged copy that the store
+    // would otherwise restore.
     if (!this.#receiver.finishing) this.#drain()
     const applied = this.#store.salvage()
     this.#options.log.warn('group_abandoned', { applied: applied ?? this.#applied })
@@ -391,7 +422,7 @@ class Replica implements ReplicaApi {
     return this.#abandoned || this.#refounding !== undefined || this.#guard.rivals.length > 0
   }
 
-  /** Log and rows must not change until the disk has completed the replacement. */
+  /** Whether a snapshot or a refounding is replacing the log. Log and rows must not change then. */
   get #replacesLog(): boolean {
     return this.#refounding?.step === 'replacing' || this.#receiver.finishing
   }
@@ -433,7 +464,8 @@ class Replica implements ReplicaApi {
     this.#starvation.tick(nowMs)
     const distance = this.#distance
     if (nowMs >= distance.checkAtMs) this.#checkDistance(nowMs)
-    // A leader must still notice soon that its disk is slower than the others.
+    // A slow disk or a drained zone does not lengthen a leader's timeouts: it must notice soon that
+    // it should hand over.
     const isLeader = this.#role === 'leader'
     const ofDisk = isLeader ? 1 : this.#diskDelay.factor
     const ofZone = isLeader ? 1 : this.#evacuation.timeoutFactor
@@ -446,7 +478,7 @@ class Replica implements ReplicaApi {
     this.#vouching.tick(ticks)
   }
 
-  /** The leader of a new or upgraded cluster does not wait for the next term. */
+  /** Gives the log its first branch as soon as all replicas support that, even in mid-term. */
   #beginFirstBranch(): void {
     if (this.#options.mayBranch?.() !== true) return
     const { role, handingOverTo, lastIndex } = this.#raft.status()
@@ -456,8 +488,8 @@ class Replica implements ReplicaApi {
   }
 
   /**
-   * A leader needs a majority, and a follower only its leader. So one slow link does not delay a
-   * failover among the other replicas.
+   * Adapts the timeouts to the network. Only the queueing delays to the leader and to the fastest
+   * majority count, so that one congested link does not delay a failover among the others.
    */
   #checkDistance(nowMs: number): void {
     const { voters } = this.#raft.status().membership

@@ -25,7 +25,9 @@ interface ReceiverPorts {
 type Chunk = RaftMessage & { type: 'snapshot' }
 
 /**
- * Receives one snapshot at a time beside the live state, and switches to it when it is complete.
+ * Receives a snapshot from the leader (`SnapshotSender`), chunk by chunk. The chunks are stored
+ * beside the live rows, and one atomic write switches to them after the last. A crash or a
+ * cancelled transfer therefore leaves the old state intact.
  */
 export class SnapshotReceiver {
   readonly #ports: ReceiverPorts
@@ -75,9 +77,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * The rows of a snapshot are stored beside the live ones until it is complete. If the disk would
-   * become full, which would end the process, the snapshot is cancelled. There is no answer then:
-   * the leader retries every few seconds.
+   * Checks the free disk space, and cancels the current snapshot if there is too little, because a
+   * full disk would stop the process. The chunk then gets no answer, and the leader retries.
    */
   #hasRoom(): boolean {
     const { spareBytes, store, log } = this.#ports
@@ -88,8 +89,8 @@ export class SnapshotReceiver {
     }
     if (this.#waitsForRoom) return false
     this.#waitsForRoom = true
-    // The remaining size is unknown. Space that LevelDB used in addition to the rows counts, space
-    // that other writers used does not.
+    // Estimate the space for the next attempt from what this one has used. Allow for LevelDB's
+    // overhead, but at most twice the received bytes: other writers may have filled the disk.
     const usedBytes = Math.max(
       this.#receivedBytes,
       Math.min(this.#roomBytes, 2 * this.#receivedBytes)

@@ -9,9 +9,10 @@ const electionWindowMs = 300_000
 const electionsKept = 1_000
 
 /**
- * Lengthens the timeouts of a replica whose own process stalls repeatedly (ADR 186; the local
- * health multiplier of Lifeguard, arXiv:1707.00788). One long pause changes nothing, and a healthy
- * replica still replaces a starved leader.
+ * Lengthens the timeouts of a replica whose own process stalls repeatedly, so that it does not
+ * mistake its lack of CPU time for a failure of its peers. This is the local health multiplier of
+ * Lifeguard (arXiv:1707.00788). One long pause changes nothing, and a healthy replica still
+ * replaces a starved leader.
  */
 export class Starvation {
   /**

@@ -1,6 +1,6 @@
 /**
- * After a stall, the process must not run all missed ticks at once: timeouts are judged on
- * processed input (libuv runs timers first).
+ * The most ticks that are made up after a stall. libuv runs timers before it reads sockets, so
+ * running all missed ticks would cause an election while heartbeats are waiting to be read.
  */
 const catchUpTicksMax = 5
 

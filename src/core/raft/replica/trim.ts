@@ -11,14 +11,13 @@ export interface TrimLimits {
  * of any size can complete while there is space, and a stalled one does not fill the disk.
  */
 const neededShare = 0.25
-/**
- * Limit in entries: the position of each record is kept in memory, and a start reads all records.
- */
+/** The most entries that are kept for such followers. Each costs memory and start-up time. */
 const neededEntries = 10_000_000
 
 /**
- * Decides how far the log may be compacted. Does no I/O. It keeps one mark per `markBytes` of log,
- * so that sizes need no scan.
+ * Decides how far the log may be compacted. It keeps a tail for followers that are slightly behind,
+ * and more for those that are receiving a snapshot. To know sizes without a scan, it notes the
+ * running byte count (a mark) after each sixteenth of `trailingBytes`.
  */
 export class LogTrimmer {
   readonly #limits: TrimLimits

@@ -1,3 +1,26 @@
+/*
+ * Prevents a replica from voting with less data than it once had.
+ *
+ * An empty disk, or an older copy of the data, passes all local checks. Together with a lagging
+ * peer, such a replica could elect a leader that lacks committed entries. Only other replicas can
+ * detect the loss. So each replica regularly reports its *mark* (its durable term and last entry),
+ * and its peers store it. A starting replica sends its mark as a *claim*, and a peer *vouches* for
+ * it if it knows no later one.
+ *
+ * The invariant: a replica takes part (votes, campaigns and counts for commits) only if one of
+ * these holds. Until then replica.ts keeps it in quarantine (../quarantine.ts).
+ * - It is `returning` with data, and a majority, itself included, has vouched for it.
+ * - It is `new`, and was present at the group's *founding* with the same *incarnation*, a random
+ *   number that is lost together with the disk.
+ * - A leader has *healed* it, that is, brought it up to date.
+ *
+ * The voter with the lowest id founds the group when all configured replicas confirm that they are
+ * new. A majority would not do: two wiped replicas could found a group beside the third.
+ *
+ * A loss goes undetected here if no reachable peer knows a later mark, as in a group of one, or
+ * when all disks go back together. docs/internals/lineage.md covers those cases.
+ */
+
 import type { Log, Random } from '#base/ports.ts'
 import { jointVote } from '../quorum.ts'
 import type {
@@ -50,18 +73,7 @@ const nothing: DurableMark = { term: 0, lastTerm: 0, lastIndex: 0 }
 const claimEveryTicks = 5
 const markEveryTicks = 50
 
-/**
- * Prevents a replica from taking part with less data than it once had. An empty disk, or an older
- * copy of the data, passes all local checks: only the other replicas can detect the loss. So each
- * replica stores how far its peers were durable, and a replica that starts claims what it has.
- *
- * - A `returning` replica takes part once a majority, itself included, knows no newer state of it.
- * - A `new` replica takes part if it was present at the founding, else when a leader has healed it.
- * - The founding: the founder with the lowest number contacts all others, and all are new. Then no
- *   replica can have made a promise.
- *
- * docs/adr/0007-peers-vouch-for-a-replica.md has the reasons, and the cases that remain undetected.
- */
+/** Makes the claims of one replica, and judges those of its peers. */
 export class Vouching {
   readonly #ports: VouchingPorts
   readonly #start: DurableMark
@@ -198,7 +210,7 @@ export class Vouching {
   awaitHealing(): void {
     this.#member = false
     this.#standing = 'waiting'
-    // The founding is no longer evidence for this replica.
+    // Take a new incarnation, so that peers no longer vouch for this replica as a founder.
     this.#incarnation = this.#ports.random.id48()
     this.#write(true, () => {})
     this.#ports.distrust()
@@ -256,8 +268,8 @@ export class Vouching {
 
   #onVerdict({ from, verdict, evidence }: ClaimAnswer): void {
     if (verdict === 'unknown' || !this.#startMatters || this.#sound.has(from)) return
-    // The claim was delayed: the evidence includes later progress of this replica. Or this replica
-    // has recovered all that it had lost.
+    // Ignore a `lost` verdict if this member has reached the peer's evidence by now. Either the
+    // claim was delayed while the replica made progress, or it has regained what it had lost.
     const obsolete = this.#standing === 'member' && !isBehind(this.#now, evidence)
     if (verdict === 'lost' && !obsolete) {
       this.#ports.log.error('replica_behind_itself', { witness: from, ...this.#start })
@@ -276,8 +288,8 @@ export class Vouching {
   }
 
   /**
-   * A founding can be repeated: other founders may have lost their disks since, while the group has
-   * no entries.
+   * Whether this replica may found the group: it has the lowest id, and has not begun to use its
+   * log. It may do so again, because another founder may have lost its disk in the meantime.
    */
   #mayFound(): boolean {
     if (this.#joining || this.#standing === 'waiting') return false
@@ -286,8 +298,9 @@ export class Vouching {
   }
 
   /**
-   * Each replica must confirm that it is new after all incarnations are known. Otherwise one of
-   * them might have taken part meanwhile, by an earlier founding, with a disk that is now lost.
+   * Records a peer's answer for the founding, which takes two rounds. The first collects all
+   * incarnations, and in the second each peer confirms that it is still new. With one round, a peer
+   * could have taken part through an earlier founding meanwhile, with a disk that is now lost.
    */
   #meet({ from, standing, incarnation }: ClaimAnswer): void {
     if (standing !== 'new') {

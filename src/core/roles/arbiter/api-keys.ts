@@ -16,7 +16,9 @@ export function withKey(table: RoutingTable, key: ApiKey): RoutingTable | KeyRef
   return { ...table, apiKeys: [...apiKeys, key].sort((a, b) => (a.name < b.name ? -1 : 1)) }
 }
 
-/** By its hash, so that a late retry does not revoke a later key with the same name. */
+/**
+ * Revokes a key. It is named by its hash, so a late retry cannot hit a new key of the same name.
+ */
 export function withoutKey(table: RoutingTable, hash: string): RoutingTable {
   const { apiKeys = [] } = table
   const others = apiKeys.filter(key => key.hash !== hash)
@@ -24,7 +26,7 @@ export function withoutKey(table: RoutingTable, hash: string): RoutingTable {
   return { ...table, apiKeys: others.length === 0 ? undefined : others }
 }
 
-/** Has no effect on a key that was revoked. */
+/** Replaces the scopes of a key. It has no effect if the key was revoked. */
 export function withScopes(
   table: RoutingTable,
   { hash, scopes }: Pick<ApiKey, 'hash' | 'scopes'>

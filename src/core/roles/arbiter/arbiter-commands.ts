@@ -82,19 +82,19 @@ const layouts = {
   /** The complete first table, encoded, with epoch 1. Has no effect if a table exists. */
   bootstrap: struct({ table: blob(tableLimits.encodedBytes) }),
   announce: struct({ process: announcedProcess }),
-  /** Has no effect unless the process still has that boot id. */
+  /** Marks a process down, unless it has restarted and has another boot id. */
   down: struct({ endpoint: text(endpointBytes), bootId: id48() }),
   place: struct({ router: placedReplica }),
   move: struct({ slot: uint(), to: text(idBytes) }),
-  /** With `done` the new set owns the slot. */
+  /** Ends a move. With `done` the target set owns the slot; otherwise the move is cancelled. */
   endMove: struct({ slot: uint(), epoch: uint(), done: bool() }),
   set: struct({ change: setChange }),
   order: struct({ order: orderField }),
-  /** Has no effect unless it raises the feature level. */
+  /** Raises the feature level. A lower level is ignored. */
   level: struct({ level: uint() }),
   /** Continues after a loss of the majority, from the newest known table; see recovery.ts. */
   recover: struct({ table: blob(tableLimits.encodedBytes), arbiters: replicas }),
-  /** Has no effect unless it is the next version. */
+  /** Replaces the cluster-wide settings, if the revision is the next version. */
   settings: struct({ revision: settingsRevision }),
   addKey: struct({ key: apiKeyField }),
   revokeKey: struct({ hash: text(64) }),

@@ -1,3 +1,19 @@
+/*
+ * The replicated state machine of the arbiters: it applies log entries to the routing table.
+ *
+ * Every replica must derive the same table, byte for byte. So each command (arbiter-commands.ts) is
+ * a deterministic function. By convention, a `with…` function returns a new table, the same object
+ * if nothing changes, or a string that names the refusal. A `judge…` function also reads the rows
+ * stored beside the table, and an `apply…` function writes them. The leader (arbiter.ts) uses the
+ * first two kinds to refuse requests early, but only the result here counts.
+ *
+ * Invariants:
+ * - The *epoch*, the table's version number, is assigned here. An entry that changes the table
+ *   raises it by one, however many commands it has; only a recovery skips epochs.
+ * - An entry that leaves the table as it was creates no epoch.
+ * - A replica throws rather than encode a table with a feature level that it does not know.
+ */
+
 import { assert } from '#base/errors.ts'
 import { id48, list, u8 } from '#base/fields.ts'
 import { highestLevel, levelFault, tableLevels } from '#protocol/table/feature-level.ts'
@@ -59,7 +75,10 @@ export function storedTable(getRow: GetRow): Buffer | undefined {
   return row && rowContent(tableFormat, row)
 }
 
-/** Row with the former boot ids of a process, newest first. */
+/**
+ * The key of the row with a process's former boot ids, newest first. They keep a delayed
+ * announcement from before a restart from replacing the current one.
+ */
 const bootsRow = (process: AnnouncedProcess): string => `${bootsFormat.name}/${endpointOf(process)}`
 const bootsFormat = { name: 'boots', version: 1, codec: list(id48()) } as const
 const bootsKept = 8
@@ -73,13 +92,9 @@ const highestFormat = { name: 'replicas', version: 1, codec: u8() } as const
 
 export type GetRow = (key: string) => Buffer | undefined
 
-/**
- * The arbiters' state machine: the routing table and former boot ids. All changes of one entry form
- * one new epoch, assigned here (E-1); an entry without a change creates none. An announcement never
- * changes the ownership of slots.
- */
+/** Applies entries to the stored routing table, and caches the decoded table. */
 export class ArbiterMachine implements StateMachine {
-  /** Undefined = not read from the rows yet; null = the rows have none. */
+  /** The cached table; undefined if it was not read yet, and null if none is stored. */
   #table: RoutingTable | null | undefined
   readonly #knownLevel: number
 
@@ -97,9 +112,9 @@ export class ArbiterMachine implements StateMachine {
   }
 
   /**
-   * Throws the `levelFault` of a table that this replica would encode with other fields (I-6). The
-   * log of an upgraded cluster begins with tables that are too old to be served, but they are
-   * valid.
+   * Returns the table, or throws if this release cannot encode its feature level exactly as other
+   * replicas do. Levels that are too old to serve pass, because an upgraded cluster's log may begin
+   * with them.
    */
   #checked(table: RoutingTable): RoutingTable {
     if (table.level >= tableLevels['1.1.0'] && table.level <= this.#knownLevel) return table
@@ -212,8 +227,8 @@ function highestEver(setId: string, getRow: GetRow): number {
 }
 
 /**
- * Replica numbers are never re-used, even after the replica with the highest number has left the
- * table.
+ * Adds, changes or removes a replica, and records the group's highest replica number, so that no
+ * number is used again after its replica has left the table.
  */
 function applyPlace(
   table: RoutingTable,

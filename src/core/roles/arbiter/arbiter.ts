@@ -1,3 +1,25 @@
+/*
+ * The arbiter role: one replica of the small Raft group that owns the routing table.
+ *
+ * All processes must agree on which set owns each slot, and on which processes are up. So every
+ * change of the table goes through one Raft log. The arbiters are not on the path of a message:
+ * while they are down, the table cannot change, but the cluster keeps serving with the last one.
+ *
+ * A change takes these steps:
+ * - It reaches the leader: a process announces itself, the failure detector finds one down
+ *   (`Liveness`, `IndirectProbes`), or an operator or a router requests it (`OperatorChanges`).
+ * - The leader checks it against the current table, and queues it by subject.
+ * - `#propose` puts the queued changes into one log entry.
+ * - Every replica applies the entry (arbiter-machine.ts), which gives the table its next *epoch*.
+ * - `#publish` passes the table to this process, from where it spreads with normal traffic.
+ *
+ * Invariants:
+ * - Only committed tables are published, and the leader has at most one proposal in flight.
+ * - A timeout can mark a process down, but never changes the owner of a slot.
+ * - A leader proposes no change while its process knows a newer table than its log has, because one
+ *   epoch would get two contents. If that lasts (`LostState`), an operator must `recover`.
+ */
+
 import { RingsetError } from '#base/errors.ts'
 import { Announcer, arbitersOf } from '#protocol/announcer.ts'
 import { arbiterEndpoint, type EndpointId } from '#protocol/endpoint.ts'
@@ -70,8 +92,8 @@ export interface ArbiterOptions {
   /** The arbiters of a new cluster. Later the table lists the arbiters. */
   readonly founders: readonly ReplicaEntry[]
   /**
-   * Only for a cluster that has never run: after a loss of state, an old cluster id must not be
-   * used again (E-2).
+   * The plan for the first table. Pass it only for a cluster that has never run: starting again at
+   * epoch 1 under an old cluster id would give its epochs a second content.
    */
   readonly bootstrap?: BootstrapPlan | undefined
   /** Interval of the announcements of each process. */
@@ -98,11 +120,7 @@ const soonMs = 100
 const handOverMs = 2_000
 const arbiterPrefix = 'arbiter/'
 
-/**
- * A replica of the cluster's arbiter group. The leader receives announcements and logs changes of
- * the table. Each replica passes the applied tables to its process. An arbiter never accesses
- * messages, and none of its timers moves a slot.
- */
+/** One replica of the arbiter group. Only the leader accepts changes; all publish tables. */
 export class Arbiter implements Role {
   readonly #env: RoleEnv
   readonly #options: ArbiterOptions
@@ -339,7 +357,8 @@ export class Arbiter implements Role {
     const table = rivals.length > 0 ? chosenTable(this.#table() ?? newest, newest) : newest
     const data = encodeCommands([{ type: 'recover', table: encodeTable(table), arbiters }])
     const index = refoundingIndex(Math.max(lastIndex, recovery.lastIndex))
-    // An uncommitted entry could give an epoch a second content.
+    // Drop the uncommitted entries. Applying one could create an epoch that the lost majority has
+    // already issued with other content.
     const order = { learners: recovery.kept, term: recovery.term, index, keepsTail: false, data }
     if (!this.#replica.refound(order, done)) {
       throw new RingsetError('CHANGE_PENDING', 'the arbiter is replacing its log')
@@ -371,7 +390,7 @@ export class Arbiter implements Role {
     return entry.nodeId !== identity.nodeId || entry.address !== identity.address
   }
 
-  /** An arbiter that knows a term was a member once. Others wait to be added. */
+  /** Logs once that this arbiter was removed. With term 0 it is new, and only waits to be added. */
   #noticeRemoval(): void {
     const term = this.#replica.term()
     if (this.#removalLogged || term === 0) return
@@ -409,8 +428,9 @@ export class Arbiter implements Role {
       this.#env.log.warn('arbiter.misaddressed_raft_message', { from, to: message.to })
       return
     }
-    // An arbiter enters the table before the group, and leaves it afterwards. One that a recovery
-    // has left out may have a log that contradicts the present one.
+    // Accept Raft messages only between arbiters that the table lists. That covers all members,
+    // which are listed before they join and until they have left. It excludes an arbiter that a
+    // recovery has dropped, whose log may contradict this one.
     if (this.listed() && this.#lists(message.from)) this.#replica.step(message)
   }
 
@@ -427,7 +447,11 @@ export class Arbiter implements Role {
     for (const change of waiting) this.#callers.refuse(change.caller, 'NOT_LEADER')
   }
 
-  /** Only the leader answers. The set repeats its mark until an answer has it. */
+  /**
+   * Stores how far a set has committed its log (a mark), and answers with the marks stored so far.
+   * From those, the set can detect that its disks have gone back in time. Only the leader answers,
+   * and the set retries until an answer includes its mark.
+   */
   #onWitness(from: EndpointId, request: Packet<'WITNESS'>): void {
     const [role, setId = ''] = from.split('/')
     const table = this.#replica.leading() ? this.#table() : undefined
@@ -482,7 +506,10 @@ export class Arbiter implements Role {
     return undefined
   }
 
-  /** One entry at a time: changes that arrive meanwhile share the next one, and so one epoch. */
+  /**
+   * Proposes the waiting changes as one entry, unless one is in flight. A burst of changes thus
+   * creates few epochs, and few tables have to be distributed.
+   */
   #propose(): void {
     const table = this.#table()
     if (this.#inFlight || this.#waiting.size === 0 || table === undefined) return
@@ -536,7 +563,8 @@ export class Arbiter implements Role {
   #publish(): void {
     const table = this.#table()
     if (table === undefined || table.epoch === this.#publishedEpoch) return
-    // Such a table stops the node. Only a leader knows that no upgrade follows in the log.
+    // A table with too old a feature level stops the node. A follower may just be replaying the log
+    // from before an upgrade, so only a leader, whose table is the latest, publishes it.
     if (table.level < oldestLevel && !this.#replica.leading()) return
     this.#publishedEpoch = table.epoch
     this.#env.metrics.gauge('arbiter_epoch', table.epoch)

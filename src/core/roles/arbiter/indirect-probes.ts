@@ -1,3 +1,17 @@
+/*
+ * Asks other nodes for a second opinion before the arbiters' leader marks a process down.
+ *
+ * If the leader hears nothing from a node (liveness.ts), the fault may be in the link between the
+ * two, and marking the node down would take a working process out of service. So, as in SWIM (Das,
+ * Gupta and Motivala, 2002), the leader asks a few *observers* whether they can reach the
+ * *suspect*, and asks again in each round while the suspicion lasts.
+ *
+ * The suspect may be marked down if at least one observer cannot reach it, and such observers
+ * together with the leader outnumber those that can or that may still answer. If there are no
+ * observers, or none answers for long, the leader decides alone. An answer expires after a few
+ * rounds, and applies to only one boot id, so it never counts against a restarted node.
+ */
+
 import { getOrInsert } from '#base/collections/lookup.ts'
 import { type EndpointId, observerEndpoint } from '#protocol/endpoint.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
@@ -21,8 +35,11 @@ const roundsAnswerCounts = 3
 const noAnswerFactor = 2
 
 /**
- * `alone`: there is no node to ask · `open`: answers are pending · `heard`: another node can reach
- * it · `silent`: other nodes cannot reach it either.
+ * What the observers say about a suspect.
+ * - `alone`: there are none, or none has answered for long.
+ * - `open`: answers are pending.
+ * - `heard`: another node can reach it.
+ * - `silent`: other nodes cannot reach it either.
  */
 type Opinion = 'alone' | 'open' | 'heard' | 'silent'
 
@@ -53,18 +70,14 @@ interface Question {
   readonly askedMs: number
 }
 
-/**
- * Finds out whether other nodes can reach the nodes from which the leader gets no messages. It asks
- * a few nodes repeatedly while the suspicion lasts. Each answer is recent evidence about one start
- * of a node.
- */
+/** The leader's current suspects, and the questions and answers about them. */
 export class IndirectProbes {
   readonly #env: RoleEnv
   readonly #ownNode: string
   readonly #downAfterMs: number
   readonly #roundMs: number
   readonly #suspects = new Map<string, Suspect>()
-  /** By sequence; only questions younger than a round. */
+  /** The unanswered questions, by sequence number. They are dropped after a round. */
   readonly #questions = new Map<number, Question>()
   /** Observers with an unanswered question: they are asked only if there are no others. */
   readonly #unresponsive = new Set<string>()
@@ -83,7 +96,10 @@ export class IndirectProbes {
     this.#unresponsive.clear()
   }
 
-  /** @param suspected all processes that are suspected now. Sends the questions that are due. */
+  /**
+   * Updates the suspects, and sends the questions that are due.
+   * @param suspected all processes that are suspected now.
+   */
   attend(table: RoutingTable, suspected: readonly KnownProcess[], nowMs: number): void {
     this.#keep(suspected, nowMs)
     const due = [...this.#suspects.values()].filter(({ askedMs }) => {
@@ -205,7 +221,7 @@ export class IndirectProbes {
     return observers
   }
 
-  /** Nodes of the same sets first: they communicate with it anyway. */
+  /** Chooses the observers of a suspect. Nodes of its sets are preferred: they have links to it. */
   #chosen(suspect: Suspect, observers: ReadonlyMap<string, ReadonlySet<string>>): string[] {
     const rank = ([nodeId, sets]: readonly [string, ReadonlySet<string>]): number => {
       if (this.#unresponsive.has(nodeId)) return 2

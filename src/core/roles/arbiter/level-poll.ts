@@ -13,7 +13,7 @@ interface LevelPollOptions {
   readonly roundMs: number
 }
 
-/** Far above the sequences of the other requests of an arbiter. */
+/** The first sequence number of polls, far above those of the arbiter's other requests. */
 const firstSequence = 2 ** 46
 /** A permission lasts this long, unless the operator's command renews it. */
 const permittedRounds = 10

@@ -15,16 +15,21 @@ interface Heard {
   lastMs: number
   /** The process's node has refused a connection since: it has certainly stopped. */
   gone: boolean
-  /** Each change adds the spacing. A value in the future means that changes were too frequent. */
+  /**
+   * A leaky bucket that damps a flapping process. Each table change for the process moves this time
+   * `downAfterMs` ahead, and changes must wait while it is too far in the future.
+   */
   changesPaidMs: number
 }
 
 /**
- * The leader's record of the last message from each process. It is used only to propose changes of
- * the state up or down, never of the ownership of slots. It has one entry per process of the table.
+ * The failure detector of the arbiters' leader. Processes announce themselves regularly. One is
+ * overdue after `downAfterMs` of silence, or at once if its node refuses a connection. The leader
+ * then consults `IndirectProbes` before it marks the process down. This state is not replicated, so
+ * a new leader gives every process the full timeout.
  */
 export class Liveness {
-  /** Also the minimum interval between changes of the table for one unstable process. */
+  /** The silence after which a process is overdue, and the spacing of a flapping one's changes. */
   readonly #downAfterMs: number
   readonly #heard = new Map<EndpointId, Heard>()
   #graceFromMs = 0

@@ -1,9 +1,10 @@
 import type { RoleEnv } from '#protocol/role.ts'
 
 /**
- * Detects that this group has lost its state. A leader has applied all tables that ever existed. If
- * its process has a newer one, another table would give an old epoch a second content (E-3). So no
- * change is allowed until an operator intervenes (E-2).
+ * Detects that the arbiters have lost data. Their leader should have applied every table that was
+ * ever issued. If its process has learned a newer table from a peer, the log is incomplete, and the
+ * next change would reuse an epoch for other content. Once that has lasted `toleranceMs`, changes
+ * are refused until an operator recovers the group (recovery.ts).
  */
 export class LostState {
   readonly #env: RoleEnv
@@ -31,7 +32,7 @@ export class LostState {
     this.#lost = false
   }
 
-  /** @param own epoch of the group's table. @param known epoch of the process's. */
+  /** Compares the epoch that this replica has applied (`own`) with its process's (`known`). */
   check(own: number, known: number): void {
     if (known <= own) {
       this.reset()

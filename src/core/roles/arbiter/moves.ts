@@ -1,3 +1,18 @@
+/*
+ * The arbiters' part of moving a slot, a share of the users and their data, to another set.
+ *
+ * The routers copy the data (docs/internals/slot-moves.md), but two sets cannot decide alone who
+ * owns the slot if one of them fails halfway. The arbiters' log decides. A move begins as an entry
+ * in `table.moves`. It ends either as done, after the target has reported that it has the data, or
+ * as cancelled. Whichever end is logged first counts.
+ *
+ * Invariants:
+ * - A slot has at most one move, and keeps its owner until that move is done.
+ * - A move is identified by its slot and the epoch at which it began, so a late report cannot end a
+ *   later move of the same slot.
+ * - No move begins against a pin or a tenant's placement, or into a draining or lost set.
+ */
+
 import { pinnedSlots } from '#protocol/table/pins.ts'
 import { assignRuns, ownersOf } from '#protocol/table/runs.ts'
 import { slotTotal } from '#protocol/table/slot-of.ts'
@@ -61,9 +76,9 @@ export function withMoves(
 export type MoveId = Pick<SlotMove, 'slot' | 'epoch'>
 
 /**
- * The table after the end of some moves. With `done` their slots belong to the new sets from this
- * epoch on; this is the only way in which ownership changes. Otherwise they stay. Moves that are
- * over already are skipped, and the result is the same object if all are.
+ * The table after the end of some moves. With `done` their slots belong to the target sets from
+ * `nextEpoch` on; otherwise they keep their owners. Moves that are over already are skipped, and
+ * the result is the same object if all are.
  */
 export function withMovesEnded(
   table: RoutingTable,
@@ -78,7 +93,7 @@ export function withMovesEnded(
   return { ...table, moves, runs: assignRuns(table.runs, ended, nextEpoch) }
 }
 
-/** Those of these moves that are in progress. */
+/** Returns the moves among `ids` that are still in progress. */
 export function listedMoves(table: RoutingTable, ids: readonly MoveId[]): SlotMove[] {
   const moving = movesBySlot(table)
   return ids.flatMap(({ slot, epoch }) => {

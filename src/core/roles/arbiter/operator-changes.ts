@@ -50,9 +50,14 @@ interface ChangePorts {
 type Done = (refusal: ErrorCode | undefined) => void
 
 /**
- * Changes of the table on request of operators, and of routers with moving slots. `done` is called
- * once, with the code of the refusal, or undefined when the table is as requested. The caller must
- * then flush the arbiter.
+ * The entry point for the table changes that operators, routers and other nodes request.
+ *
+ * A change is first tried on the leader's current table, so that an invalid or redundant request is
+ * answered without a log entry. Otherwise it is queued in the `Arbiter` under a subject, and
+ * cancels a waiting change with the same subject. It is checked again when its entry is applied.
+ *
+ * `done` is called once: with an error code, or with undefined when the table is as requested.
+ * After calling a method, flush the arbiter so that it proposes the change.
  */
 export class OperatorChanges {
   readonly #ports: ChangePorts
@@ -82,7 +87,7 @@ export class OperatorChanges {
     this.#apply(change, table => withMoves(table, slots, to, table.epoch + 1))
   }
 
-  /** Pins, and rules for grey releases. */
+  /** Changes a pin, a canary rule or a tenant. */
   order(order: Order, done: Done): void {
     const command = { type: 'order', order } as const
     const change = { endpoint: `order/${subjectOf(order)}`, command, caller: done }
@@ -155,7 +160,10 @@ export class OperatorChanges {
     this.#apply(change, table => withAccessOrder(table, command, table.epoch + 1))
   }
 
-  /** The node repeats its report until the table shows the result. */
+  /**
+   * Handles a node's report that another cluster has taken over. There is no answer: the node
+   * retries until the table shows the result.
+   */
   onReplaced(from: EndpointId, knownEpoch: number): void {
     if (!isFrom(from, 'control')) return
     const command = { type: 'replaced', knownEpoch } as const
@@ -176,7 +184,7 @@ export class OperatorChanges {
     this.#apply({ endpoint, command, caller: done }, known => withZoneChange(known, change))
   }
 
-  /** A node of a drained zone repeats its report until the table lists it. */
+  /** Adds the reporting node to its drained zone. The node retries until the table lists it. */
   onZoneReport(from: EndpointId, zone: string): void {
     if (!isFrom(from, 'observer')) return
     const nodes = [from.slice(from.indexOf('/') + 1)]
@@ -244,7 +252,10 @@ export class OperatorChanges {
     })
   }
 
-  /** @param next the table with the change; the same object if it already has it. */
+  /**
+   * Queues a change, unless a dry run shows that it is invalid or has no effect.
+   * @param next returns the table with the change, or the same object if it has it already.
+   */
   #apply(
     change: Change & { readonly caller: Caller },
     next: (table: RoutingTable) => RoutingTable | keyof typeof codeOfRefusal
@@ -256,7 +267,10 @@ export class OperatorChanges {
     })
   }
 
-  /** @param judge returns the change, undefined when there is none, or a refusal. */
+  /**
+   * Answers a request at once, or queues its change. Only a leader with a table accepts one.
+   * @param judge returns the change, undefined if none is needed, or a refusal.
+   */
   #request(caller: Caller, judge: (table: RoutingTable) => Change | Refused | undefined): void {
     const { callers, leading, frozen, table, enqueue } = this.#ports
     const known = table()
@@ -278,8 +292,8 @@ export class OperatorChanges {
 }
 
 /**
- * A cancellation and a completion have the same key: the later request is proposed, and the log
- * decides.
+ * Builds the change that completes (`done`) or cancels these moves. Both have the same subject, so
+ * the later replaces one that still waits. If both reach the log, the first one counts.
  */
 function ended(all: readonly SlotMove[], done: boolean, caller: Caller): Change | undefined {
   const moves = all.map(({ slot, epoch }) => ({ slot, epoch }))
@@ -289,7 +303,10 @@ function ended(all: readonly SlotMove[], done: boolean, caller: Caller): Change 
   return { endpoint: subjectOfMoves(moves.map(({ slot }) => slot)), command, caller }
 }
 
-/** Two batches may have the same subject. The earlier caller then gets CANCELLED, and retries. */
+/**
+ * The subject of a batch of moves: its first slot and its size. If two different batches collide,
+ * the earlier caller gets CANCELLED and retries.
+ */
 function subjectOfMoves(slots: readonly number[]): string {
   return `move/${slots[0]}${slots.length === 1 ? '' : `+${slots.length}`}`
 }

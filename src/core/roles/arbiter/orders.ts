@@ -91,7 +91,7 @@ export function withOrder(
   }
 }
 
-/** The subject of an order: of two orders in one entry, the later one counts. */
+/** What an order is about. A later order replaces a waiting one with the same subject. */
 export function subjectOf(order: Order): string {
   switch (order.type) {
     case 'pin':

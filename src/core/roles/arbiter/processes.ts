@@ -123,7 +123,7 @@ export function withDown(table: RoutingTable, endpoint: EndpointId, bootId: numb
   }
 }
 
-/** The table has only the place of an arbiter. Raft detects whether it is alive. */
+/** Updates an arbiter's node and address. It has no up or down state: Raft tracks that itself. */
 function withArbiter(
   table: RoutingTable,
   { id, nodeId, address }: AnnouncedProcess
@@ -196,7 +196,7 @@ function replaceSet(table: RoutingTable, set: SetEntry): RoutingTable {
   return { ...table, sets: table.sets.map(other => (other.id === set.id ? set : other)) }
 }
 
-/** For entries with fields that are strings, numbers and lists of strings. */
+/** Compares two entries whose fields are strings, numbers or lists of strings. */
 function sameFields<T extends object>(a: T, b: T): boolean {
   return (Object.keys(b) as (keyof T)[]).every(key => String(a[key]) === String(b[key]))
 }

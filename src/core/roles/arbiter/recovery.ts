@@ -1,3 +1,14 @@
+/*
+ * Disaster recovery for the arbiters, after they have lost their majority or their data for good.
+ *
+ * Raft cannot continue by itself then, but every node has a copy of the routing table. An operator
+ * gives the newest copy to one arbiter, which restarts the group as its only voter
+ * (`Arbiter.recover`). This file validates that order, and builds the first table after it.
+ *
+ * Nodes adopt only higher epochs, and one epoch must never have two contents. So the recovered
+ * table continues far above every known epoch.
+ */
+
 import { RingsetError } from '#base/errors.ts'
 import type { ReplicaEntry, RoutingTable } from '#protocol/table/table.ts'
 import { encodeTable, peekTable } from '#protocol/table/table-codec.ts'
@@ -23,8 +34,9 @@ export interface Recovery {
 }
 
 /**
- * The table of one of two diverged histories, with the counters that must not go back.
- * @param newest the table with the highest epoch, which may belong to the other history.
+ * Returns the table of the history that the operator has chosen (`own`), with its epoch, feature
+ * level and era raised to those of `newest`, because these must never decrease.
+ * @param newest the table with the highest epoch, which may belong to the abandoned history.
  */
 export function chosenTable(own: RoutingTable, newest: RoutingTable): RoutingTable {
   const hasLaterEra = (newest.recovery?.era ?? 0) > (own.recovery?.era ?? 0)

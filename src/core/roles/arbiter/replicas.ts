@@ -66,7 +66,7 @@ export function withPlaced(
   )
 }
 
-/** The table does not record whether an arbiter votes, because no request depends on it. */
+/** Adds or removes an arbiter. Whether it votes is not recorded: no request depends on that. */
 function withArbiterPlaced(
   table: RoutingTable,
   { replicaId, role, nodeId, address }: PlacedReplica,

@@ -1,3 +1,19 @@
+/*
+ * The life cycle of a set in the routing table, as arbiter-machine.ts applies it.
+ *
+ * A set must not disappear while it has data that the cluster needs, so it leaves in steps:
+ * - `add` creates an active set without slots, or ends the drain of an existing one.
+ * - `drain` stops new moves into the set. Its slots are then moved away (moves.ts).
+ * - `clean` records the report of its routers that nothing is left.
+ * - `lose` replaces the previous two steps for a set that has lost its majority for good.
+ * - `remove` deletes a clean or lost set from the table.
+ *
+ * Invariants:
+ * - A set is removed only when it owns no slot, and no move, pin or placement names it.
+ * - The last active set that is not reserved for a tenant cannot leave.
+ * - The id of a removed set cannot be added again. A *note*, a row beside the table, remembers it.
+ */
+
 import { assert } from '#base/errors.ts'
 import { tableLevels } from '#protocol/table/feature-level.ts'
 import type { ReplicaEntry, RouterEntry, RoutingTable, SetEntry } from '#protocol/table/table.ts'
@@ -21,9 +37,10 @@ export type SetRefusal =
   | 'setNotEmpty'
 
 /**
- * The arbiters' record of a set beside the table; none for a set in normal use. `leaving`: since
- * the table of an epoch. `clean`: its routers have reported that it is empty. `gone`: permanent,
- * because other sets identify their channels by the set's name, and so do replicas on old disks.
+ * What the arbiters store about a set beside the table. An active set has no note.
+ * - `leaving`: it has been draining since `epoch`, and is `clean` once its routers report that.
+ * - `gone`: it was removed. Its id stays reserved, because the channels of other sets and replicas
+ *   on old disks still refer to it.
  */
 type SetNote =
   | { readonly state: 'leaving'; readonly epoch: number; readonly clean: boolean }
@@ -32,7 +49,7 @@ type SetNote =
 /** The effect of a change of sets. The table is the same object when it does not change. */
 export interface JudgedSet {
   readonly table: RoutingTable
-  /** Undefined keeps it, null deletes it. */
+  /** The set's new note. Undefined keeps the stored one, and null deletes it. */
   readonly note: SetNote | null | undefined
 }
 
@@ -41,7 +58,7 @@ type GetRow = (key: string) => Buffer | undefined
 const noteRow = (setId: string): string => `${noteFormat.name}/${setId}`
 const noteFormat: RowFormat = { name: 'sets', version: 1 }
 
-/** @param epoch of the new table. */
+/** Computes the effect of a change without storing it. @param epoch that of the new table. */
 export function judgeSet(
   table: RoutingTable,
   change: SetChange,

@@ -26,7 +26,7 @@ export type SettingsRevision = ValueOf<typeof settingsRevision>
 export type SettingsRefusal = 'malformed' | 'staleSettings'
 
 const revisionFormat = { name: 'settings', version: 1, codec: settingsRevision } as const
-/** A new version replaces the oldest one. */
+/** The key of a version's row. The rows form a ring, so a new version overwrites the oldest. */
 const revisionRow = (version: number): string => `${revisionFormat.name}/${version % versionsKept}`
 
 /** The table with the next version of the settings. */
@@ -52,7 +52,10 @@ export function applySettings(
   return next
 }
 
-/** Newest first. Arbiters that were created from an existing table lack its earlier versions. */
+/**
+ * The stored versions of the settings, newest first. Arbiters that were created from an existing
+ * table lack its earlier versions.
+ */
 export function settingsHistory(
   { settings }: RoutingTable,
   getRow: (key: string) => Buffer | undefined

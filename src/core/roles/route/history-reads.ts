@@ -15,14 +15,15 @@ interface Read {
   readonly keys: Readonly<Record<HistorySource, string>>
 }
 
-/** Longer than most elections, and short enough for a user who waits for the page. */
+/** The wait for one source of history: longer than most elections, but tolerable for a user. */
 const timeoutMs = 1_000
 /** A home set that does not answer is probed for this time after the last read. */
 const silenceMs = 5_000
 
 /**
- * Reads the timeline of a session from its home set, which makes the read linearizable. While the
- * home set does not answer, the copy in the reader's set is used, and the page is marked as stale.
+ * Reads the messages of a session from its *home* set, which orders them, so that the read is
+ * linearizable. While the home set does not answer, it falls back to the copy in the reader's own
+ * set, and the page is marked as stale.
  */
 export class HistoryReads {
   readonly #env: RouteEnv
@@ -85,8 +86,8 @@ export class HistoryReads {
   }
 
   /**
-   * The probes do not depend on reads, so that the first read after an outage goes to the home set.
-   * They end if one is refused early: a read then does not wait for that set either.
+   * Probes a silent home set in the background, so that the first read after the outage goes to it
+   * again. Probing also ends if a probe fails fast, because reads then fall back without delay.
    */
   #probe(read: Read): void {
     const { homeSet, keys, range } = read

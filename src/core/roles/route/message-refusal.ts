@@ -25,14 +25,20 @@ export function refusal(error: RingsetError, maybeDone: boolean): RingsetError {
   return new RingsetError('CANCELLED', text, { reason: error.code }, error)
 }
 
-/** Like `refusal`, in the answer to a sender. After a temporary error it retries the message. */
+/**
+ * Like `refusal`, for a process that answers the message's sender. A temporary error after an
+ * unanswered attempt becomes TIMEOUT instead of CANCELLED, so that the sender retries.
+ */
 export function forwardedRefusal(error: RingsetError, maybeDone: boolean): RingsetError {
   const isTemporary = maybeDone && error.outcome === 'not-done' && errorCodes[error.code].retry
   if (!isTemporary) return refusal(error, maybeDone)
   return new RingsetError('TIMEOUT', error.message, error.facts, error)
 }
 
-/** Whether an error says that a set is known to be down. Only then it has a delay (ADR 175). */
+/**
+ * Whether an error says that a set is known to be down, so that retrying now is pointless. Only in
+ * that case does SET_UNAVAILABLE have a `retryAfterMs`.
+ */
 export function isOutage(code: ErrorCode, retryAfterMs: number): boolean {
   return code === 'SET_UNAVAILABLE' && retryAfterMs > 0
 }

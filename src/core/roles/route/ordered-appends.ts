@@ -57,7 +57,7 @@ export class OrderedAppends {
     this.#stream = stream
   }
 
-  /** Needs a routing table. Throws BAD_SESSION. */
+  /** Queues a message behind earlier ones of its session. Needs a table. Throws BAD_SESSION. */
   append(message: BackendMessage, { deadlineMs, onDone }: RequestOptions<'APPEND'>): void {
     const queue = this.#queueOf(message.session)
     const append = new Append(message, this.#env.nowMs() + deadlineMs, onDone)
@@ -86,7 +86,7 @@ export class OrderedAppends {
   }
 
   #pump(queue: SessionQueue): void {
-    // A request may end before `request` returns.
+    // Guard against reentry: a request that fails at once calls `#pump` from its `onDone`.
     if (queue.pumping) return
     queue.pumping = true
     for (let next = this.#next(queue); next !== undefined; next = this.#next(queue)) {

@@ -17,7 +17,10 @@ export function postOnce(env: RouteEnv, route: RouteClient, setId: string, sent:
   return env.send(routerEndpoint(setId, route.leaderOf(setId) || any.replicaId), sent)
 }
 
-/** Any router of the other member's set can deliver a signal; in a group, of the sender's set. */
+/**
+ * Sends a signal, such as typing, without retries. It goes to the other member's set, or for a
+ * group to the sender's set. Any router there can deliver it. False if it was certainly dropped.
+ */
 export function postSignal(
   env: RouteEnv,
   route: RouteClient,

@@ -1,3 +1,27 @@
+/*
+ * Sends a request to the router that can execute it, and retries until it has a result.
+ *
+ * That router is the Raft leader of the set that owns the key's slot. Both the owner and the leader
+ * can change at any time, and a proxy or a look-up would add a round trip to each request. So the
+ * client uses its process's routing table and a cached leader for each set. A router that gets a
+ * misdirected request refuses it, and a leader hint or a newer table corrects the cache.
+ *
+ * A request (`Pending`) is in one of three phases: `queued` until the set's concurrency window has
+ * room, `sent`, or `waiting` for a retry. Three helpers keep a failing set from causing a retry
+ * storm or starving the others: `SetFlow` (the window and the search for the leader), `SetQuotas`
+ * (the retry budget) and `SetOutages` (a circuit breaker).
+ *
+ * Invariants:
+ * - `onDone` runs exactly once, at the latest one tick after the deadline.
+ * - All attempts carry the same boot id and sequence number, and the same payload.
+ * - A message that an unanswered attempt may have stored (`maybeDone`) never fails with an error
+ *   that says it had no effect.
+ * - The number of pending requests is bounded, for each set and in total.
+ *
+ * The client does no I/O and has no timer. Its owner calls `onPacket`, `onPeer`, `onTable`, and
+ * `tick` about every 10 ms, as route-role.ts does.
+ */
+
 import { type ErrorCode, errorCodeOf, errorCodes } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
 import { PendingTable } from '#base/pending-table.ts'
@@ -23,7 +47,7 @@ import { Pending, type SetFlow, SetFlows } from './set-flow.ts'
 import { SetOutages } from './set-outages.ts'
 import { SetQuotas } from './set-quotas.ts'
 
-/** Failures that a new leader resolves, so it wakes the requests that wait after them. */
+/** After these errors, a request is retried as soon as a new leader is known. */
 const waitsForLeader = new Set<ErrorCode>([
   'NOT_LEADER',
   'NO_LEADER',
@@ -32,7 +56,10 @@ const waitsForLeader = new Set<ErrorCode>([
   'UNREACHABLE'
 ])
 
-/** They have no effect, so their callers learn of an outage also after an unanswered attempt. */
+/**
+ * Reads that report an outage as SET_UNAVAILABLE even after an unanswered attempt. Other requests
+ * get TIMEOUT then, because they may have taken effect.
+ */
 const serviceReads = new Set<RequestKind>(['RECORDS_READ', 'NAMES', 'LOOKUP'])
 
 /** Failures that a newer table may resolve. */
@@ -44,13 +71,7 @@ const waitsForTable = new Set<ErrorCode>([
   'MOVED'
 ])
 
-/**
- * Routes requests directly to the router that can answer them, by the embedded table and cached
- * leader hints, without a proxy or a look-up call. Requests to one set share a window and, while
- * its leader is unknown, wait for a few probes (`SetFlow`). Retries carry one idempotency id and
- * are limited by the deadline and a budget; see docs/reference/limits.md. Synchronous and free of
- * I/O: the driver calls it for packets, ticks (every ~10 ms), link events and tables.
- */
+/** Routes requests to the leaders of sets. docs/reference/limits.md lists its limits. */
 export class RouteClient {
   readonly #env: RouteEnv
   readonly #options: RouteOptions
@@ -168,7 +189,7 @@ export class RouteClient {
     return this.#flows.leaderOf(setId)
   }
 
-  /** See `SetOutages`. */
+  /** Whether the set's circuit breaker is open, so that requests for its slots fail fast. */
   isDown(setId: string): boolean {
     return this.#outages.isDown(setId)
   }
@@ -251,9 +272,11 @@ export class RouteClient {
   }
 
   /**
-   * Whether an unanswered request stays at its replica. A leader that answers other requests has it
-   * in a queue, unless it has answered later ones. When the leader does not answer, a few requests
-   * search for another one, and the others follow them.
+   * Decides whether an overdue request keeps waiting for its answer (true) or is sent again.
+   *
+   * If the leader answers other requests, but no later one, this request is probably still in its
+   * queue. If the leader is silent, it is dropped from the cache. A few requests then become probes
+   * that search for the new leader, and the others wait for the result.
    */
   #stays(pending: Pending, now: number): boolean {
     const flow = pending.flow!
@@ -286,14 +309,17 @@ export class RouteClient {
     pending.flow = flow
     if (!view.set(setId)?.routers.length) this.#backOff(pending, 'SET_UNAVAILABLE', 0)
     else if (this.#isRefused(pending)) {
-      // Not within this call: a caller that retries the request would block the process.
+      // Fail in the next tick, not now: a caller that retries from `onDone` would loop for ever.
       pending.code = 'SET_UNAVAILABLE'
       this.#wake(pending, this.#env.nowMs())
     } else if (flow.admits(pending, this.#flows.probes(flow))) this.#dispatch(pending, flow)
     else this.#queue(pending, flow)
   }
 
-  /** Requests for a whole set, such as leases, are background work and continue to wait. */
+  /**
+   * Whether a request must fail fast because its set is down. The circuit breaker's own probes are
+   * exempt, and so is background work addressed to a whole set, such as lease renewals.
+   */
   #isRefused({ setId, flow, payload }: Pending): boolean {
     if (setId !== undefined || flow === undefined) return false
     return this.isDown(flow.setId) && !this.#outages.probes.has(payload)
@@ -325,8 +351,8 @@ export class RouteClient {
   }
 
   /**
-   * Under overload the oldest request of a queue is close to its deadline. If such requests were
-   * sent, the set would work only for callers that have given up.
+   * Whether a queued request is too close to its deadline to be worth sending. Under overload, the
+   * set would otherwise work only for callers that have given up before the answer arrives.
    */
   #isTooLate(pending: Pending, flow: SetFlow): boolean {
     const leftMs = pending.deadlineAtMs - this.#env.nowMs()
@@ -382,7 +408,7 @@ export class RouteClient {
     this.#finish(pending, received as RouteResult<RequestKind>)
   }
 
-  /** Only leaders answer, also to reads. */
+  /** Records the sender of an answer as the set's leader, since only leaders execute requests. */
   #noteLeader(pending: Pending, from: EndpointId, received: Packet): void {
     if (pending.phase !== 'sent' || from !== pending.sentTo) return
     const replicaId = pending.sentReplica
@@ -432,8 +458,8 @@ export class RouteClient {
   }
 
   /**
-   * A new leader is known: requests that wait for one or were sent to an older one are sent to it,
-   * once per term, without a charge to the budget.
+   * Redirects requests to a newly found leader: those that wait for one, and those that were sent
+   * to another replica in an older term. These retries are not charged to the retry budget.
    */
   #guide(flow: SetFlow): void {
     for (const pending of this.#pending.values()) {
@@ -483,7 +509,7 @@ export class RouteClient {
     this.#pending.wake(pending, Math.min(atMs, pending.deadlineAtMs))
   }
 
-  /** Releases the place in flight or in the queue. */
+  /** Takes a request out of the window or the queue of its set, and leaves it `waiting`. */
   #settle(pending: Pending): void {
     if (pending.phase === 'sent') pending.flow!.inFlight--
     else if (pending.phase === 'queued') pending.flow!.unqueue(pending)

@@ -39,7 +39,7 @@ export interface RequestOptions<K extends RequestKind> {
   readonly deadlineMs: number
   /** 0 most urgent … 15; default 8. */
   readonly priority?: number
-  /** This meter gets the work that the answers state, also that of refusals. */
+  /** Accumulates the work that the routers report in their answers, including refusals. */
   readonly meter?: WorkMeter | undefined
   /**
    * Runs exactly once, at the latest one tick after the deadline; inside `request` only when the
@@ -58,7 +58,7 @@ export interface RouteOptions extends LaneOptions {
   readonly maxAttemptMs: number
   readonly minBackoffMs: number
   readonly maxBackoffMs: number
-  /** The same for a request that searches for the leader while others wait. */
+  /** The longest backoff of a request that searches for the leader while others wait. */
   readonly maxProbeMs: number
   /** Initial number of requests in flight to one set; the number adapts between both limits. */
   readonly firstWindow: number

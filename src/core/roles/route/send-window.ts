@@ -1,3 +1,21 @@
+/*
+ * Lets a sender have many messages to one session (a conversation) in flight, and keep their order.
+ *
+ * Retries can reorder messages on the way. So each message names its *stream* (one run of the
+ * sender), its *position* in it, and `after`: the position of the nearest earlier message that is
+ * still *open*, that is, without a result. The router refuses a message with OUT_OF_ORDER until it
+ * has stored that predecessor. Kafka's idempotent producer works similarly.
+ *
+ * The router thus enforces the order, and this window keeps refusals rare: it retries in order, and
+ * sends few messages after a failure, like TCP's slow start (RFC 5681). Its owner, such as
+ * `OrderedAppends`, does the sending.
+ *
+ * Invariants:
+ * - A message keeps its position in all retries.
+ * - `after` is computed for each transmission, so an abandoned message blocks no later one.
+ * - The open messages span at most `windowMax` positions, so the router can deduplicate them all.
+ */
+
 import { firstKeyId } from '#protocol/message-key.ts'
 import { type MessageOrder, windowMax } from '#protocol/message-order.ts'
 
@@ -11,21 +29,17 @@ const keyedWindow = 128
 
 /** A message in a `SendWindow`, which maintains these fields. */
 export class OrderedMessage {
-  /** 0 while the message is not in a window. */
+  /** The message's position in its stream; 0 until it is added to a window. */
   position = 0
   /** `sent`: waits for its answer · `due`: must be sent · `backoff`: becomes due later. */
   phase: 'sent' | 'due' | 'backoff' = 'due'
   /** Number of its last transmission among those of the window; 0 = none. */
   transmission = 0
-  /** `after` of its last transmission. */
+  /** The position of the predecessor that its last transmission named; 0 = none. */
   after = 0
 }
 
-/**
- * The open messages of one sender to one session, oldest first. The router enforces their order
- * (ADR 70). The window decides when they are sent, so that few arrive too early: it retries them in
- * order, and limits them after a failure like the slow start of TCP (RFC 5681).
- */
+/** The open messages of one sender to one session, oldest first. */
 export class SendWindow<T extends OrderedMessage> {
   readonly #stream: number
   readonly #messages: T[] = []
@@ -57,7 +71,7 @@ export class SendWindow<T extends OrderedMessage> {
     this.#messages.push(message)
   }
 
-  /** The order for a transmission of the message now. */
+  /** The ordering fields with which the message must be sent now. */
   orderOf(message: T): MessageOrder {
     const messages = this.#messages
     const { position } = message
@@ -84,8 +98,8 @@ export class SendWindow<T extends OrderedMessage> {
   }
 
   /**
-   * The next due message that can succeed: it is the oldest, or its predecessor was sent after it
-   * and is therefore ahead of it now.
+   * The next message to retry. It is either the oldest one, or its predecessor has been resent
+   * since its own last attempt. Any other would probably get OUT_OF_ORDER again.
    */
   nextDue(): T | undefined {
     const messages = this.#messages

@@ -1,3 +1,20 @@
+/*
+ * Flow control for the requests of a route client to each set. route-client.ts sends and retries;
+ * this file decides whether a request may be sent now, and which queued request is next.
+ *
+ * Sending everything at once would overload a slow leader, and flood the replicas during an
+ * election. So the flow to a set has two modes:
+ * - While the leader is unknown, at most one request per voter is admitted as a *probe*, which
+ *   tries the replicas in turn. The other requests wait until the leader is found.
+ * - With a known leader, a window limits the requests in flight, as in TCP. While requests wait, it
+ *   doubles per round trip up to the first overload, which halves it, and then grows by one per
+ *   round trip. While answers are slow, it shrinks back to its initial size.
+ *
+ * Invariants:
+ * - The known term never decreases, so a late hint cannot bring back the leader of an older term.
+ * - Retries leave the queue before first attempts. Among first attempts, users take turns.
+ */
+
 import { FairQueue, type Queued } from '#base/collections/fair-queue.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { PendingEntry } from '#base/pending-table.ts'
@@ -17,7 +34,7 @@ export class Pending implements PendingEntry {
   wakeAtMs = 0
   wakeTick = -1
   readonly sequence: number
-  /** If set, `slot` follows the table, because a split gives a key another slot. */
+  /** The target key, if any. Its `slot` is computed again when a new table has tenant splits. */
   readonly key: string | undefined
   slot: number
   /** Set for a request to a set's group instead of a slot's owner. */
@@ -40,7 +57,7 @@ export class Pending implements PendingEntry {
   sends = 0
   /** Number of attempts without an answer; determines timeouts and backoff. */
   failures = 0
-  /** Hops since the last backoff. */
+  /** The number of immediate retries at other replicas since the last backoff. */
   hops = 0
   sentTo: EndpointId = ''
   sentReplica = 0
@@ -49,7 +66,7 @@ export class Pending implements PendingEntry {
   sentTerm = 0
   /** A replica that just failed this request; 0 = none. */
   avoid = 0
-  /** The outcome of an attempt is unknown, and therefore that of the request. */
+  /** Whether an earlier attempt may have taken effect, for example because it got no answer. */
   maybeDone = false
   /** The last failure. */
   code: ErrorCode = 'NO_TABLE'
@@ -98,7 +115,7 @@ export class Pending implements PendingEntry {
   }
 }
 
-/** With a longer round trip, further requests in flight would only wait in the router. */
+/** Above this mean round trip the window stops growing: more requests would only queue up. */
 const roundTripMaxMs = 200
 
 /** Limit of sets that are known only from leader hints; further hints are dropped. */
@@ -134,7 +151,7 @@ export class SetFlows {
     return this.#bySet.get(setId)?.leader ?? 0
   }
 
-  /** The set's flow when the hint is new. */
+  /** Records a leader hint. Returns the set's flow if the hint was new, otherwise undefined. */
   learn(hint: LeaderHint): SetFlow | undefined {
     const { setId, replicaId, term } = hint
     if (!this.#bySet.has(setId) && this.#bySet.size >= maxHintedSets) return undefined
@@ -180,24 +197,16 @@ export class SetFlows {
   }
 }
 
-/**
- * The state of the leader of one set in a route client, and the requests that wait for a place in
- * flight.
- *
- * While no leader is known, only probes are in flight: one request per voter. With a leader, a
- * window that adapts as in TCP limits the number in flight. While requests wait it doubles per
- * round trip up to the first overload, which halves it, and then grows by one per round trip.
- * While answers are slow, it returns to its first size.
- */
+/** The cached leader, the concurrency window and the request queue for one set. */
 export class SetFlow {
   readonly setId: string
-  /** 0 while unknown. */
+  /** The replica id of the leader; 0 while it is unknown. */
   leader = 0
   /** Newest known term; kept when the leader is reset, so that an older hint cannot restore it. */
   term = 0
-  /** When the leader last answered a request … */
+  /** When the leader last answered a request. */
   lastAnswerMs = 0
-  /** … and when the newest request that it answered was sent. */
+  /** The latest send time among the answered requests. Older unanswered ones may be lost. */
   answeredSentMs = 0
   /** Number of probes; each begins its round at another voter. */
   probed = 0
@@ -212,7 +221,7 @@ export class SetFlow {
   readonly #probes = new Set<Pending>()
   /** Waiting requests that were sent before. They come first. */
   readonly #again = new Set<Pending>()
-  /** The others. Their users take turns. */
+  /** Requests that wait for their first attempt, served round-robin by user. */
   readonly #fresh = new FairQueue<Pending>(1)
   /** Endpoint names by replicaId, built once. */
   readonly #endpoints: EndpointId[] = []
@@ -241,7 +250,7 @@ export class SetFlow {
     return true
   }
 
-  /** `replicaId` does not lead, or does not answer. */
+  /** Clears the cached leader if it is this replica, which has refused or not answered. */
   forget(replicaId: number): void {
     if (this.leader === replicaId) this.leader = 0
   }
@@ -261,7 +270,8 @@ export class SetFlow {
   }
 
   /**
-   * Whether the request may be sent now.
+   * Admits a request for sending, or returns false. While the leader is unknown, an admitted
+   * request is registered as a probe.
    * @param probes how many may search for the leader; undefined when it is known.
    */
   admits(pending: Pending, probes: number | undefined): boolean {
@@ -277,7 +287,7 @@ export class SetFlow {
     else pending.queued = this.#fresh.add(userOf(pending), pending, 1)
   }
 
-  /** The request, which is not queued, is complete or now belongs to another set. */
+  /** Frees a request's place as a probe, because it has ended or now belongs to another set. */
   drop(pending: Pending): void {
     this.#probes.delete(pending)
   }
@@ -306,10 +316,10 @@ export class SetFlow {
     return this.roundTrip.timeoutMs(this.#options.firstAttemptMs, this.#options.maxAttemptMs)
   }
 
-  /** The leader answered a request. */
+  /** Records an answer of the leader, and adapts the round-trip estimate and the window. */
   answered(nowMs: number, { sentAtMs, maybeDone }: Pending): void {
     this.lastAnswerMs = nowMs
-    // The answer may belong to an earlier attempt (Karn's algorithm).
+    // Take no sample if the answer may belong to an earlier attempt (Karn's algorithm).
     if (maybeDone) return
     this.roundTrip.sample(nowMs - sentAtMs)
     this.answeredSentMs = Math.max(this.answeredSentMs, sentAtMs)
@@ -318,14 +328,20 @@ export class SetFlow {
     else if (window.size > this.#options.firstWindow) window.resize(window.size - 1 / 2)
   }
 
-  /** The leader refused a request of `sentAtMs`. One overload halves the window once. */
+  /**
+   * Halves the window after OVERLOADED. Refusals of requests sent before the last halving are
+   * ignored, because they belong to the same overload.
+   */
   overloaded(nowMs: number, sentAtMs: number): void {
     if (sentAtMs <= this.#halvedAtMs) return
     this.#halvedAtMs = nowMs
     this.#window.congested(this.inFlight - (this.inFlight % 2))
   }
 
-  /** The link to the leader is full. False when there is no request in flight to wait for. */
+  /**
+   * Limits the window to the requests in flight, because the link accepts no more. Returns false,
+   * and changes nothing, if there are none whose answers could resume the queue.
+   */
   full(): boolean {
     if (this.inFlight === 0) return false
     this.#window.resize(this.inFlight)
@@ -333,12 +349,12 @@ export class SetFlow {
   }
 }
 
-/** Empty for a request that concerns no user or several ones. */
+/** The key of a request in the fair queue: its uid. Requests without one share the empty key. */
 function userOf({ payload }: Pending): string {
   return 'uid' in payload ? payload.uid : ''
 }
 
-/** Replaces codes that are useless to a caller by one about the set. */
+/** Converts the error of one attempt into the final error of a request that had no effect. */
 function certain(code: ErrorCode): ErrorCode {
   if (code === 'NOT_LEADER') return 'NO_LEADER'
   return code === 'TIMEOUT' || code === 'PROPOSAL_DROPPED' ? 'SET_UNAVAILABLE' : code

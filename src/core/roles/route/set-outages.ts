@@ -8,7 +8,7 @@ import { keyInSet } from './set-keys.ts'
 
 /** The timeout of a probe, and the interval of the probes. */
 const probeMs = 1_000
-/** Of the requests that are refused because their set is down. */
+/** The retry delay that callers are told when their set is down. */
 const retryAfterMs = 250
 
 export function outageError(set: string, text = `set ${set} is down`): RingsetError {
@@ -30,9 +30,13 @@ interface Ports {
 }
 
 /**
- * A circuit breaker for each set. A set is down if the table shows it without a majority, and a
- * probe has found no leader. The table alone may be outdated, and a probe alone also fails during a
- * slow election (ADR 175). A fenced set says that it is down, until a probe succeeds.
+ * A circuit breaker for each set, so that requests fail fast during an outage instead of waiting
+ * for their deadlines.
+ *
+ * It opens if the table shows the set without a majority, and a probe finds no leader. Both are
+ * needed: the table may be outdated, and a probe also fails during a slow election. It closes when
+ * either shows that the set is back. It also opens if the set reports that it is *fenced* (stopped
+ * because it has lost data), and then only a probe closes it.
  */
 export class SetOutages {
   /** The payloads of the probes in progress. */

@@ -1,8 +1,8 @@
 import { TokenBucket } from '#base/token-bucket.ts'
 
 /**
- * Limits blind retries to a share of the sends, so that a fault causes no retry storm. A small
- * constant refill allows retries for a client that sends little.
+ * Limits blind retries, which no new leader hint or table has prompted, to a share of the requests.
+ * This prevents retry storms. A small constant refill lets a quiet client retry too.
  */
 class RetryBudget {
   readonly #share: number
@@ -50,7 +50,7 @@ export class SetQuotas {
     this.#options = options
   }
 
-  /** @param setId empty for requests whose set is not known yet. */
+  /** The quota of a set. Requests whose set is not known yet share that of the empty id. */
   of(setId: string, nowMs: number): SetQuota {
     const known = this.#quotas.get(setId)
     if (known !== undefined) return known

@@ -25,7 +25,7 @@ export const cutoffsField = optional(
   list(struct({ prefix: text(64), slots, beforeMs: uint(), isVoid: bool() }))
 )
 
-/** The set of the present slots that `includes` accepts. */
+/** Builds a bitmap of the slots for which `includes` returns true. */
 export function slotSetOf(space: SlotSpace, includes: (slot: number) => boolean): SlotSet {
   const total = slotTotal(space)
   const digits = new Array<number>(Math.ceil(total / 4)).fill(0)
@@ -36,8 +36,8 @@ export function slotSetOf(space: SlotSpace, includes: (slot: number) => boolean)
 }
 
 /**
- * Whether a slot is in a set; a missing set has all. A slot of a tenant that was added later is in
- * the set if its users may have come from a slot that is.
+ * Whether a bitmap includes a slot; undefined stands for all slots. A slot that a split has created
+ * since is included if its users may have come from an included slot.
  */
 export function hasSlot(space: SlotSpace, set: SlotSet | undefined, slot: number): boolean {
   if (set === undefined) return true

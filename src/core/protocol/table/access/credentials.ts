@@ -1,9 +1,13 @@
 /*
- * The decision whether a user's credential counts.
+ * Decides whether a user's credential is still accepted.
  *
  * A signature proves that the cluster or a back end once issued a token. Whether it still counts
  * depends on what has happened since, and the answer must be the same at every port. So gateways,
  * routers, entry points and the server API all call `credentialRefusal`, each with what it knows.
+ *
+ * The facts come from two places. The user's set stores bans, sign-outs and the account id
+ * (`UserAccess`). The routing table has the rules for many users at once (access-rules.ts): a
+ * *closure* keeps users out after a restore, and a *cutoff* ends all sign-ins before some time.
  *
  * Invariants:
  * - A credential that ringset has issued for an account counts only for that account, never for
@@ -22,19 +26,19 @@ export interface UserCredential {
   readonly issuedAtMs: number
   /** Missing if the credential names only a uid, as those that back ends sign do. */
   readonly accountId?: string | undefined
-  /** See `createToken`. */
+  /** How the token was obtained, such as `guestOrigin`: see `createToken`. */
   readonly origin?: string | undefined
 }
 
 /** What the set of a user knows about the user's credentials. */
 export interface UserAccess {
-  /** 0 for a user who is not banned. */
+  /** When the user was banned; 0 if the user is not banned. */
   readonly bannedSinceMs: number
   /** The state of a guest's access. Undefined for a user who is not a guest. */
   readonly guest?: 'active' | 'expired' | undefined
   /** Credentials that were issued earlier are revoked. */
   readonly notBeforeMs: number
-  /** The times of issue of further revoked credentials. */
+  /** The `issuedAtMs` of each sign-in that was revoked individually. */
   readonly endedSignIns?: readonly number[] | undefined
   /** The id of the user's account, or `noAccountId`. Missing if it was not read. */
   readonly accountId?: string | undefined
@@ -43,8 +47,9 @@ export interface UserAccess {
 }
 
 /**
- * The account id of a name without an account, and of accounts that are older than cluster version
- * 3.0. No later account gets it, so their sign-ins survive the upgrade and fit no successor.
+ * The account id of a name without an account, and of accounts from before cluster version 3.0. No
+ * newer account gets it. So old sign-ins survive the upgrade, but are not valid for a new account
+ * with the same name.
  */
 export const noAccountId = ''
 
@@ -58,13 +63,17 @@ export const issuedGuestOrigin = 'guest-issued'
 export const isGuestOrigin = (origin: string | undefined): boolean =>
   origin === guestOrigin || origin === issuedGuestOrigin
 
-/** SET_UNAVAILABLE reports a closure: clients of all versions wait after it, and delete nothing. */
+/**
+ * Why a credential is refused. SET_UNAVAILABLE means that access is closed after a restore or a
+ * recovery. That code is used because clients of all versions retry after it and keep their data.
+ */
 export type CredentialRefusal = 'SET_UNAVAILABLE' | 'BANNED' | 'TOKEN_REVOKED' | 'TOKEN_EXPIRED'
 
 /**
- * Why a credential with a valid signature does not count; undefined if it does.
- * @param rules the routing table. A replicated command omits it, because replicas differ in it.
- * @param access omitted by a caller that has not asked the user's set.
+ * Returns why a credential with a valid signature is refused, or undefined if it is accepted.
+ * @param rules the routing table. Code that applies a Raft entry must pass undefined: replicas may
+ * have different tables, but must reach the same result.
+ * @param access the user's bans and sign-outs. Without it, only the table's rules are checked.
  */
 export function credentialRefusal(
   credential: UserCredential,
@@ -94,7 +103,8 @@ export function isSignedOut(
 function isOfOtherAccount({ accountId, origin }: UserCredential, access: UserAccess): boolean {
   const areKnown = accountId !== undefined && access.accountId !== undefined
   if (areKnown && accountId !== access.accountId) return true
-  // Without an id, at least a guest must not become the member who has that name in older data.
+  // Without an account id, only one mismatch can be detected: a guest's token for a name that is
+  // not a guest. After a restore, that name may belong to a full member.
   const hasId = accountId !== undefined && accountId !== noAccountId
   return !hasId && isGuestOrigin(origin) && access.guest === undefined
 }

@@ -14,7 +14,11 @@ export interface Candidate {
 export const byAge = (a: Candidate, b: Candidate): number =>
   a.startedAtMs - b.startedAtMs || a.instanceId - b.instanceId
 
-/** Chooses among the instances that offer one handler to one tenant (ADR 331). */
+/**
+ * Chooses which instance of a handler gets a request. The canary rules select the version, and a
+ * hash selects among its instances. Gateways that know the same instances therefore make the same
+ * choice without coordination.
+ */
 export class InstanceChoice<T extends Candidate> {
   /** The version for the users whom no rule selects. */
   readonly usualVersion: string
@@ -47,10 +51,10 @@ export class InstanceChoice<T extends Candidate> {
   }
 
   /**
-   * The instances of all versions that may have been the home of a key before the last changes.
-   *
-   * A home had a higher hash than all older instances, and about ln n of n instances have this
-   * property. The second of a ranking was the home while the first one was cut off.
+   * The instances, of all versions, that may have been the home of a key earlier. An instance can
+   * have ranked first only if its hash is higher than those of all older instances, which is true
+   * of about ln n out of n. The current second is included too, because it stands in while the
+   * first is unreachable.
    */
   formerHomes(key: string): T[] {
     return [...this.#byVersion.keys()].flatMap(version => {

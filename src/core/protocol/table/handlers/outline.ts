@@ -2,8 +2,8 @@ import { tableLevels } from '../feature-level.ts'
 import type { RoutingTable } from '../table.ts'
 
 /**
- * The table for an instance that has only an API key (ADR 334). It has the sets and the addresses
- * of their gateways, but no names of users, tenants or keys, no settings, and no owners of slots.
+ * Reduces the table to what a handler instance with only an API key may see: the sets and their
+ * gateways, to which it must connect. Users, tenants, keys, settings and slot owners are left out.
  */
 export function outlineOf({ clusterId, epoch, sets }: RoutingTable): RoutingTable {
   return {

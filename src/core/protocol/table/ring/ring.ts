@@ -7,8 +7,8 @@ import type { SetEntry } from '../table.ts'
 export type RingSet = Pick<SetEntry, 'id' | 'weight'>
 
 /**
- * For weight 1. hashring places four points for each. With 400 points, the shares differ by about
- * 10 % from the ideal.
+ * The virtual nodes of a set with weight 1. hashring places four points for each. With 400 points,
+ * the shares differ by about 10 % from the ideal.
  */
 const virtualNodes = 100
 

@@ -51,7 +51,9 @@ export function closedForTakeover(table: RoutingTable, epoch: number): RoutingTa
   return withClosure(table, [], mode === 'trial' ? table.origin?.backupAtMs : undefined, epoch)
 }
 
-/** A table has one closure, so this joins the new one with an earlier one. */
+/**
+ * Closes the slots of these sets, or the whole cluster, and merges that with an earlier closure.
+ */
 function withClosure(
   table: RoutingTable,
   sets: readonly string[],

@@ -15,8 +15,10 @@ interface Poll {
 }
 
 /**
- * Stores the stable versions that gateways report (ADR 332). One gateway may be cut off from the
- * instances of a version, so a version is replaced only if it has ended at all gateways.
+ * Decides when another version of a handler becomes the stable one, which serves all users outside
+ * a canary release. A handler's first version is stored as soon as a gateway reports it. Before
+ * replacing a version, the leader asks all running gateways whether it has ended, because the
+ * reporting gateway may merely be cut off from its instances.
  */
 export class StablePoll {
   readonly #env: RoleEnv

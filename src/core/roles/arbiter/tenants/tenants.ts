@@ -16,10 +16,10 @@ export type TenantRefusal =
   | 'lastSet'
 
 /**
- * The table with a further tenant (ADR 292). Each of its slots begins with the owner and the
- * ownership epoch of the slot that has had its keys, so nothing moves. A tenant that was removed
- * gets its former slots again. Returns the same object if the tenant exists.
- * @param epoch of the new table.
+ * Adds a tenant by splitting its keys off every slot. Each new slot inherits the owner and the
+ * ownership epoch of the slot that had its keys, so no data moves. A tenant that was removed gets
+ * its former slots again. Returns the same object if the tenant exists.
+ * @param epoch that of the new table.
  */
 export function withTenant(
   table: RoutingTable,
@@ -53,7 +53,8 @@ function withSplit(table: RoutingTable, split: TenantSplit): RoutingTable | Tena
   if (next.splits.length > tableLimits.splits || slotTotal(next) > tableLimits.slotTotal) {
     return 'tooManyTenants'
   }
-  // The sets may have copied a moving slot with all its keys, or without those of the split.
+  // Refuse a split during a move: the two sets could disagree on whether the moving slot still
+  // includes the tenant's keys.
   if (table.moves.length > 0) return 'moving'
   const first = parentSlot(slotTotal(table), next)
   const inherited = runsWithin(table.runs, first, first + table.slotCount)

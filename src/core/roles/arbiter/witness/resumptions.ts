@@ -45,7 +45,8 @@ export function withResumed(
     ...table,
     runs: runsOf(owners, slotEpochs),
     moves: table.moves.filter(({ slot, to }) => !isResumed(slot) && !resumed.has(to)),
-    // The slots of a recovery are those whose ownership epoch is above that of the recovery.
+    // A slot counts as recovered if its ownership epoch is above the recovery's. These slots get
+    // `epoch`, so the recovery gets the one before.
     recovery: nextRecovery(table, epoch - 1),
     resumptions
   }

@@ -4,8 +4,11 @@ import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 
 /*
- * The arbiters are a witness of each set (ADR 320). The marks are rows beside the table, so they
- * create no epoch.
+ * A set whose disks all go back in time cannot notice that by itself. So it reports *marks*, which
+ * identify committed entries of its log, and the arbiters keep them as an outside *witness*. A set
+ * that lacks a witnessed entry stops serving: see docs/internals/lineage.md.
+ *
+ * The marks are rows beside the routing table, so storing one creates no new epoch to distribute.
  */
 
 const format = { name: 'marks', version: 1, codec: witnessedMarks } as const
