@@ -1,6 +1,6 @@
 /** The interface of rate limits, concurrency limits, and the ranking of gateways. */
 
-export { type Account, type Waiter, waitMaxMs } from './account.ts'
+export { type Budget, type Waiter, waitMaxMs } from './budget.ts'
 export { gatewayRank, gatewayRanks } from './gateway-rank.ts'
 export { LimitedCallers } from './limited-callers.ts'
 export { Limiter, type LimiterEnv, limiterEnv } from './limiter.ts'

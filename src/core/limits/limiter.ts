@@ -3,7 +3,7 @@
  *
  * All callers of a process (users, API keys, addresses) share one event loop, so one busy caller
  * could delay all others. A `Limiter` applies one rule of limit-table.ts, and gives each caller its
- * own `Account` (account.ts): a token bucket, a concurrency limit and a queue.
+ * own `Budget` (budget.ts): a token bucket, a concurrency limit and a queue.
  *
  * Code that accepts requests calls `of(caller)`. It then either takes a token and refuses the
  * request if there is none, or enqueues the work. The limiter starts queued work in *turns*, which
@@ -11,10 +11,10 @@
  * reported to the metrics under the rule's name.
  *
  * Invariants:
- * - Work waits only for its own caller's account, never behind another caller.
- * - An account with running or queued work is never evicted. Below `accountsMax`, an account is
+ * - Work waits only for its own caller's budget, never behind another caller.
+ * - A budget with running or queued work is never evicted. Below `budgetsMax`, a budget is
  *   evicted only when its bucket is full again, so eviction gives the caller no extra tokens.
- * - `tick` visits only accounts with queued work, so idle callers cost no CPU time.
+ * - `tick` visits only budgets with queued work, so idle callers cost no CPU time.
  *
  * docs/internals/rate-limiting.md shows where each limit applies.
  */
@@ -22,11 +22,11 @@
 import { RingsetError } from '#base/errors.ts'
 import { type Live, present } from '#base/live-options.ts'
 import type { Metrics } from '#base/ports.ts'
-import { Account, type AccountOwner, type Pacing } from './account.ts'
+import { Budget, type BudgetOwner, type Pacing } from './budget.ts'
 import { type LimitName, type LimitRule, limitTable } from './limit-table.ts'
 
-/** From this many accounts on, idle ones are evicted even if their buckets are not full. */
-const accountsMax = 100_000
+/** From this many budgets on, idle ones are evicted even if their buckets are not full. */
+const budgetsMax = 100_000
 /** How often queued work is checked again while it waits for tokens or for its next turn. */
 const retryMs = 5
 
@@ -55,17 +55,17 @@ export interface LimiterOptions extends Pacing {
   readonly metric?: string
 }
 
-/** Applies one rule of the `limitTable`, with a separate `Account` for each caller. */
+/** Applies one rule of the `limitTable`, with a separate `Budget` for each caller. */
 export class Limiter {
   readonly #env: LimiterEnv
   readonly #amount: Live<number>
   readonly #options: LimiterOptions
-  readonly #owner: AccountOwner & { turn: number | undefined }
-  readonly #accounts = new Map<string, Account>()
-  /** The cursor of the incremental scan for accounts to evict. */
-  #sweep = this.#accounts.values()
-  /** The accounts with waiters. */
-  readonly #delayed = new Set<Account>()
+  readonly #owner: BudgetOwner & { turn: number | undefined }
+  readonly #budgets = new Map<string, Budget>()
+  /** The cursor of the incremental scan for budgets to evict. */
+  #sweep = this.#budgets.values()
+  /** The budgets with waiters. */
+  readonly #delayed = new Set<Budget>()
   #unreportedCost = 0
   #isTurnScheduled = false
   #isRetryScheduled = false
@@ -93,8 +93,8 @@ export class Limiter {
         this.#unreportedCost += cost
         this.#scheduleTurn()
       },
-      wake: account => {
-        this.#delayed.add(account)
+      wake: budget => {
+        this.#delayed.add(budget)
         this.#scheduleTurn()
       },
       report: ({ caller }, action) =>
@@ -105,31 +105,31 @@ export class Limiter {
   }
 
   /**
-   * The account of a caller, up to date. An unused account may be forgotten, so do not keep one
+   * The budget of a caller, up to date. An unused budget may be forgotten, so do not keep one
    * beyond the present turn unless it has a seat or a waiter.
    * @param caller its length must be bounded. Reports show only its first line.
    * @param amount replaces that of the limiter, for a caller whose work never waits.
    */
-  of(caller: string, amount = present(this.#amount)): Account {
-    const known = this.#accounts.get(caller)
+  of(caller: string, amount = present(this.#amount)): Budget {
+    const known = this.#budgets.get(caller)
     if (known !== undefined) {
       known.setAmount(amount)
       known.refresh()
       return known
     }
-    // Each new account lets the limiter forget up to two others, so that the number of accounts
+    // Each new budget lets the limiter forget up to two others, so that the number of budgets
     // follows that of the active callers.
     this.#forgetOne()
     this.#forgetOne()
-    const account = new Account(caller, this.#owner, amount)
-    account.refresh()
-    this.#accounts.set(caller, account)
-    return account
+    const budget = new Budget(caller, this.#owner, amount)
+    budget.refresh()
+    this.#budgets.set(caller, budget)
+    return budget
   }
 
   /** The number of the callers that the limiter remembers. */
   get size(): number {
-    return this.#accounts.size
+    return this.#budgets.size
   }
 
   /** Begins the next turn, and starts the waiting work that has room in it. */
@@ -142,12 +142,12 @@ export class Limiter {
     }
     if (this.#delayed.size === 0) return
     let waitsForTime = false
-    for (const account of this.#delayed) {
-      account.setAmount(present(this.#amount))
-      const hasStarted = account.serve()
-      if (!account.hasWaiters) this.#delayed.delete(account)
+    for (const budget of this.#delayed) {
+      budget.setAmount(present(this.#amount))
+      const hasStarted = budget.serve()
+      if (!budget.hasWaiters) this.#delayed.delete(budget)
       else if (hasStarted) this.#scheduleTurn()
-      else waitsForTime ||= !account.hasRoom
+      else waitsForTime ||= !budget.hasRoom
     }
     if (schedule === undefined || !waitsForTime || this.#isRetryScheduled) return
     this.#isRetryScheduled = true
@@ -171,14 +171,14 @@ export class Limiter {
   }
 
   #forgetOne(): void {
-    let account = this.#sweep.next().value
-    if (account === undefined) {
-      this.#sweep = this.#accounts.values()
-      account = this.#sweep.next().value
-      if (account === undefined) return
+    let budget = this.#sweep.next().value
+    if (budget === undefined) {
+      this.#sweep = this.#budgets.values()
+      budget = this.#sweep.next().value
+      if (budget === undefined) return
     }
-    account.refresh()
-    const isOver = this.#accounts.size >= accountsMax ? !account.isBusy : account.isUnused
-    if (isOver) this.#accounts.delete(account.caller)
+    budget.refresh()
+    const isOver = this.#budgets.size >= budgetsMax ? !budget.isBusy : budget.isUnused
+    if (isOver) this.#budgets.delete(budget.caller)
   }
 }

@@ -1,4 +1,4 @@
-import type { Account } from './account.ts'
+import type { Budget } from './budget.ts'
 import { Limiter, type LimiterEnv, type LimiterOptions } from './limiter.ts'
 
 /**
@@ -29,7 +29,7 @@ export class SentBytes {
     })
   }
 
-  of(uid: string): Account {
+  of(uid: string): Budget {
     return this.#sent.of(uid)
   }
 

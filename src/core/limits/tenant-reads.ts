@@ -26,16 +26,16 @@ export class TenantReads {
       start(() => {})
       return
     }
-    const account = this.#limiter.of(tenant)
+    const budget = this.#limiter.of(tenant)
     const end = (): void => {
-      account.leave()
+      budget.leave()
       this.#limiter.tick()
     }
     const begin = (): void => {
-      account.begin(0)
+      budget.begin(0)
       start(end)
     }
-    account.enqueue({ rank: 0, cost: 0, start: begin })
-    account.serve()
+    budget.enqueue({ rank: 0, cost: 0, start: begin })
+    budget.serve()
   }
 }

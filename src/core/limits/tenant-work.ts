@@ -5,7 +5,7 @@
  * keys must be fast. A fixed rate for a tenant would either waste an idle machine or fail to
  * protect a slow one.
  *
- * The approach: all users and keys of a tenant are charged to one account, and all tenants have the
+ * The approach: all users and keys of a tenant are charged to one budget, and all tenants have the
  * same adaptive rate. The rate grows while the event loop is responsive, and is halved when it is
  * not. A tenant that uses less than the rate never notices it, so only the busiest tenants slow
  * down (max-min fairness). CockroachDB adapts its CPU limit for background work to the same signal,
@@ -14,13 +14,13 @@
  * Invariants:
  * - A tenant that has the process to itself has no limit.
  * - The rate is never below `limits.workBytesPerSecondPerTenant`.
- * - The account of a tenant only delays work. It refuses none.
+ * - The budget of a tenant only delays work. It refuses none.
  *
  * `ClientPacer` holds back the connections of a gateway, and `CallWork` the steps of HTTP calls.
  */
 import { getOrInsert } from '#base/collections/lookup.ts'
-import type { Account } from './account.ts'
 import { AdaptiveWindow, type WindowRule } from './adaptive-window.ts'
+import type { Budget } from './budget.ts'
 import { limitTable } from './limit-table.ts'
 import { Limiter, type LimiterEnv } from './limiter.ts'
 
@@ -97,11 +97,11 @@ export class TenantWork {
     return Math.max(this.#window.size, guaranteedRate)
   }
 
-  /** The account for which the next work of a tenant must wait; undefined if it may start now. */
-  queueOf(tenant: string): Account | undefined {
+  /** The budget for which the next work of a tenant must wait; undefined if it may start now. */
+  queueOf(tenant: string): Budget | undefined {
     if (tenant === noTenant) return undefined
-    const account = this.#limiter.of(tenant)
-    return account.hasRoom && !account.hasWaiters ? undefined : account
+    const budget = this.#limiter.of(tenant)
+    return budget.hasRoom && !budget.hasWaiters ? undefined : budget
   }
 
   /** Charges work that is done. With 0 bytes, it only notes that the tenant is active. */

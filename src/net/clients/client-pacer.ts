@@ -1,6 +1,6 @@
 import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
 import {
-  type Account,
+  type Budget,
   limiterEnv,
   noTenant,
   SentBytes,
@@ -81,31 +81,31 @@ export class ClientPacer {
   charge(link: PacedLink, kind: Charged, sizeBytes: number): void {
     const { uid } = link
     if (uid === undefined) return
-    const account = this.#sent.of(uid)
+    const budget = this.#sent.of(uid)
     const priceBytes = (kind && costsBytes[kind]) ?? frameCostBytes
     const costBytes = sizeBytes + priceBytes
     const isAllowed =
       kind === 'REQUEST' && this.#sent.takeAllowance(uid, sizeBytes + handlerLimits.priceBytes)
-    account.charge(isAllowed ? 0 : costBytes, costBytes)
+    budget.charge(isAllowed ? 0 : costBytes, costBytes)
     const tenant = this.#tenants?.tenantOf(uid) ?? noTenant
     if (tenant !== noTenant) {
       const workBytes = sizeBytes + tenantWorkPerByte * Math.min(priceBytes, frameCostBytes)
       this.#tenants!.charge(tenant, workBytes)
     }
     if (link.paused) return
-    if (account.hasRoom && this.#tenants?.queueOf(tenant) === undefined) return
-    this.#pause(link, account, tenant)
+    if (budget.hasRoom && this.#tenants?.queueOf(tenant) === undefined) return
+    this.#pause(link, budget, tenant)
   }
 
   /** Stops reading until first the user, and then the tenant, has room again. */
-  #pause(link: PacedLink, account: Account, tenant: string): void {
+  #pause(link: PacedLink, budget: Budget, tenant: string): void {
     const resume = (): void => {
       link.paused = false
       link.stream.setReading(true)
     }
     link.paused = true
     link.stream.setReading(false)
-    runAfter(account.hasRoom ? undefined : account, () =>
+    runAfter(budget.hasRoom ? undefined : budget, () =>
       runAfter(this.#tenants?.queueOf(tenant), resume)
     )
   }
@@ -122,7 +122,7 @@ export class ClientPacer {
   }
 }
 
-function runAfter(queue: Account | undefined, start: () => void): void {
+function runAfter(queue: Budget | undefined, start: () => void): void {
   if (queue === undefined) start()
   else queue.enqueue({ rank: 0, cost: 0, start })
 }

@@ -106,10 +106,10 @@ export class HttpServer {
     const { socket } = response.req
     const client = this.#origins.clientOf(socket.remoteAddress ?? '', response.req)
     if (this.#origins.isExempt(client)) return
-    const account = () => this.#documents.of(networkOf(client))
+    const budget = () => this.#documents.of(networkOf(client))
     const startBytes = socket.bytesWritten
-    account().take(documentPriceBytes)
-    response.once('close', () => account().charge(socket.bytesWritten - startBytes))
+    budget().take(documentPriceBytes)
+    response.once('close', () => budget().charge(socket.bytesWritten - startBytes))
   }
 
   /** Stops listening, and closes each connection after its request, or else after `graceMs`. */

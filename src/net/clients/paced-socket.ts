@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { noMetrics } from '@ringset/core/base/ports.ts'
-import { type Account, Limiter } from '@ringset/core/limits'
+import { type Budget, Limiter } from '@ringset/core/limits'
 import type { ClientOrigin } from './client-origins.ts'
 
 /** The limits of one client address at one port. See docs/reference/limits.md. */
@@ -18,14 +18,14 @@ export const parsingLimits = {
 
 /** The connections of one address that have data. Their cost is their time, in milliseconds. */
 class Turns {
-  readonly #account: () => Account
+  readonly #budget: () => Budget
   readonly #onIdle: () => void
   readonly #waiting = new Set<PacedSocket>()
   #isScheduled = false
   #startedMs = 0
 
-  constructor(account: () => Account, onIdle: () => void) {
-    this.#account = account
+  constructor(budget: () => Budget, onIdle: () => void) {
+    this.#budget = budget
     this.#onIdle = onIdle
   }
 
@@ -52,12 +52,12 @@ class Turns {
   }
 
   readonly #charge = (): void => {
-    const account = this.#account()
-    account.charge(Math.min(performance.now() - this.#startedMs, parsingLimits.chargeMaxMs))
-    if (account.hasRoom) this.#continue()
+    const budget = this.#budget()
+    budget.charge(Math.min(performance.now() - this.#startedMs, parsingLimits.chargeMaxMs))
+    if (budget.hasRoom) this.#continue()
     else {
-      account.report('delayed')
-      setTimeout(this.#continue, account.debtMs)
+      budget.report('delayed')
+      setTimeout(this.#continue, budget.debtMs)
     }
   }
 

@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { type Account, Limiter, limiterEnv } from '@ringset/core/limits'
+import { type Budget, Limiter, limiterEnv } from '@ringset/core/limits'
 import type { StoredBot } from '@ringset/core/protocol/records/bot-records.ts'
 import { requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
 import { type ApiKey, rolesScope } from '@ringset/core/protocol/table/api-keys.ts'
@@ -162,7 +162,7 @@ export class KeyCaller implements Caller {
   readonly isUnpaced = (): boolean =>
     this.key.tenant === '' || !this.limits.context.budgets.tenantWork?.rate
 
-  protected callsOf(_: CallClass): Account {
+  protected callsOf(_: CallClass): Budget {
     return this.limits.ofKeys.of(this.name, this.callsPerSecond)
   }
 }
@@ -214,7 +214,7 @@ export class UserCaller extends KeyCaller {
     return this.limits.context.budgets.delayRefusal(this.name)
   }
 
-  protected override callsOf(callClass: CallClass): Account {
+  protected override callsOf(callClass: CallClass): Budget {
     return (callClass === 'sync' ? this.limits.ofSync : this.limits.ofUsers).of(this.name)
   }
 }

@@ -143,9 +143,9 @@ export class Instances {
       const text = `the instances of a key can have ${handlersPerKey} handlers together`
       return new RingsetError('OVERLOADED', text)
     }
-    const account = this.#starts.of(`${key.name}\n${key.hash}`)
-    if (account.debtMs > 0) return account.refuse(account.debtMs)
-    account.charge(Math.max(handlers / handlersPerStart, 1))
+    const budget = this.#starts.of(`${key.name}\n${key.hash}`)
+    if (budget.debtMs > 0) return budget.refuse(budget.debtMs)
+    budget.charge(Math.max(handlers / handlersPerStart, 1))
     if (key.tenant === '') return undefined
     const ofTenant = [offer, ...this.all().filter(({ tenant }) => tenant === key.tenant)]
     const pairs = ofTenant.flatMap(({ names, version }) => names.map(name => `${name} ${version}`))

@@ -1,4 +1,4 @@
-import type { Waiter } from '#limits/account.ts'
+import type { Waiter } from '#limits/budget.ts'
 import { Limiter, type LimiterEnv } from '#limits/limiter.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import { prices } from '#protocol/work/work.ts'
@@ -45,7 +45,7 @@ export class WorkQueue<T> {
     return Math.max(this.#limiter.of(uid).meanCost, prices.request)
   }
 
-  /** See `Account.admit`. */
+  /** See `Budget.admit`. */
   admit(uid: string, costBytes: number): number {
     return this.#limiter.of(uid).admit(costBytes)
   }
@@ -55,16 +55,16 @@ export class WorkQueue<T> {
    * @param isUrgent it precedes all other waiting requests.
    */
   run(uid: string, request: T, costBytes: number, isUrgent = false): void {
-    const account = this.#limiter.of(uid)
+    const budget = this.#limiter.of(uid)
     const start = (): void => {
-      account.begin(costBytes)
+      budget.begin(costBytes)
       if (this.#start(request)) return
-      account.charge(-costBytes)
-      account.leave()
+      budget.charge(-costBytes)
+      budget.leave()
     }
     const waiter: QueuedRequest<T> = { rank: isUrgent ? 0 : 1, cost: costBytes, request, start }
-    account.enqueue(waiter)
-    account.serve()
+    budget.enqueue(waiter)
+    budget.serve()
   }
 
   /** A request has ended. Its expected cost was `expectedBytes`, the real one is `costBytes`. */

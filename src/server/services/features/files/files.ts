@@ -278,13 +278,13 @@ export class Files {
 
   /** Counts an upload until the returned function is called. */
   #enter(uid: string): () => void {
-    const account = this.#uploads.of(uid)
-    if (account.hasSeat && this.#uploadCount >= uploadLimits.uploads)
+    const budget = this.#uploads.of(uid)
+    if (budget.hasSeat && this.#uploadCount >= uploadLimits.uploads)
       throw new RingsetError('OVERLOADED', undefined, { retryAfterMs: 1_000 })
-    account.enter()
+    budget.enter()
     this.#uploadCount++
     return () => {
-      account.leave()
+      budget.leave()
       this.#uploadCount--
     }
   }

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { type Clock, type Metrics, noMetrics } from '@ringset/core/base/ports.ts'
 import {
-  type Account,
+  type Budget,
   Limiter,
   type LimiterEnv,
   limiterEnv,
@@ -115,8 +115,8 @@ export class Budgets {
    * @param tenant default: the tenant of the user `caller`.
    */
   admit(caller: string, limiter = this.work, tenant = this.#tenantOf(caller)): CallWork {
-    const account = limiter.of(caller)
-    if (account.debtMs > waitMaxMs) throw account.refuse(account.debtMs)
+    const budget = limiter.of(caller)
+    if (budget.debtMs > waitMaxMs) throw budget.refuse(budget.debtMs)
     const work = this.#begin(limiter, caller, tenant)
     // A user's rate of calls bounds the cost of HTTP itself, but a tenant has any number of users.
     if (limiter === this.keyWork) work.debit(callBytes)
@@ -172,14 +172,14 @@ export class Budgets {
       if (newBytes <= 0) return
       body.countedBytes = totalBytes
       if (isForHandler && this.#sent.takeAllowance(uid, newBytes)) return
-      const account = this.#sent.of(uid)
+      const budget = this.#sent.of(uid)
       // A body that waits for no other one always passes, whatever its size is.
-      const isNext = account.waitMsAfter(account.heldBytes - body.dueBytes) === 0
-      const paidAfterMs = account.waitMsAfter(account.heldBytes + newBytes)
+      const isNext = budget.waitMsAfter(budget.heldBytes - body.dueBytes) === 0
+      const paidAfterMs = budget.waitMsAfter(budget.heldBytes + newBytes)
       const excessMs = isNext ? 0 : paidAfterMs - inputWaitMaxMs
       body.dueBytes = excessMs > 0 ? 0 : body.dueBytes + newBytes
-      account.hold(body, body.dueBytes)
-      if (excessMs > 0) throw account.refuse(Math.max(Math.ceil(excessMs), 1_000))
+      budget.hold(body, body.dueBytes)
+      if (excessMs > 0) throw budget.refuse(Math.max(Math.ceil(excessMs), 1_000))
     }
     try {
       return await read(meter)
@@ -191,11 +191,11 @@ export class Budgets {
 
   /** Delays a caller who gets many refusals. Call it before a refusal for a limit is sent. */
   async delayRefusal(uid: string): Promise<void> {
-    const account = this.#refusals.of(uid)
-    const { debtMs } = account
-    if (debtMs < refusalPauseMaxMs) account.charge(1)
+    const budget = this.#refusals.of(uid)
+    const { debtMs } = budget
+    if (debtMs < refusalPauseMaxMs) budget.charge(1)
     if (debtMs === 0) return
-    account.report('delayed')
+    budget.report('delayed')
     await pause(Math.min(debtMs, refusalPauseMaxMs), undefined, { ref: false })
   }
 
@@ -210,14 +210,14 @@ export class Budgets {
   }
 }
 
-function pay(account: Account, body: { readonly dueBytes: number }): Promise<void> {
+function pay(budget: Budget, body: { readonly dueBytes: number }): Promise<void> {
   return new Promise(resolve => {
     const start = (): void => {
-      account.hold(body, 0)
-      account.charge(body.dueBytes)
+      budget.hold(body, 0)
+      budget.charge(body.dueBytes)
       resolve()
     }
-    account.enqueue({ rank: 0, cost: body.dueBytes, start })
-    account.serve()
+    budget.enqueue({ rank: 0, cost: body.dueBytes, start })
+    budget.serve()
   })
 }

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { Queue } from '@ringset/core/base/collections/queue.ts'
 import type { RingsetError } from '@ringset/core/base/errors.ts'
 import {
-  type Account,
+  type Budget,
   type Limiter,
   type TenantReads,
   type TenantWork,
@@ -20,7 +20,7 @@ const stepTurnBytes = 8 * 1024
 /** Who pays for a call. */
 export interface Payer {
   readonly limiter: Limiter
-  /** The name of the user's or key's account in `limiter`. */
+  /** The name of the user's or key's budget in `limiter`. */
   readonly caller: string
   /** The tenant pays too, if the process has this limit. */
   readonly tenantWork: TenantWork | undefined
@@ -58,7 +58,7 @@ export class CallWork implements Waiter {
   effect: Effect | undefined
   readonly #payer: Payer
   readonly #steps = new Queue<Step>()
-  /** The number of reads in progress. While the call has any, it has one seat of the account. */
+  /** The number of reads in progress. While the call has any, it has one seat of the budget. */
   #reads = 0
   #isRefusable = true
   #refusalTimer: NodeJS.Timeout | undefined
@@ -70,7 +70,7 @@ export class CallWork implements Waiter {
     this.#payer = payer
   }
 
-  get #account(): Account {
+  get #budget(): Budget {
     return this.#payer.limiter.of(this.#payer.caller)
   }
 
@@ -87,7 +87,7 @@ export class CallWork implements Waiter {
     return this.#isRunning
   }
 
-  /** Charges the work of `call` to the account. `release` must follow. */
+  /** Charges the work of `call` to the budget. `release` must follow. */
   async run<T>(call: () => Promise<T>): Promise<T> {
     this.#isRunning = true
     try {
@@ -101,7 +101,7 @@ export class CallWork implements Waiter {
   debit(bytes: number): void {
     this.spentBytes += bytes
     this.#payer.tenantWork?.charge(this.#payer.tenant, bytes)
-    this.#account.charge(bytes)
+    this.#budget.charge(bytes)
   }
 
   /** Charges for data that stays in memory until `release`. */
@@ -109,12 +109,12 @@ export class CallWork implements Waiter {
     this.debit(bytes)
     if (!this.#isRunning) return
     this.heldBytes += bytes
-    this.#account.hold(this, this.heldBytes)
+    this.#budget.hold(this, this.heldBytes)
   }
 
   /** The answer so far has been sent, or its connection has ended. */
   release(): void {
-    if (this.heldBytes > 0) this.#account.hold(this, 0)
+    if (this.heldBytes > 0) this.#budget.hold(this, 0)
     this.heldBytes = 0
   }
 
@@ -128,22 +128,22 @@ export class CallWork implements Waiter {
   cancel(error: RingsetError): void {
     this.#error ??= error
     clearTimeout(this.#refusalTimer)
-    if (this.#steps.size > 0) this.#account.withdraw(this)
+    if (this.#steps.size > 0) this.#budget.withdraw(this)
     while (this.#steps.size > 0) this.#steps.shift()!.fail(error)
   }
 
-  /** Resolves when the account allows more work. Call it between the parts of a long task. */
+  /** Resolves when the budget allows more work. Call it between the parts of a long task. */
   pace(): Promise<void> {
     return this.#step(false, 0)
   }
 
-  /** Waits for data of an unknown size, as one of the few readers of the account. */
+  /** Waits for data of an unknown size, as one of the few readers of the budget. */
   async read<T>(receive: () => Promise<T>, priceBytes = 0): Promise<T> {
     await this.#step(true, priceBytes)
     try {
       return await receive()
     } finally {
-      if (--this.#reads === 0) this.#account.leave()
+      if (--this.#reads === 0) this.#budget.leave()
     }
   }
 
@@ -177,20 +177,20 @@ export class CallWork implements Waiter {
   }
 
   isReady(): boolean {
-    return this.#mayBegin(this.#account, this.#steps.peek()!.isRead)
+    return this.#mayBegin(this.#budget, this.#steps.peek()!.isRead)
   }
 
   start(): void {
-    const account = this.#account
+    const budget = this.#budget
     do {
       this.#begin(this.#steps.shift()!)
-    } while (this.#steps.size > 0 && account.hasRoom && this.isReady())
-    if (this.#steps.size > 0) account.enqueue(this)
+    } while (this.#steps.size > 0 && budget.hasRoom && this.isReady())
+    if (this.#steps.size > 0) budget.enqueue(this)
     else clearTimeout(this.#refusalTimer)
   }
 
-  #mayBegin(account: Account, isRead: boolean): boolean {
-    return (!isRead || this.#reads > 0 || account.hasSeat) && account.mayHold(this)
+  #mayBegin(budget: Budget, isRead: boolean): boolean {
+    return (!isRead || this.#reads > 0 || budget.hasSeat) && budget.mayHold(this)
   }
 
   /** A step waits first for its tenant, in the order of arrival, and then for its user or key. */
@@ -207,31 +207,31 @@ export class CallWork implements Waiter {
     })
   }
 
-  /** Starts a step, or queues it for the account of the user or key. */
+  /** Starts a step, or queues it for the budget of the user or key. */
   #offer(step: Step): void {
-    const account = this.#account
-    const isNext = this.#steps.size === 0 && account.hasRoom && this.#mayBegin(account, step.isRead)
+    const budget = this.#budget
+    const isNext = this.#steps.size === 0 && budget.hasRoom && this.#mayBegin(budget, step.isRead)
     if (this.#error !== undefined) step.fail(this.#error)
-    else if (isNext && !account.hasReadyBefore(this.rank)) this.#begin(step)
+    else if (isNext && !budget.hasReadyBefore(this.rank)) this.#begin(step)
     else {
       this.#steps.push(step)
       if (this.#steps.size > 1) return
-      account.enqueue(this)
+      budget.enqueue(this)
       if (this.#isRefusable) this.#refusalTimer = setTimeout(() => this.#refuse(), waitMaxMs)
     }
   }
 
   #begin({ isRead, priceBytes, start }: Step): void {
-    if (isRead && this.#reads++ === 0) this.#account.begin(0)
+    if (isRead && this.#reads++ === 0) this.#budget.begin(0)
     if (priceBytes > 0) this.debit(priceBytes)
     start()
   }
 
   /** A call that waits only because the set or this machine is slow has not reached a limit. */
   #refuse(): void {
-    const account = this.#account
-    if (account.debtMs === 0 && account.mayHold(this)) this.#refusalTimer?.refresh()
-    else this.cancel(account.refuse(Math.max(account.debtMs, 1_000)))
+    const budget = this.#budget
+    if (budget.debtMs === 0 && budget.mayHold(this)) this.#refusalTimer?.refresh()
+    else this.cancel(budget.refuse(Math.max(budget.debtMs, 1_000)))
   }
 }
 

@@ -92,9 +92,9 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
     this.#isDraining = true
     clearTimeout(this.#idleTimer)
     for (let job = this.#queue.take(); job !== undefined; job = this.#queue.take()) {
-      const account = this.#debts.of(job.uid)
-      if (account.debtMs > 0) {
-        job.reject(account.refuse(account.debtMs))
+      const budget = this.#debts.of(job.uid)
+      if (budget.debtMs > 0) {
+        job.reject(budget.refuse(budget.debtMs))
         continue
       }
       const worker = await this.#start().catch(cause => {

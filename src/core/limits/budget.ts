@@ -1,9 +1,9 @@
 /*
- * What one caller may still use of one rate limit. A `Limiter` (limiter.ts) creates an account for
+ * What one caller may still use of one rate limit. A `Limiter` (limiter.ts) creates a budget for
  * each caller, and serves its queue.
  *
  * A rate alone does not protect other callers: a burst within the rate can still block the event
- * loop or fill the memory. So an account limits up to four things:
+ * loop or fill the memory. So a budget limits up to four things:
  * - the rate, with a token bucket;
  * - the cost per *turn*, which is an iteration of the event loop or a time slice of `turnMs`;
  * - the requests in progress, each of which occupies a *seat*;
@@ -23,7 +23,7 @@ import type { LimitAction } from '#base/ports.ts'
 import { TokenBucket } from '#base/token-bucket.ts'
 import type { LimitRule } from './limit-table.ts'
 
-/** Work that would wait longer than this for its account is refused before it begins. */
+/** Work that would wait longer than this for its budget is refused before it begins. */
 export const waitMaxMs = 2_000
 /** A caller is in a burst when it has used this share of the capacity of its token bucket. */
 const burstShare = 1 / 4
@@ -51,7 +51,7 @@ export interface Pacing {
   readonly heldBytes?: number
 }
 
-/** Work that waits for an account. */
+/** Work that waits for a budget. */
 export interface Waiter {
   /** Waiters start in ascending order of this number, and equal ones in their order of arrival. */
   readonly rank: number
@@ -66,26 +66,26 @@ export interface Waiter {
   start(): void
 }
 
-/** What an account needs from its `Limiter`. */
-export interface AccountOwner {
+/** What a budget needs from its `Limiter`. */
+export interface BudgetOwner {
   readonly rule: LimitRule
   readonly pacing: Pacing
   /** The number of the present turn; undefined if only `turnMs` ends a turn. */
   readonly turn: number | undefined
   nowMs(): number
   charged(cost: number): void
-  /** Asks the limiter to call `serve` on this account in a later turn. */
-  wake(account: Account): void
-  report(account: Account, action: LimitAction): void
+  /** Asks the limiter to call `serve` on this budget in a later turn. */
+  wake(budget: Budget): void
+  report(budget: Budget, action: LimitAction): void
   refusal(retryAfterMs: number): RingsetError
 }
 
 /** The token bucket, the requests in progress and the queue of one caller under one limit. */
-export class Account {
+export class Budget {
   readonly caller: string
   /** The moving average of the actual costs passed to `end`; 0 before the first one. */
   meanCost = 0
-  readonly #owner: AccountOwner
+  readonly #owner: BudgetOwner
   readonly #rate = { perSecond: Infinity, capacity: Infinity }
   readonly #bucket: TokenBucket
   #amount = 0
@@ -101,7 +101,7 @@ export class Account {
   #promisedMs = 0
   #isServing = false
 
-  constructor(caller: string, owner: AccountOwner, amount: number) {
+  constructor(caller: string, owner: BudgetOwner, amount: number) {
     this.caller = caller
     this.#owner = owner
     this.#bucket = new TokenBucket(this.#rate, owner.nowMs())
@@ -164,7 +164,7 @@ export class Account {
     return this.#usedSeats > 0 || this.#heldBytes > 0 || this.hasWaiters
   }
 
-  /** Whether a new account would behave like this one. */
+  /** Whether a new budget would behave like this one. */
   get isUnused(): boolean {
     const isFull = this.#bucket.tokens >= this.#rate.capacity
     return isFull && this.#turnCost === 0 && !this.isBusy
