@@ -98,7 +98,7 @@ export class Budget {
   #turnCost = 0
   #turnEndMs = 0
   /** The earliest retry time that `admit` can give to the next refused request. */
-  #promisedMs = 0
+  #nextRetryAtMs = 0
   #isServing = false
 
   constructor(caller: string, owner: BudgetOwner, amount: number) {
@@ -239,8 +239,8 @@ export class Budget {
     const waitMs = this.waitMsAfter(this.#waitingCost)
     if (waitMs <= waitMaxMs) return 0
     // Each refused request gets its own time: if all retried together, most would be refused again.
-    const atMs = Math.max(this.#promisedMs, nowMs + waitMs - waitMaxMs)
-    this.#promisedMs = atMs + (expectedCost * 1_000) / perSecond
+    const atMs = Math.max(this.#nextRetryAtMs, nowMs + waitMs - waitMaxMs)
+    this.#nextRetryAtMs = atMs + (expectedCost * 1_000) / perSecond
     this.report('refused')
     return Math.ceil(atMs - nowMs)
   }

@@ -119,8 +119,8 @@ export class Limiter {
     }
     // Each new budget lets the limiter forget up to two others, so that the number of budgets
     // follows that of the active callers.
-    this.#forgetOne()
-    this.#forgetOne()
+    this.#evictNextIfIdle()
+    this.#evictNextIfIdle()
     const budget = new Budget(caller, this.#owner, amount)
     budget.refresh()
     this.#budgets.set(caller, budget)
@@ -170,7 +170,7 @@ export class Limiter {
     if (!this.#isTurnScheduled) this.tick()
   }
 
-  #forgetOne(): void {
+  #evictNextIfIdle(): void {
     let budget = this.#sweep.next().value
     if (budget === undefined) {
       this.#sweep = this.#budgets.values()
@@ -178,7 +178,7 @@ export class Limiter {
       if (budget === undefined) return
     }
     budget.refresh()
-    const isOver = this.#budgets.size >= budgetsMax ? !budget.isBusy : budget.isUnused
-    if (isOver) this.#budgets.delete(budget.caller)
+    const mayEvict = this.#budgets.size >= budgetsMax ? !budget.isBusy : budget.isUnused
+    if (mayEvict) this.#budgets.delete(budget.caller)
   }
 }

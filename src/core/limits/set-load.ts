@@ -69,7 +69,7 @@ export class SetLoad {
   #tickedAtMs: number
   #silentTicks = 0
   /** The end of the schedule over which the retries of refused connections are spread. */
-  #promisedMs = 0
+  #nextRetryAtMs = 0
 
   constructor(nowMs: number) {
     this.#tickedAtMs = nowMs
@@ -110,9 +110,9 @@ export class SetLoad {
     const doubledMs = 2 * (pause?.backoffMs ?? 0)
     const backoffMs = Math.min(Math.max(doubledMs, firstPauseMs), repeatedPauseMaxMs)
     // However many connections are refused, they return at half the capacity at most.
-    const promisedMs = Math.max(this.#promisedMs, nowMs) + 2 / this.#capacity
-    this.#promisedMs = Math.min(promisedMs, nowMs + pauseMaxMs)
-    const pauseMs = Math.ceil(Math.max(backoffMs, this.#promisedMs - nowMs))
+    const nextRetryAtMs = Math.max(this.#nextRetryAtMs, nowMs) + 2 / this.#capacity
+    this.#nextRetryAtMs = Math.min(nextRetryAtMs, nowMs + pauseMaxMs)
+    const pauseMs = Math.ceil(Math.max(backoffMs, this.#nextRetryAtMs - nowMs))
     sender.pause = { load: this, untilMs: nowMs + pauseMs, backoffMs }
     return pauseMs
   }

@@ -19,7 +19,7 @@ import type { LogEntry, MessageOf, ReplicaId } from './types.ts'
 export function handleAppend(state: RaftState, message: MessageOf<'append'>): void {
   const { log } = state
   if (message.prevIndex < log.commit) {
-    acceptedTo(state, message.from, log.commit)
+    recordAccepted(state, message.from, log.commit)
     return
   }
   if (log.term(message.prevIndex) !== message.prevTerm) {
@@ -30,7 +30,7 @@ export function handleAppend(state: RaftState, message: MessageOf<'append'>): vo
   if (entries.length > 0) log.merge(checked(message))
   const lastNew = message.prevIndex + entries.length
   log.commitTo(Math.min(message.commit, lastNew))
-  acceptedTo(state, message.from, lastNew)
+  recordAccepted(state, message.from, lastNew)
 }
 
 function checked(message: MessageOf<'append'>): readonly LogEntry[] {
@@ -50,7 +50,7 @@ function checked(message: MessageOf<'append'>): readonly LogEntry[] {
  * Notes that the log matches the leader's up to an index. The answer is sent later (`flushAnswer`),
  * so that all appends of one turn get one answer, with the last index.
  */
-function acceptedTo(state: RaftState, to: ReplicaId, index: number): void {
+function recordAccepted(state: RaftState, to: ReplicaId, index: number): void {
   state.verifiedIndex = Math.max(state.verifiedIndex, index)
   state.answerIndex = state.answerTo === to ? Math.max(state.answerIndex, index) : index
   state.answerTo = to

@@ -102,10 +102,10 @@ export function sendToAll(state: RaftState): void {
 
 /**
  * Sends one append that begins at `member.next`.
- * @param full it has as many entries as one message and the window allow; otherwise it has none.
+ * @param withEntries whether to include as many entries as one message and the window allow.
  * @returns false if nothing was sent: the follower needs a snapshot, or is unreachable.
  */
-function sendAppend(state: RaftState, member: Progress, full = true): boolean {
+function sendAppend(state: RaftState, member: Progress, withEntries = true): boolean {
   const { log, config } = state
   const prevIndex = member.next - 1
   const prevTerm = log.term(prevIndex)
@@ -113,9 +113,9 @@ function sendAppend(state: RaftState, member: Progress, full = true): boolean {
     wantSnapshot(state, member)
     return false
   }
-  const window = member.state === 'replicate' && member.inflight.full()
+  const isWindowFull = member.state === 'replicate' && member.inflight.full()
   const maxBytes = Math.min(config.maxMessageBytes, member.inflight.roomBytes)
-  const entries = window || !full ? [] : log.entries(member.next, maxBytes)
+  const entries = isWindowFull || !withEntries ? [] : log.entries(member.next, maxBytes)
   member.verify = false
   member.sentCommit = Math.max(member.sentCommit, Math.min(log.commit, prevIndex + entries.length))
   if (entries.length > 0 && member.state === 'replicate') {

@@ -81,16 +81,16 @@ export class LineageGuard {
     if (isRoutine && branch === own.branch && message.type !== 'lineage') return true
     const other = branch === own.branch ? own : message.lineage
     if (other === undefined) {
-      this.#tell(from, true)
+      this.#sendLineage(from, true)
       return false
     }
-    this.#judge(from, other)
+    this.#updateRivals(from, other)
     if (message.type === 'lineage') {
-      if (message.wantsAnswer) this.#tell(from, false)
+      if (message.wantsAnswer) this.#sendLineage(from, false)
       return false
     }
     const isSafe = this.rivals.length === 0 && this.#isSafe(message, other)
-    if (!isSafe) this.#tell(from, false)
+    if (!isSafe) this.#sendLineage(from, false)
     return isSafe
   }
 
@@ -99,7 +99,7 @@ export class LineageGuard {
    * elected without the entries of a known peer thus halts before it serves.
    */
   review(): void {
-    for (const [peer, lineage] of [...this.#differing]) this.#judge(peer, lineage)
+    for (const [peer, lineage] of [...this.#differing]) this.#updateRivals(peer, lineage)
   }
 
   /** Forgets all peers, because this replica has refounded the group. */
@@ -112,10 +112,11 @@ export class LineageGuard {
   tick(nowMs: number): void {
     if (nowMs < this.#askAtMs) return
     this.#askAtMs = nowMs + askEveryMs
-    for (const peer of new Set([...this.rivals, ...this.#ports.peers()])) this.#tell(peer, true)
+    for (const peer of new Set([...this.rivals, ...this.#ports.peers()]))
+      this.#sendLineage(peer, true)
   }
 
-  #judge(peer: ReplicaId, other: LogLineage): void {
+  #updateRivals(peer: ReplicaId, other: LogLineage): void {
     const { own, log } = this.#ports
     const wasSuperseded = this.#newestRefounding() > own.refoundedAt
     if (other === own) this.#differing.delete(peer)
@@ -155,7 +156,7 @@ export class LineageGuard {
     return newest
   }
 
-  #tell(to: ReplicaId, wantsAnswer: boolean): void {
+  #sendLineage(to: ReplicaId, wantsAnswer: boolean): void {
     const { id: from, term } = this.#ports
     this.send({ type: 'lineage', from, to, term: term(), wantsAnswer })
   }

@@ -167,7 +167,7 @@ export class HeldRows implements Rows {
     if (!all && added.size < addedHeldMax && this.#addedBytes < addedHeldBytes) return undefined
     if (all) return this.#writeAll(nowMs, applied, membership)
     this.#writing = this.#takeAdded()
-    this.#store.write({ added, sync: false }, () => this.#wrote([]))
+    this.#store.write({ added, sync: false }, () => this.#onWritten([]))
     return undefined
   }
 
@@ -209,7 +209,7 @@ export class HeldRows implements Rows {
       return undefined
     }
     const write = { rows, applied, ...(membership && { membership }), sync: false }
-    this.#store.write(write, () => this.#wrote(readers))
+    this.#store.write(write, () => this.#onWritten(readers))
     return applied
   }
 
@@ -250,7 +250,9 @@ export class HeldRows implements Rows {
 
   #writePrepared({ applied, readers }: Prepared): number {
     this.#prepared = undefined
-    this.#store.write({ rows: this.#writing!, applied, sync: false }, () => this.#wrote(readers))
+    this.#store.write({ rows: this.#writing!, applied, sync: false }, () =>
+      this.#onWritten(readers)
+    )
     return applied
   }
 
@@ -266,7 +268,7 @@ export class HeldRows implements Rows {
     this.#writtenApplied = applied
   }
 
-  #wrote(readers: readonly Reader[]): void {
+  #onWritten(readers: readonly Reader[]): void {
     this.#writing = undefined
     for (const { read } of readers) read()
     if (this.#readers.length + this.#newReaders.length > 0) this.#wake()

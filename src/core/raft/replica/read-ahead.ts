@@ -95,7 +95,7 @@ export class ReadAhead {
 
   /** Reads the rows of a plan in the background: see `ReplicaApi.readAhead`. */
   add(plan: ReadPlan): Readiness {
-    if (this.#wanted.size >= wantedKeysMax || this.#completes(plan)) return ready
+    if (this.#wanted.size >= wantedKeysMax || this.#tryPlan(plan)) return ready
     const waiting = { plan, isReady: false, roundsLeft: roundsMax }
     this.#waiting.push(waiting)
     return waiting
@@ -115,7 +115,7 @@ export class ReadAhead {
       for (const waiting of served) {
         // If a row is unreadable, the code that needs it reports that.
         const isOver = values === undefined || --waiting.roundsLeft === 0
-        waiting.isReady = isOver || this.#completes(waiting.plan)
+        waiting.isReady = isOver || this.#tryPlan(waiting.plan)
         if (!waiting.isReady) this.#waiting.push(waiting)
       }
       this.#wake()
@@ -139,7 +139,7 @@ export class ReadAhead {
     }
   }
 
-  #completes(plan: ReadPlan): boolean {
+  #tryPlan(plan: ReadPlan): boolean {
     this.#isIncomplete = false
     this.#isAttempting = true
     this.#attempt(() => plan(this.#attempt))

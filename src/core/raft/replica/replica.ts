@@ -121,13 +121,13 @@ class Replica implements ReplicaApi {
    */
   readonly #awaitedReads = new Queue<{ readonly index: number; readonly reads: Readiness }>()
   readonly #rows: HeldRows
-  #membership: Membership | undefined
+  #unwrittenMembership: Membership | undefined
 
   constructor(options: ReplicaOptions) {
     const { store, bootstrap, log, wake } = options
     const { hardState, applied, membership, quarantine } = store.recovered
     this.#options = options
-    this.#guard = this.#newGuard()
+    this.#guard = this.#createGuard()
     const { send } = this.#guard
     this.#gate = new MessageGate(send)
     this.#evacuation = new Evacuation({
@@ -159,9 +159,9 @@ class Replica implements ReplicaApi {
     if (recovered === undefined) {
       store.write({ rows: new Map(), applied, membership: bootstrap, sync: false }, () => {})
     }
-    this.#vouching = this.#vouchingFor(recovered ?? bootstrap)
+    this.#vouching = this.#createVouching(recovered ?? bootstrap)
     this.#quarantined = this.#vouching.standing !== 'member'
-    this.#raft = this.#core(hardState, recovered ?? bootstrap)
+    this.#raft = this.#createCore(hardState, recovered ?? bootstrap)
     const ports = { id: options.config.id, store, log, send, wake }
     const chunkBytes = options.snapshotChunkBytes ?? defaultChunkBytes
     this.#sender = new SnapshotSender({
@@ -190,7 +190,7 @@ class Replica implements ReplicaApi {
     this.#trimmer = new LogTrimmer(options.trim, options.spareBytes)
   }
 
-  #core(hardState: HardState, membership: Membership): Raft {
+  #createCore(hardState: HardState, membership: Membership): Raft {
     const { config, random } = this.#options
     const { amnesiac } = this.#vouching
     const quarantined = this.#quarantined
@@ -211,7 +211,7 @@ class Replica implements ReplicaApi {
     return isKnown ? branchEntry(random.id48(), refoundedAt) : Buffer.alloc(0)
   }
 
-  #newGuard(): LineageGuard {
+  #createGuard(): LineageGuard {
     const { config, store, log, send } = this.#options
     return new LineageGuard({
       id: config.id,
@@ -235,10 +235,10 @@ class Replica implements ReplicaApi {
 
   #withdraw(): void {
     this.#raft.withdraw()
-    this.#changed({ role: 'follower', leader: 0, term: this.#term })
+    this.#onRoleChange({ role: 'follower', leader: 0, term: this.#term })
   }
 
-  #vouchingFor(membership: Membership): Vouching {
+  #createVouching(membership: Membership): Vouching {
     return new Vouching({
       ...this.#options,
       id: this.#options.config.id,
@@ -363,7 +363,7 @@ class Replica implements ReplicaApi {
   #salvage(): void {
     // Write pending entries first. Data from a leader replaces the damaged copy that the store
     // would otherwise restore.
-    if (!this.#receiver.finishing) this.#drain()
+    if (!this.#receiver.finishing) this.#drainReady()
     const applied = this.#store.salvage()
     this.#options.log.warn('group_abandoned', { applied: applied ?? this.#applied })
     if (applied === undefined) return
@@ -371,7 +371,7 @@ class Replica implements ReplicaApi {
     this.#applied = applied
     this.#rows.reset(applied)
     this.#machine.reset()
-    this.#raft = this.#core({ term, vote, commit: applied }, membership)
+    this.#raft = this.#createCore({ term, vote, commit: applied }, membership)
   }
 
   refound(order: Refounding, done: () => void): boolean {
@@ -399,9 +399,9 @@ class Replica implements ReplicaApi {
         this.#refounding = undefined
         this.#quarantined = false
         this.#restartAt(order.index)
-        this.#changed({ role: 'follower', leader: 0, term })
+        this.#onRoleChange({ role: 'follower', leader: 0, term })
         this.#vouching.reached(term, term, commit)
-        this.#raft = this.#core(write.hardState, write.membership)
+        this.#raft = this.#createCore(write.hardState, write.membership)
         this.#options.wake()
         done()
       })
@@ -443,7 +443,7 @@ class Replica implements ReplicaApi {
     this.#evacuation.stepped(message, this.#role === 'leader')
     if (message.type !== 'snapshot') return
     // Earlier decisions of the core must reach the disk before the log is replaced.
-    this.#drain()
+    this.#drainReady()
     const { term, commit } = this.#raft.status()
     if (message.term === term) this.#receiver.onChunk(message, commit)
   }
@@ -538,11 +538,11 @@ class Replica implements ReplicaApi {
     if (this.#replacesLog) return
     if (this.#abandoned) this.#raft.abandon()
     if (this.#reads.isDue) this.#reads.ask(token => this.#raft.readIndex(token) === undefined)
-    this.#drain()
+    this.#drainReady()
     const isWaiting = this.#applyQueue.size === 0 && this.#role === 'leader'
     if (isWaiting && this.#proposals.isOverdue(this.#applied + 1, this.#options.clock)) {
       this.#raft.sendToAll()
-      this.#drain()
+      this.#drainReady()
     }
     if (this.#mayApply()) this.#applySlice()
     if (this.#refounding !== undefined) this.#advanceRefounding(this.#refounding)
@@ -559,11 +559,11 @@ class Replica implements ReplicaApi {
     return next !== undefined && next.index < (awaited.peek()?.index ?? Number.POSITIVE_INFINITY)
   }
 
-  #drain(): void {
-    while (this.#raft.hasReady()) this.#handle(this.#raft.ready())
+  #drainReady(): void {
+    while (this.#raft.hasReady()) this.#handleReady(this.#raft.ready())
   }
 
-  #handle(ready: Ready): void {
+  #handleReady(ready: Ready): void {
     // `#raft` may be replaced before the write is durable. Its completion belongs to this core.
     const raft = this.#raft
     if (this.#quarantined && !raft.status().quarantined) this.#heal()
@@ -588,7 +588,7 @@ class Replica implements ReplicaApi {
       })
     }
     if (ready.now.length > 0) this.#gate.sendAll(ready.now)
-    if (ready.change !== undefined) this.#changed(ready.change)
+    if (ready.change !== undefined) this.#onRoleChange(ready.change)
     for (const entry of ready.committed) {
       this.#applyQueue.push(entry)
       if (entry.index > this.#lineage.commit) this.#lineage.commit = entry.index
@@ -610,7 +610,7 @@ class Replica implements ReplicaApi {
     }
   }
 
-  #changed(change: { role: Role; leader: ReplicaId; term: number }): void {
+  #onRoleChange(change: { role: Role; leader: ReplicaId; term: number }): void {
     const ledBefore = this.#role === 'leader' && this.#term === change.term
     if (change.term !== this.#term) this.#starvation.termChanged()
     this.#role = change.role
@@ -652,8 +652,8 @@ class Replica implements ReplicaApi {
     if (entry.kind === entryKinds.normal) {
       results = this.#machine.apply(entry.index, entry.data, this.#rows)
     } else if (entry.kind === entryKinds.config) {
-      this.#membership = decodeMembership(entry.data)
-      this.#raft.applied(entry.index, this.#membership)
+      this.#unwrittenMembership = decodeMembership(entry.data)
+      this.#raft.applied(entry.index, this.#unwrittenMembership)
     } else if (beginsBranch(entry)) {
       this.#lineage.apply(entry, this.#rows)
       this.#guard.review()
@@ -670,9 +670,14 @@ class Replica implements ReplicaApi {
     // knows the applied index.
     if (this.#isApplying) return
     const nowMs = this.#options.clock.nowMs()
-    const written = this.#rows.write(nowMs, this.#applied, this.#membership, this.#trimmer.isDue)
+    const written = this.#rows.write(
+      nowMs,
+      this.#applied,
+      this.#unwrittenMembership,
+      this.#trimmer.isDue
+    )
     if (written === undefined) return
-    if (written === this.#applied) this.#membership = undefined
+    if (written === this.#applied) this.#unwrittenMembership = undefined
     const compactTo = this.#trimmer.compactTo(written, this.#sender.logNeededFrom())
     if (compactTo === undefined) return
     this.#store.write({ compactTo, sync: false }, () => {})

@@ -59,7 +59,7 @@ export class SnapshotReceiver {
       this.#answer(message, message.chunk + 1, true, commit)
       return
     }
-    if (this.#isOlder(message) || !this.#hasRoom()) return
+    if (this.#isOlder(message) || !this.#checkRoomOrCancel()) return
     if (message.snapshotId !== this.#snapshotId) this.#begin(message)
     if (message.chunk === this.#nextChunk) this.#store(message)
     // All chunks have survived a crash, but the switch to the snapshot has not.
@@ -80,7 +80,7 @@ export class SnapshotReceiver {
    * Checks the free disk space, and cancels the current snapshot if there is too little, because a
    * full disk would stop the process. The chunk then gets no answer, and the leader retries.
    */
-  #hasRoom(): boolean {
+  #checkRoomOrCancel(): boolean {
     const { spareBytes, store, log } = this.#ports
     const neededBytes = this.#snapshotId === -1 ? this.#neededBytes : 0
     if (spareBytes === undefined || spareBytes() > neededBytes) {
@@ -124,7 +124,7 @@ export class SnapshotReceiver {
     try {
       if (!sound) throw new RingsetError('DATA_DAMAGED', 'a snapshot chunk fails its checksum')
       this.#storing = message.snapshotId
-      this.#ports.store.installChunk(message.chunk, message.data, () => this.#stored(message))
+      this.#ports.store.installChunk(message.chunk, message.data, () => this.#onStored(message))
     } catch (error) {
       this.#storing = undefined
       this.#ports.log.warn('snapshot_chunk_refused', { from: message.from, error: String(error) })
@@ -141,7 +141,7 @@ export class SnapshotReceiver {
    * Answers a chunk that the store has taken. The answer waits for that, so that at most one chunk
    * waits for the disk.
    */
-  #stored(message: Chunk): void {
+  #onStored(message: Chunk): void {
     if (message.snapshotId !== this.#snapshotId) return
     this.#storing = undefined
     if (message.last) return

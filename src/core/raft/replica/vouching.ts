@@ -76,7 +76,7 @@ const markEveryTicks = 50
 /** Makes the claims of one replica, and judges those of its peers. */
 export class Vouching {
   readonly #ports: VouchingPorts
-  readonly #start: DurableMark
+  readonly #startMark: DurableMark
   /**
    * This random number binds answers to this start of the process, and to a round of the founding.
    */
@@ -88,7 +88,7 @@ export class Vouching {
   #rivals: readonly ReplicaId[]
   /** The record that this replica was present at the founding is being written to the disk. */
   #joining = false
-  #now: DurableMark
+  #currentMark: DurableMark
   #reported: DurableMark
   #recordsChanged = false
   #claimTicks = claimEveryTicks
@@ -99,7 +99,7 @@ export class Vouching {
    */
   #startMatters = true
   /** Replicas that know no newer state of this one than it had at the start. */
-  readonly #sound = new Map<ReplicaId, true>()
+  readonly #vouchers = new Map<ReplicaId, true>()
   /**
    * The new replicas with their incarnations, and those that confirmed that they were new when all
    * incarnations were known. Only the founder has these lists.
@@ -118,9 +118,9 @@ export class Vouching {
     const lastIndex = store.lastIndex()
     // A log without a record was written by a version that stored none.
     this.#member = standing?.member ?? lastIndex > 0
-    this.#start = { term: hardState.term, lastTerm: store.term(lastIndex) ?? 0, lastIndex }
-    this.#now = this.#start
-    this.#reported = this.#start
+    this.#startMark = { term: hardState.term, lastTerm: store.term(lastIndex) ?? 0, lastIndex }
+    this.#currentMark = this.#startMark
+    this.#reported = this.#startMark
     if (quarantine !== undefined) this.#standing = 'waiting'
     else if (!this.#member) this.#standing = lastIndex > 0 ? 'waiting' : 'new'
     else this.#standing = this.#vouchedFor(membership) ? 'member' : 'returning'
@@ -138,25 +138,25 @@ export class Vouching {
 
   /** Records that the durable state of this replica has advanced. */
   reached(term: number, lastTerm: number, lastIndex: number): void {
-    this.#now = { term, lastTerm, lastIndex }
+    this.#currentMark = { term, lastTerm, lastIndex }
   }
 
   tick(ticks: number): void {
     this.#claimTicks += ticks
     this.#markTicks += ticks
-    if (this.#claims() && this.#claimTicks >= claimEveryTicks) {
+    if (this.#needsToClaim() && this.#claimTicks >= claimEveryTicks) {
       this.#claimTicks = 0
-      if (this.#standing === 'new' && this.#mayFound()) this.#found()
-      this.#claimAll()
+      if (this.#standing === 'new' && this.#mayFound()) this.#foundIfConfirmed()
+      this.#sendClaims()
     }
     if (this.#markTicks >= markEveryTicks) {
       this.#markTicks = 0
-      this.#mark()
+      this.#storeAndReportMarks()
     }
   }
 
   peerUp(id: ReplicaId): void {
-    if (this.#claims()) this.#claim(id, this.#token, this.#start)
+    if (this.#needsToClaim()) this.#sendClaim(id, this.#token, this.#startMark)
   }
 
   #onClaim(claim: Claim): void {
@@ -168,7 +168,7 @@ export class Vouching {
       type: 'claimAnswer',
       from: this.#ports.id,
       to: claim.from,
-      term: this.#now.term,
+      term: this.#currentMark.term,
       token: claim.token,
       verdict,
       evidence,
@@ -180,7 +180,7 @@ export class Vouching {
 
   #onAnswer(answer: ClaimAnswer): void {
     if (answer.token !== this.#token || this.#standing === 'waiting') return
-    if (this.#mayFound()) this.#meet(answer)
+    if (this.#mayFound()) this.#recordFoundingAnswer(answer)
     if (this.#standing !== 'new') this.#onVerdict(answer)
     else if (answer.verdict === 'sound') {
       this.#rememberFounders(answer.founders)
@@ -221,17 +221,17 @@ export class Vouching {
     else this.#onAnswer(message)
   }
 
-  #claims(): boolean {
+  #needsToClaim(): boolean {
     return this.#standing === 'new' || this.#standing === 'returning' || this.#mayFound()
   }
 
-  #claimAll(): void {
-    const asked = new Set([...this.others(), ...(this.#mayFound() ? this.#witnesses() : [])])
-    for (const id of asked) this.#claim(id, this.#token, this.#start)
+  #sendClaims(): void {
+    const asked = new Set([...this.others(), ...(this.#mayFound() ? this.#foundingPeers() : [])])
+    for (const id of asked) this.#sendClaim(id, this.#token, this.#startMark)
   }
 
   /** The replicas that must confirm a founding. */
-  #witnesses(): ReplicaId[] {
+  #foundingPeers(): ReplicaId[] {
     const { founders, joiners = [], id } = this.#ports
     return [...founders, ...joiners].filter(other => other !== id)
   }
@@ -251,8 +251,8 @@ export class Vouching {
     const index = standing === 'returning' ? this.#ports.acknowledged(from) : 0
     if (index === 0) return reported
     const counted = {
-      term: this.#now.term,
-      lastTerm: this.#ports.store.term(index) ?? this.#now.lastTerm,
+      term: this.#currentMark.term,
+      lastTerm: this.#ports.store.term(index) ?? this.#currentMark.lastTerm,
       lastIndex: index
     }
     return isBehind(reported, counted) ? counted : reported
@@ -267,23 +267,23 @@ export class Vouching {
   }
 
   #onVerdict({ from, verdict, evidence }: ClaimAnswer): void {
-    if (verdict === 'unknown' || !this.#startMatters || this.#sound.has(from)) return
+    if (verdict === 'unknown' || !this.#startMatters || this.#vouchers.has(from)) return
     // Ignore a `lost` verdict if this member has reached the peer's evidence by now. Either the
     // claim was delayed while the replica made progress, or it has regained what it had lost.
-    const obsolete = this.#standing === 'member' && !isBehind(this.#now, evidence)
+    const obsolete = this.#standing === 'member' && !isBehind(this.#currentMark, evidence)
     if (verdict === 'lost' && !obsolete) {
-      this.#ports.log.error('replica_behind_itself', { witness: from, ...this.#start })
+      this.#ports.log.error('replica_behind_itself', { witness: from, ...this.#startMark })
       this.awaitHealing()
       return
     }
-    this.#sound.set(from, true)
+    this.#vouchers.set(from, true)
     if (this.#standing !== 'returning' || !this.#vouchedFor(this.#ports.members())) return
     this.#standing = 'member'
     this.#ports.trust()
   }
 
   #vouchedFor({ voters, outgoing }: Membership): boolean {
-    const votes = new Map<ReplicaId, boolean>(this.#sound).set(this.#ports.id, true)
+    const votes = new Map<ReplicaId, boolean>(this.#vouchers).set(this.#ports.id, true)
     return jointVote(voters, outgoing, votes) === 'won'
   }
 
@@ -293,7 +293,8 @@ export class Vouching {
    */
   #mayFound(): boolean {
     if (this.#joining || this.#standing === 'waiting') return false
-    if (this.#now.lastIndex > 0 || (this.#member && this.#now.term > 0)) return false
+    if (this.#currentMark.lastIndex > 0 || (this.#member && this.#currentMark.term > 0))
+      return false
     return this.#ports.id === Math.min(...this.#ports.founders)
   }
 
@@ -302,25 +303,25 @@ export class Vouching {
    * incarnations, and in the second each peer confirms that it is still new. With one round, a peer
    * could have taken part through an earlier founding meanwhile, with a disk that is now lost.
    */
-  #meet({ from, standing, incarnation }: ClaimAnswer): void {
+  #recordFoundingAnswer({ from, standing, incarnation }: ClaimAnswer): void {
     if (standing !== 'new') {
       this.#met.delete(from)
       this.#confirmed.clear()
     } else if (this.#met.get(from) === incarnation) {
       this.#confirmed.add(from)
-      this.#found()
+      this.#foundIfConfirmed()
     } else {
       this.#met.set(from, incarnation)
       this.#confirmed.clear()
       this.#token = this.#ports.random.id48()
-      if (this.#met.size === this.#witnesses().length) this.#claimAll()
+      if (this.#met.size === this.#foundingPeers().length) this.#sendClaims()
     }
   }
 
-  #found(): void {
+  #foundIfConfirmed(): void {
     const { founders, id, log } = this.#ports
     const others = founders.filter(founder => founder !== id)
-    if (!this.#witnesses().every(other => this.#confirmed.has(other))) return
+    if (!this.#foundingPeers().every(other => this.#confirmed.has(other))) return
     this.#rememberFounders(others.map(other => ({ id: other, incarnation: this.#met.get(other)! })))
     this.#confirmed.clear()
     this.#token = this.#ports.random.id48()
@@ -365,22 +366,22 @@ export class Vouching {
     this.#startMatters = false
   }
 
-  #mark(): void {
+  #storeAndReportMarks(): void {
     if (this.#recordsChanged) {
       this.#recordsChanged = false
       this.#write(false, () => {})
     }
     if (this.#standing !== 'member') return
     const reported = this.#reported
-    this.#reported = this.#now
+    this.#reported = this.#currentMark
     for (const id of this.others()) {
-      const unconfirmed = this.#startMatters && !this.#sound.has(id)
-      if (unconfirmed) this.#claim(id, this.#token, this.#start)
-      else if (isBehind(reported, this.#now)) this.#claim(id, 0, this.#now)
+      const unconfirmed = this.#startMatters && !this.#vouchers.has(id)
+      if (unconfirmed) this.#sendClaim(id, this.#token, this.#startMark)
+      else if (isBehind(reported, this.#currentMark)) this.#sendClaim(id, 0, this.#currentMark)
     }
   }
 
-  #claim(to: ReplicaId, token: number, mark: DurableMark): void {
+  #sendClaim(to: ReplicaId, token: number, mark: DurableMark): void {
     this.#ports.send({
       type: 'claim',
       from: this.#ports.id,

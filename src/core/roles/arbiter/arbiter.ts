@@ -185,7 +185,7 @@ export class Arbiter implements Role {
       table: () => this.#table(),
       getRow: this.#getRow,
       enqueue: change => {
-        this.#callers.refuse(this.#waiting.get(change.endpoint)?.caller, 'CANCELLED')
+        this.#callers.refuse(this.#waiting.get(change.subject)?.caller, 'CANCELLED')
         return this.#enqueue(change)
       }
     })
@@ -212,7 +212,7 @@ export class Arbiter implements Role {
       this.#noticeRemoval()
       return
     }
-    if (this.#moved()) this.#announcer.tick()
+    if (this.#hasMoved()) this.#announcer.tick()
     const nowMs = this.#env.nowMs()
     const { downAfterMs } = this.#options
     if (nowMs - this.#lastTickMs > downAfterMs / 4) this.#liveness.grace(nowMs)
@@ -221,7 +221,7 @@ export class Arbiter implements Role {
     this.#checkedMs = nowMs
     this.#lostState.check(this.#table()?.epoch ?? 0, this.#options.keeper.view().epoch)
     this.#proposeFirstTable()
-    this.#findDown(nowMs)
+    this.#markDownOverdue(nowMs)
     this.#raiseLevel(nowMs)
   }
 
@@ -383,7 +383,7 @@ export class Arbiter implements Role {
   }
 
   /** Whether the table has another node or address for this arbiter. */
-  #moved(): boolean {
+  #hasMoved(): boolean {
     const { replicaId, identity } = this.#options
     const entry = this.#env.table().table?.arbiters.find(arbiter => arbiter.replicaId === replicaId)
     if (entry === undefined) return false
@@ -461,17 +461,19 @@ export class Arbiter implements Role {
     const { mark } = request.payload
     if (mark === undefined || covers(marks, mark) || this.#lostState.lost) return
     const command = { type: 'mark', setId, mark } as const
-    this.#enqueue({ endpoint: `mark/${setId}`, command, caller: undefined })
+    this.#enqueue({ subject: `mark/${setId}`, command, caller: undefined })
   }
 
   #onAnnounce(from: EndpointId, request: PacketHeader, process: PayloadOf<'ANNOUNCE'>): void {
     const caller: Caller = { from, request, ok: 'ANNOUNCE_OK' }
     const refusal =
-      from === endpointOf(process) ? this.#announced(process, caller) : refused('FORBIDDEN')
+      from === endpointOf(process)
+        ? this.#handleAnnouncement(process, caller)
+        : refused('FORBIDDEN')
     if (refusal !== undefined) this.#callers.refuse(caller, refusal.code, refusal.retryAfterMs)
   }
 
-  #announced(process: AnnouncedProcess, caller: Caller): Refused | undefined {
+  #handleAnnouncement(process: AnnouncedProcess, caller: Caller): Refused | undefined {
     if (!this.#replica.leading()) return refused('NOT_LEADER')
     const table = this.#table()
     if (table === undefined) return refused('NO_TABLE', soonMs)
@@ -491,18 +493,18 @@ export class Arbiter implements Role {
       this.#env.metrics.count('arbiter_flaps_damped_total')
       return refused('RATE_LIMITED', waitMs)
     }
-    return this.#enqueue({ endpoint, command: { type: 'announce', process }, caller })
+    return this.#enqueue({ subject: endpoint, command: { type: 'announce', process }, caller })
   }
 
   #enqueue(change: Change): Refused | undefined {
-    const { endpoint, command } = change
+    const { subject, command } = change
     const level = commandLevels[command.type] ?? oldestLevel
     if (!hasLevel(this.#table(), level)) return refused('FEATURE_DISABLED')
-    if (this.#waiting.size >= changesWaiting && !this.#waiting.has(endpoint)) {
+    if (this.#waiting.size >= changesWaiting && !this.#waiting.has(subject)) {
       return refused('OVERLOADED', soonMs)
     }
     // Only the newest change of a process counts; its earlier request times out.
-    this.#waiting.set(endpoint, change)
+    this.#waiting.set(subject, change)
     return undefined
   }
 
@@ -516,9 +518,9 @@ export class Arbiter implements Role {
     // The next epoch exists already, so this leader is deposed, or its log has gone back in time.
     if (this.#options.keeper.view().epoch > table.epoch) return
     const batch: Change[] = []
-    for (const [endpoint, change] of this.#waiting) {
+    for (const [subject, change] of this.#waiting) {
       if (batch.length === changesPerEntry) break
-      this.#waiting.delete(endpoint)
+      this.#waiting.delete(subject)
       const { command } = change
       const settled =
         command.type === 'announce' && judgeAnnounce(table, command.process, this.#getRow) === table
@@ -544,7 +546,7 @@ export class Arbiter implements Role {
     this.#inFlight = false
     this.#publish()
     const nowMs = this.#env.nowMs()
-    for (const [i, { endpoint, caller }] of batch.entries()) {
+    for (const [i, { subject, caller }] of batch.entries()) {
       if (outcome === 'lost') {
         this.#callers.refuse(caller, 'PROPOSAL_DROPPED', soonMs)
         continue
@@ -554,7 +556,7 @@ export class Arbiter implements Role {
         this.#callers.refuse(caller, codeOfRefusal[result], soonMs)
         continue
       }
-      this.#liveness.changed(endpoint, nowMs)
+      this.#liveness.changed(subject, nowMs)
       this.#callers.accept(caller)
     }
   }
@@ -600,10 +602,10 @@ export class Arbiter implements Role {
     const level = this.#levelPoll.poll(table, nowMs)
     if (level === undefined) return
     this.#env.log.info('arbiter.finalizing_upgrade', { clusterVersion: clusterVersionOf(level) })
-    this.#enqueue({ endpoint: 'level', command: { type: 'level', level }, caller: undefined })
+    this.#enqueue({ subject: 'level', command: { type: 'level', level }, caller: undefined })
   }
 
-  #findDown(nowMs: number): void {
+  #markDownOverdue(nowMs: number): void {
     const table = this.#table()
     if (table === undefined || this.#lostState.lost) return
     const suspected = knownProcesses(table).filter(
@@ -616,7 +618,11 @@ export class Arbiter implements Role {
       if (this.#waiting.has(endpoint) || this.#liveness.changeWaitMs(endpoint, nowMs) > 0) continue
       if (!this.#probes.agree(process, nowMs)) continue
       this.#env.log.warn('arbiter.process_down', { endpoint, bootId })
-      this.#enqueue({ endpoint, command: { type: 'down', endpoint, bootId }, caller: undefined })
+      this.#enqueue({
+        subject: endpoint,
+        command: { type: 'down', endpoint, bootId },
+        caller: undefined
+      })
     }
   }
 }

@@ -20,8 +20,8 @@ export type Caller =
 
 /** A change that waits for its entry, and its origin. */
 export interface Change {
-  /** Subject of the change: only the newest change of a subject counts. */
-  readonly endpoint: string
+  /** What is changed, such as a process or a slot. Only the newest change of a subject waits. */
+  readonly subject: string
   readonly command: ArbiterCommand
   readonly caller: Caller | undefined
 }

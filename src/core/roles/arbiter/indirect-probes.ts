@@ -101,7 +101,7 @@ export class IndirectProbes {
    * @param suspected all processes that are suspected now.
    */
   attend(table: RoutingTable, suspected: readonly KnownProcess[], nowMs: number): void {
-    this.#keep(suspected, nowMs)
+    this.#updateSuspects(suspected, nowMs)
     const due = [...this.#suspects.values()].filter(({ askedMs }) => {
       return nowMs - askedMs >= this.#roundMs
     })
@@ -110,7 +110,7 @@ export class IndirectProbes {
     const observers = this.#observersIn(table)
     const questions = new Map<string, Suspect[]>()
     for (const suspect of due) {
-      const asked = this.#chosen(suspect, observers)
+      const asked = this.#chooseObservers(suspect, observers)
       suspect.observers = asked.length
       suspect.askedMs = nowMs
       for (const observer of asked) {
@@ -127,7 +127,7 @@ export class IndirectProbes {
    * no node to ask. The process must have been in the last call of `attend`.
    */
   agree(process: KnownProcess, nowMs: number): boolean {
-    const opinion = this.#of(process, nowMs)
+    const opinion = this.#opinionOf(process, nowMs)
     const suspect = this.#suspects.get(runOf(process.nodeId, process.bootId))
     if (opinion === 'heard' && suspect?.logged === false) {
       suspect.logged = true
@@ -139,7 +139,7 @@ export class IndirectProbes {
     return opinion === 'alone' || opinion === 'silent'
   }
 
-  #of({ nodeId, bootId }: KnownProcess, nowMs: number): Opinion {
+  #opinionOf({ nodeId, bootId }: KnownProcess, nowMs: number): Opinion {
     const suspect = this.#suspects.get(runOf(nodeId, bootId))
     if (suspect === undefined) return 'open'
     if (suspect.observers === 0) return 'alone'
@@ -182,7 +182,7 @@ export class IndirectProbes {
    * A suspicion ends when a message arrives from the process, when it is marked down, or when it
    * restarts.
    */
-  #keep(suspected: readonly KnownProcess[], nowMs: number): void {
+  #updateSuspects(suspected: readonly KnownProcess[], nowMs: number): void {
     const runs = new Set<string>()
     for (const { nodeId, bootId, setId } of suspected) {
       const run = runOf(nodeId, bootId)
@@ -222,7 +222,10 @@ export class IndirectProbes {
   }
 
   /** Chooses the observers of a suspect. Nodes of its sets are preferred: they have links to it. */
-  #chosen(suspect: Suspect, observers: ReadonlyMap<string, ReadonlySet<string>>): string[] {
+  #chooseObservers(
+    suspect: Suspect,
+    observers: ReadonlyMap<string, ReadonlySet<string>>
+  ): string[] {
     const rank = ([nodeId, sets]: readonly [string, ReadonlySet<string>]): number => {
       if (this.#unresponsive.has(nodeId)) return 2
       return [...suspect.setIds].some(setId => sets.has(setId)) ? 0 : 1

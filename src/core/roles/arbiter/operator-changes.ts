@@ -69,9 +69,9 @@ export class OperatorChanges {
   /** Places a router replica or an arbiter in the table. */
   place(router: PlacedReplica, done: Done): void {
     // A separate key, so that an announcement of the replica does not replace this change.
-    const endpoint = `place/${router.setId}/${router.replicaId}`
-    const change = { endpoint, command: { type: 'place', router }, caller: done } as const
-    this.#apply(change, table => judgePlace(table, router, this.#ports.getRow))
+    const subject = `place/${router.setId}/${router.replicaId}`
+    const change = { subject, command: { type: 'place', router }, caller: done } as const
+    this.#submit(change, table => judgePlace(table, router, this.#ports.getRow))
   }
 
   /**
@@ -83,15 +83,15 @@ export class OperatorChanges {
       slots.length === 1
         ? { type: 'move', slot: slots[0]!, to }
         : { type: 'moves', slots: [...slots], to }
-    const change = { endpoint: subjectOfMoves(slots), command, caller: done }
-    this.#apply(change, table => withMoves(table, slots, to, table.epoch + 1))
+    const change = { subject: subjectOfMoves(slots), command, caller: done }
+    this.#submit(change, table => withMoves(table, slots, to, table.epoch + 1))
   }
 
   /** Changes a pin, a canary rule or a tenant. */
   order(order: Order, done: Done): void {
     const command = { type: 'order', order } as const
-    const change = { endpoint: `order/${subjectOf(order)}`, command, caller: done }
-    this.#apply(change, table => withOrder(table, order, table.epoch + 1))
+    const change = { subject: `order/${subjectOf(order)}`, command, caller: done }
+    this.#submit(change, table => withOrder(table, order, table.epoch + 1))
   }
 
   /**
@@ -100,49 +100,49 @@ export class OperatorChanges {
    */
   changeStable(changes: readonly StableChange[], origin: string, done: Done): void {
     const command: Change['command'] = { type: 'stable', changes: [...changes] }
-    const change = { endpoint: `stable/${origin}`, command, caller: done }
-    this.#apply(change, table => withStableChanges(table, changes))
+    const change = { subject: `stable/${origin}`, command, caller: done }
+    this.#submit(change, table => withStableChanges(table, changes))
   }
 
   /** Ends the canary release of a version of handlers, and stores that it is rejected. */
   reject({ version, services }: Rejection, done: Done): void {
     const command = { type: 'reject' as const, version, services: [...services] }
-    const change = { endpoint: `order/grey/${version}`, command, caller: done }
-    this.#apply(change, table => withRejection(table, command))
+    const change = { subject: `order/grey/${version}`, command, caller: done }
+    this.#submit(change, table => withRejection(table, command))
   }
 
   /** Adds the next version of the cluster-wide settings. */
   changeSettings(revision: SettingsRevision, done: Done): void {
     const command = { type: 'settings', revision } as const
-    const change = { endpoint: 'settings', command, caller: done }
-    this.#apply(change, table => withSettings(table, revision))
+    const change = { subject: 'settings', command, caller: done }
+    this.#submit(change, table => withSettings(table, revision))
   }
 
   /** Adds a key of the server API. */
   addKey(key: ApiKey, done: Done): void {
     const command: Change['command'] = { type: 'addKey', key: { ...key, scopes: [...key.scopes] } }
-    const change = { endpoint: `add-key/${key.hash}`, command, caller: done }
-    this.#apply(change, table => withKey(table, key))
+    const change = { subject: `add-key/${key.hash}`, command, caller: done }
+    this.#submit(change, table => withKey(table, key))
   }
 
   setKeyScopes({ hash, scopes }: Pick<ApiKey, 'hash' | 'scopes'>, done: Done): void {
     const command = { type: 'keyScopes' as const, hash, scopes: [...scopes] }
-    this.#apply({ endpoint: `key-scopes/${hash}`, command, caller: done }, table =>
+    this.#submit({ subject: `key-scopes/${hash}`, command, caller: done }, table =>
       withScopes(table, command)
     )
   }
 
   revokeKey(hash: string, done: Done): void {
     const command = { type: 'revokeKey', hash } as const
-    const change = { endpoint: `revoke-key/${hash}`, command, caller: done }
-    this.#apply(change, table => withoutKey(table, hash))
+    const change = { subject: `revoke-key/${hash}`, command, caller: done }
+    this.#submit(change, table => withoutKey(table, hash))
   }
 
   /** Puts the cluster into production. Its stores must name it as their owner already. */
   takeOver(done: Done): void {
     this.#request(done, () => {
       const command = { type: 'takeOverAt', atMs: Math.floor(this.#ports.wallMs()) } as const
-      return { endpoint: 'take-over', command, caller: done }
+      return { subject: 'take-over', command, caller: done }
     })
   }
 
@@ -156,8 +156,8 @@ export class OperatorChanges {
       order,
       atMs: Math.floor(Math.min(this.#ports.wallMs(), beforeMs))
     } as const
-    const change = { endpoint: `access/${JSON.stringify(order)}`, command, caller: done }
-    this.#apply(change, table => withAccessOrder(table, command, table.epoch + 1))
+    const change = { subject: `access/${JSON.stringify(order)}`, command, caller: done }
+    this.#submit(change, table => withAccessOrder(table, command, table.epoch + 1))
   }
 
   /**
@@ -167,8 +167,8 @@ export class OperatorChanges {
   onReplaced(from: EndpointId, knownEpoch: number): void {
     if (!isFrom(from, 'control')) return
     const command = { type: 'replaced', knownEpoch } as const
-    const change = { endpoint: 'replaced', command, caller: () => {} }
-    this.#apply(change, table => withReplacement(table, knownEpoch))
+    const change = { subject: 'replaced', command, caller: () => {} }
+    this.#submit(change, table => withReplacement(table, knownEpoch))
   }
 
   /**
@@ -179,9 +179,9 @@ export class OperatorChanges {
   changeZone(change: ZoneChange, done: Done): void {
     const { step, drained } = change
     if (step === 'drain') this.#ports.replaceLeaderOn(drained.nodes)
-    const endpoint = `zone/${drained.zone}${step === 'join' ? `/${drained.nodes}` : ''}`
+    const subject = `zone/${drained.zone}${step === 'join' ? `/${drained.nodes}` : ''}`
     const command = { type: 'zone', change } as const
-    this.#apply({ endpoint, command, caller: done }, known => withZoneChange(known, change))
+    this.#submit({ subject, command, caller: done }, known => withZoneChange(known, change))
   }
 
   /** Adds the reporting node to its drained zone. The node retries until the table lists it. */
@@ -211,8 +211,8 @@ export class OperatorChanges {
 
   /** Continues sets with the histories that an operator has chosen. */
   resume(order: ResumeOrder, done: Done): void {
-    const change = { endpoint: 'resume', command: { type: 'resume', order }, caller: done } as const
-    this.#apply(change, table => withResumed(table, order, table.epoch + 1))
+    const change = { subject: 'resume', command: { type: 'resume', order }, caller: done } as const
+    this.#submit(change, table => withResumed(table, order, table.epoch + 1))
   }
 
   /** Adds, drains or removes a set. */
@@ -221,8 +221,8 @@ export class OperatorChanges {
       const judged = judgeSet(table, change, table.epoch + 1, this.#ports.getRow)
       if (typeof judged === 'string') return refused(codeOfRefusal[judged])
       if (judged.table === table && judged.note === undefined) return undefined
-      const endpoint = `set/${change.setId}/${change.step}`
-      return { endpoint, command: { type: 'set', change }, caller }
+      const subject = `set/${change.setId}/${change.step}`
+      return { subject, command: { type: 'set', change }, caller }
     })
   }
 
@@ -256,7 +256,7 @@ export class OperatorChanges {
    * Queues a change, unless a dry run shows that it is invalid or has no effect.
    * @param next returns the table with the change, or the same object if it has it already.
    */
-  #apply(
+  #submit(
     change: Change & { readonly caller: Caller },
     next: (table: RoutingTable) => RoutingTable | keyof typeof codeOfRefusal
   ): void {
@@ -300,7 +300,7 @@ function ended(all: readonly SlotMove[], done: boolean, caller: Caller): Change 
   if (moves.length === 0) return undefined
   const command: Change['command'] =
     moves.length === 1 ? { type: 'endMove', ...moves[0]!, done } : { type: 'endMoves', moves, done }
-  return { endpoint: subjectOfMoves(moves.map(({ slot }) => slot)), command, caller }
+  return { subject: subjectOfMoves(moves.map(({ slot }) => slot)), command, caller }
 }
 
 /**

@@ -89,14 +89,14 @@ export class OrderedAppends {
     // Guard against reentry: a request that fails at once calls `#pump` from its `onDone`.
     if (queue.pumping) return
     queue.pumping = true
-    for (let next = this.#next(queue); next !== undefined; next = this.#next(queue)) {
+    for (let next = this.#takeNext(queue); next !== undefined; next = this.#takeNext(queue)) {
       this.#send(queue, next)
     }
     queue.pumping = false
     if (queue.window.messages.length === 0) this.#queues.delete(queue.session)
   }
 
-  #next(queue: SessionQueue): Append | undefined {
+  #takeNext(queue: SessionQueue): Append | undefined {
     const { window, first } = queue
     if (first === undefined || !window.admits(first.message.clientMsgId)) return window.nextDue()
     queue.first = first.next

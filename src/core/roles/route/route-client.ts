@@ -94,7 +94,7 @@ export class RouteClient {
       probe: (slot, payload, how) => this.request({ slot }, 'LOOKUP', payload, how),
       onDown: setId => {
         for (const pending of this.#pending.values()) {
-          if (pending.flow?.setId === setId && this.#isRefused(pending)) this.#refuse(pending)
+          if (pending.flow?.setId === setId && this.#mustFailFast(pending)) this.#failFast(pending)
         }
       }
     })
@@ -180,7 +180,7 @@ export class RouteClient {
   learn(hint: LeaderHint): boolean {
     const flow = this.#flows.learn(hint)
     if (flow === undefined) return false
-    this.#guide(flow)
+    this.#redirectToLeader(flow)
     return true
   }
 
@@ -203,7 +203,7 @@ export class RouteClient {
       pending.maybeDone = true
       pending.avoid = pending.sentReplica
       this.#backOff(pending, 'TIMEOUT', 0)
-      this.#hop(pending)
+      this.#tryNextReplica(pending)
     }
     for (const flow of this.#flows.all()) this.#pump(flow)
   }
@@ -226,7 +226,7 @@ export class RouteClient {
   tick(): void {
     this.#outages.update()
     if (this.#pending.size === 0) return
-    this.#pending.advance(this.#env.nowMs(), this.#due)
+    this.#pending.advance(this.#env.nowMs(), this.#onDue)
     for (const flow of this.#flows.all()) this.#pump(flow)
   }
 
@@ -244,22 +244,22 @@ export class RouteClient {
     }
   }
 
-  readonly #due = (pending: Pending): void => {
-    if (this.#isRefused(pending)) {
-      this.#refuse(pending)
+  readonly #onDue = (pending: Pending): void => {
+    if (this.#mustFailFast(pending)) {
+      this.#failFast(pending)
       return
     }
     const now = this.#env.nowMs()
     if (pending.phase === 'sent' && now < pending.deadlineAtMs) {
       // The round trip may have grown since the request was sent.
       const overdueAtMs = pending.sentAtMs + pending.flow!.timeoutMs
-      if (now < overdueAtMs || this.#stays(pending, now)) {
-        this.#wake(pending, now < overdueAtMs ? overdueAtMs : now + this.#options.firstAttemptMs)
+      if (now < overdueAtMs || this.#triageOverdue(pending, now)) {
+        this.#wakeAt(pending, now < overdueAtMs ? overdueAtMs : now + this.#options.firstAttemptMs)
         return
       }
     }
     if (now < pending.deadlineAtMs && !pending.quota.budget.take(now)) {
-      this.#wake(pending, now + this.#jitter(2_000 / this.#options.retryFloorPerSecond))
+      this.#wakeAt(pending, now + this.#jitter(2_000 / this.#options.retryFloorPerSecond))
       return
     }
     if (pending.phase === 'sent') {
@@ -278,7 +278,7 @@ export class RouteClient {
    * queue. If the leader is silent, it is dropped from the cache. A few requests then become probes
    * that search for the new leader, and the others wait for the result.
    */
-  #stays(pending: Pending, now: number): boolean {
+  #triageOverdue(pending: Pending, now: number): boolean {
     const flow = pending.flow!
     if (flow.leader === pending.sentReplica) {
       const answers = now - flow.lastAnswerMs < flow.timeoutMs
@@ -287,7 +287,7 @@ export class RouteClient {
       flow.absence = 'TIMEOUT'
     }
     pending.avoid = pending.sentReplica
-    return flow.leader === 0 && !flow.admits(pending, this.#flows.probes(flow))
+    return flow.leader === 0 && !flow.tryAdmit(pending, this.#flows.probeLimit(flow))
   }
 
   /** Sends a request, or adds it to the queue of its set. */
@@ -296,7 +296,7 @@ export class RouteClient {
       this.#expire(pending)
       return
     }
-    if (pending.phase !== 'waiting') this.#settle(pending)
+    if (pending.phase !== 'waiting') this.#releasePlace(pending)
     const view = this.#env.table()
     const setId = pending.setId ?? view.owner(pending.slot)?.setId
     pending.sentEpoch = view.epoch
@@ -308,11 +308,11 @@ export class RouteClient {
     if (pending.flow !== flow) pending.flow?.drop(pending)
     pending.flow = flow
     if (!view.set(setId)?.routers.length) this.#backOff(pending, 'SET_UNAVAILABLE', 0)
-    else if (this.#isRefused(pending)) {
+    else if (this.#mustFailFast(pending)) {
       // Fail in the next tick, not now: a caller that retries from `onDone` would loop for ever.
       pending.code = 'SET_UNAVAILABLE'
-      this.#wake(pending, this.#env.nowMs())
-    } else if (flow.admits(pending, this.#flows.probes(flow))) this.#dispatch(pending, flow)
+      this.#wakeAt(pending, this.#env.nowMs())
+    } else if (flow.tryAdmit(pending, this.#flows.probeLimit(flow))) this.#dispatch(pending, flow)
     else this.#queue(pending, flow)
   }
 
@@ -320,12 +320,12 @@ export class RouteClient {
    * Whether a request must fail fast because its set is down. The circuit breaker's own probes are
    * exempt, and so is background work addressed to a whole set, such as lease renewals.
    */
-  #isRefused({ setId, flow, payload }: Pending): boolean {
+  #mustFailFast({ setId, flow, payload }: Pending): boolean {
     if (setId !== undefined || flow === undefined) return false
     return this.isDown(flow.setId) && !this.#outages.probes.has(payload)
   }
 
-  #refuse(pending: Pending): void {
+  #failFast(pending: Pending): void {
     const isInDoubt =
       (pending.maybeDone || pending.phase === 'sent') && !serviceReads.has(pending.kind)
     this.#finish(
@@ -337,14 +337,14 @@ export class RouteClient {
   #queue(pending: Pending, flow: SetFlow): void {
     pending.phase = 'queued'
     flow.queue(pending)
-    this.#wake(pending, pending.deadlineAtMs)
+    this.#wakeAt(pending, pending.deadlineAtMs)
   }
 
   /** Sends the queued requests that the window allows now. */
   #pump(flow: SetFlow): void {
     if (!flow.waiting) return
-    const probes = this.#flows.probes(flow)
-    for (let next = flow.next(probes); next !== undefined; next = flow.next(probes)) {
+    const probes = this.#flows.probeLimit(flow)
+    for (let next = flow.takeNext(probes); next !== undefined; next = flow.takeNext(probes)) {
       if (probes === undefined && this.#isTooLate(next, flow)) this.#shed(next, flow)
       else this.#dispatch(next, flow)
     }
@@ -372,12 +372,12 @@ export class RouteClient {
     const { leader } = flow
     if (leader !== 0 && leader !== avoid && this.#flows.isUp(flow, leader)) {
       if (this.#post(pending, flow, leader)) return
-      if (flow.full()) {
+      if (flow.shrinkToInFlight()) {
         this.#queue(pending, flow)
         return
       }
     }
-    for (const replicaId of this.#flows.turn(flow, avoid)) {
+    for (const replicaId of this.#flows.rotateVoters(flow, avoid)) {
       if (this.#post(pending, flow, replicaId)) return
     }
     this.#backOff(pending, 'UNREACHABLE', 0)
@@ -399,7 +399,7 @@ export class RouteClient {
     const { firstAttemptMs, maxAttemptMs } = this.#options
     const young = pending.failures === 0 && pending.deadlineAtMs - now > firstAttemptMs
     if (young) this.#pending.wakeFirst(pending, now)
-    else this.#wake(pending, now + backoffMs(pending.failures, firstAttemptMs, maxAttemptMs))
+    else this.#wakeAt(pending, now + backoffMs(pending.failures, firstAttemptMs, maxAttemptMs))
     return true
   }
 
@@ -444,14 +444,14 @@ export class RouteClient {
     const guided = hint !== undefined && this.learn(hint)
     const moved = code === 'STALE_SLOT' || code === 'MOVED'
     if (moved && this.#env.table().epoch > pending.sentEpoch) this.#attempt(pending)
-    else if (code === 'NOT_LEADER' && !guided) this.#hop(pending)
+    else if (code === 'NOT_LEADER' && !guided) this.#tryNextReplica(pending)
   }
 
   /**
    * Tries another replica immediately, until each was tried. The first hop of a round is not
    * charged to the budget, because the refusal gave new information.
    */
-  #hop(pending: Pending): void {
+  #tryNextReplica(pending: Pending): void {
     const voters = this.#flows.voters(pending.flow!.setId).length
     if (pending.phase !== 'waiting' || pending.hops >= voters) return
     if (pending.hops++ === 0 || pending.quota.budget.take(this.#env.nowMs())) this.#attempt(pending)
@@ -461,7 +461,7 @@ export class RouteClient {
    * Redirects requests to a newly found leader: those that wait for one, and those that were sent
    * to another replica in an older term. These retries are not charged to the retry budget.
    */
-  #guide(flow: SetFlow): void {
+  #redirectToLeader(flow: SetFlow): void {
     for (const pending of this.#pending.values()) {
       if (pending.flow !== flow) continue
       // The replica that has failed a request may be the leader after all.
@@ -483,12 +483,12 @@ export class RouteClient {
   #backOff(pending: Pending, code: ErrorCode, retryAfterMs: number): void {
     const { minBackoffMs, maxBackoffMs, maxProbeMs } = this.#options
     const { flow } = pending
-    this.#settle(pending)
+    this.#releasePlace(pending)
     pending.code = code
     let limitMs = maxBackoffMs
     if (flow !== undefined && flow.leader === 0 && waitsForLeader.has(code)) {
       flow.absence = code
-      if (!flow.admits(pending, this.#flows.probes(flow))) {
+      if (!flow.tryAdmit(pending, this.#flows.probeLimit(flow))) {
         this.#queue(pending, flow)
         return
       }
@@ -498,19 +498,19 @@ export class RouteClient {
     // The jitter halves the delay at most, so `retryAfterMs` is respected. The deadline limits the
     // delay that a faulty peer may request.
     const delayMs = Math.max(ownMs, retryAfterMs * 2)
-    this.#wake(pending, this.#env.nowMs() + this.#jitter(delayMs))
+    this.#wakeAt(pending, this.#env.nowMs() + this.#jitter(delayMs))
   }
 
   #jitter(delayMs: number): number {
     return withJitter(delayMs, this.#env.random.float())
   }
 
-  #wake(pending: Pending, atMs: number): void {
+  #wakeAt(pending: Pending, atMs: number): void {
     this.#pending.wake(pending, Math.min(atMs, pending.deadlineAtMs))
   }
 
   /** Takes a request out of the window or the queue of its set, and leaves it `waiting`. */
-  #settle(pending: Pending): void {
+  #releasePlace(pending: Pending): void {
     if (pending.phase === 'sent') pending.flow!.inFlight--
     else if (pending.phase === 'queued') pending.flow!.unqueue(pending)
     pending.phase = 'waiting'
@@ -518,7 +518,7 @@ export class RouteClient {
 
   #expire(pending: Pending): void {
     const { flow } = pending
-    const reason = flow?.reason(pending, this.#flows.probes(flow)) ?? pending.code
+    const reason = flow?.reason(pending, this.#flows.probeLimit(flow)) ?? pending.code
     const code = pending.maybeDone ? 'TIMEOUT' : reason
     const facts = { sends: pending.sends, lastCode: pending.code }
     this.#finish(pending, new RingsetError(code, undefined, facts))
@@ -526,7 +526,7 @@ export class RouteClient {
 
   #finish(pending: Pending, result: RouteResult<RequestKind>): void {
     if (!this.#pending.delete(pending)) return
-    this.#settle(pending)
+    this.#releasePlace(pending)
     pending.flow?.drop(pending)
     pending.quota.pending--
     pending.onDone(result)

@@ -5,7 +5,7 @@ import type { AnswerKind, RequestKind } from '#protocol/packets/kinds.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import type { TableView } from '#protocol/table/table-view.ts'
 import type { WorkMeter } from '#protocol/work/work.ts'
-import type { LaneOptions } from './set-quotas.ts'
+import type { RetryBudgetOptions } from './set-quotas.ts'
 
 /** The services that a route client needs; every `RoleEnv` provides them. */
 export interface RouteEnv {
@@ -48,7 +48,7 @@ export interface RequestOptions<K extends RequestKind> {
   readonly onDone: (result: RouteResult<K>) => void
 }
 
-export interface RouteOptions extends LaneOptions {
+export interface RouteOptions extends RetryBudgetOptions {
   /** Requests in flight or waiting; more are refused with OVERLOADED. */
   readonly maxPending: number
   /** The same per set: a set that does not answer must leave room for the others. */

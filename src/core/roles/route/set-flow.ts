@@ -177,7 +177,7 @@ export class SetFlows {
   }
 
   /** How many requests may search for the set's leader at a time; undefined when it is known. */
-  probes(flow: SetFlow): number | undefined {
+  probeLimit(flow: SetFlow): number | undefined {
     const known = flow.leader !== 0 && this.isUp(flow, flow.leader)
     return known ? undefined : this.voters(flow.setId).length
   }
@@ -186,7 +186,7 @@ export class SetFlows {
    * The voters in the order in which a probe tries them: each probe begins with another one. The
    * replica to avoid comes late, and those without a link last.
    */
-  turn(flow: SetFlow, avoid: number): number[] {
+  rotateVoters(flow: SetFlow, avoid: number): number[] {
     const voters = this.voters(flow.setId)
     const start = flow.probed++ % Math.max(voters.length, 1)
     const rank = (replicaId: number): number => {
@@ -220,9 +220,9 @@ export class SetFlow {
   #halvedAtMs = 0
   readonly #probes = new Set<Pending>()
   /** Waiting requests that were sent before. They come first. */
-  readonly #again = new Set<Pending>()
+  readonly #retries = new Set<Pending>()
   /** Requests that wait for their first attempt, served round-robin by user. */
-  readonly #fresh = new FairQueue<Pending>(1)
+  readonly #firstAttempts = new FairQueue<Pending>(1)
   /** Endpoint names by replicaId, built once. */
   readonly #endpoints: EndpointId[] = []
 
@@ -257,16 +257,16 @@ export class SetFlow {
 
   /**
    * The error of a request that had certainly no effect before its deadline.
-   * @param probes as in `admits`. A leader whose link is lost counts as unknown.
+   * @param probes as in `tryAdmit`. A leader whose link is lost counts as unknown.
    */
   reason(pending: Pending, probes: number | undefined): ErrorCode {
-    if (pending.phase !== 'queued') return certain(pending.code)
-    return probes === undefined ? 'OVERLOADED' : certain(this.absence)
+    if (pending.phase !== 'queued') return finalCode(pending.code)
+    return probes === undefined ? 'OVERLOADED' : finalCode(this.absence)
   }
 
   /** Whether requests wait for a place in flight. */
   get waiting(): boolean {
-    return this.#again.size > 0 || this.#fresh.size > 0
+    return this.#retries.size > 0 || this.#firstAttempts.size > 0
   }
 
   /**
@@ -274,7 +274,7 @@ export class SetFlow {
    * request is registered as a probe.
    * @param probes how many may search for the leader; undefined when it is known.
    */
-  admits(pending: Pending, probes: number | undefined): boolean {
+  tryAdmit(pending: Pending, probes: number | undefined): boolean {
     if (probes === undefined) return !this.waiting && this.inFlight < this.#window.size
     if (this.#probes.has(pending)) return true
     if (this.#probes.size >= probes) return false
@@ -283,8 +283,8 @@ export class SetFlow {
   }
 
   queue(pending: Pending): void {
-    if (pending.sends > 0) this.#again.add(pending)
-    else pending.queued = this.#fresh.add(userOf(pending), pending, 1)
+    if (pending.sends > 0) this.#retries.add(pending)
+    else pending.queued = this.#firstAttempts.add(userOf(pending), pending, 1)
   }
 
   /** Frees a request's place as a probe, because it has ended or now belongs to another set. */
@@ -293,20 +293,20 @@ export class SetFlow {
   }
 
   unqueue(pending: Pending): void {
-    this.#again.delete(pending)
-    if (pending.queued !== undefined) this.#fresh.remove(pending.queued)
+    this.#retries.delete(pending)
+    if (pending.queued !== undefined) this.#firstAttempts.remove(pending.queued)
     pending.queued = undefined
   }
 
-  /** Removes the next request that may be sent from the queue. `probes` as in `admits`. */
-  next(probes: number | undefined): Pending | undefined {
+  /** Removes the next request that may be sent from the queue. `probes` as in `tryAdmit`. */
+  takeNext(probes: number | undefined): Pending | undefined {
     const busy =
       probes === undefined ? this.inFlight >= this.#window.size : this.#probes.size >= probes
     if (busy) return undefined
-    const [again] = this.#again
-    const first = again ?? this.#fresh.take()
+    const [again] = this.#retries
+    const first = again ?? this.#firstAttempts.take()
     if (first === undefined) return undefined
-    this.#again.delete(first)
+    this.#retries.delete(first)
     if (probes !== undefined) this.#probes.add(first)
     return first
   }
@@ -342,7 +342,7 @@ export class SetFlow {
    * Limits the window to the requests in flight, because the link accepts no more. Returns false,
    * and changes nothing, if there are none whose answers could resume the queue.
    */
-  full(): boolean {
+  shrinkToInFlight(): boolean {
     if (this.inFlight === 0) return false
     this.#window.resize(this.inFlight)
     return true
@@ -355,7 +355,7 @@ function userOf({ payload }: Pending): string {
 }
 
 /** Converts the error of one attempt into the final error of a request that had no effect. */
-function certain(code: ErrorCode): ErrorCode {
+function finalCode(code: ErrorCode): ErrorCode {
   if (code === 'NOT_LEADER') return 'NO_LEADER'
   return code === 'TIMEOUT' || code === 'PROPOSAL_DROPPED' ? 'SET_UNAVAILABLE' : code
 }

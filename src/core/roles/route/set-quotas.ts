@@ -8,7 +8,7 @@ class RetryBudget {
   readonly #share: number
   readonly #bucket: TokenBucket
 
-  constructor({ retryShare, retryFloorPerSecond, retryBurst }: LaneOptions, nowMs: number) {
+  constructor({ retryShare, retryFloorPerSecond, retryBurst }: RetryBudgetOptions, nowMs: number) {
     this.#share = retryShare
     this.#bucket = new TokenBucket({ perSecond: retryFloorPerSecond, capacity: retryBurst }, nowMs)
   }
@@ -32,7 +32,7 @@ export interface SetQuota {
   readonly budget: RetryBudget
 }
 
-export interface LaneOptions {
+export interface RetryBudgetOptions {
   /** Blind retries allowed per first send, see `RetryBudget`. */
   readonly retryShare: number
   readonly retryFloorPerSecond: number
@@ -43,10 +43,10 @@ export interface LaneOptions {
  * Separate limits per set: an unavailable set uses up only its own share and its own retries (I-5).
  */
 export class SetQuotas {
-  readonly #options: LaneOptions
+  readonly #options: RetryBudgetOptions
   readonly #quotas = new Map<string, SetQuota>()
 
-  constructor(options: LaneOptions) {
+  constructor(options: RetryBudgetOptions) {
     this.#options = options
   }
 
