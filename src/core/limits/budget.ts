@@ -112,10 +112,11 @@ export class Budget {
   setAmount(amount: number): void {
     if (amount === this.#amount) return
     const { periodMs, burstMs = periodMs } = this.#owner.rule
+    const allowed = amount || Infinity
     this.#amount = amount
-    this.#rate.perSecond = ((amount || Infinity) * 1_000) / periodMs
+    this.#rate.perSecond = (allowed * 1_000) / periodMs
     // A bucket that cannot hold one token would refuse for ever.
-    this.#rate.capacity = Math.max(1, ((amount || Infinity) * burstMs) / periodMs)
+    this.#rate.capacity = Math.max(1, (allowed * burstMs) / periodMs)
     this.#bucket.add(amount === 0 ? Infinity : 0)
   }
 
@@ -294,8 +295,9 @@ export class Budget {
 
   /** Removes one waiter, or all of them, and returns those that were removed. */
   withdraw(only?: Waiter): Waiter[] {
-    const removed = this.#waiting.filter(waiter => waiter === (only ?? waiter))
-    this.#waiting = this.#waiting.filter(waiter => waiter !== (only ?? waiter))
+    const isRemoved = (waiter: Waiter): boolean => only === undefined || waiter === only
+    const removed = this.#waiting.filter(isRemoved)
+    this.#waiting = this.#waiting.filter(waiter => !isRemoved(waiter))
     for (const { cost } of removed) this.#waitingCost -= cost
     return removed
   }

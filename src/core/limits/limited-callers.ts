@@ -8,6 +8,9 @@ export const periodMs = 5 * 60_000
 const countedMax = 32
 const namedMax = 5
 
+/** Stands for a caller whose name may contain a secret, and must not appear in reports. */
+export const hiddenCaller = ''
+
 /** How often one limit has acted recently, and on whom. */
 export interface LimitUse {
   readonly limit: string
@@ -42,7 +45,7 @@ export class LimitedCallers {
     this.#nowMs = nowMs
   }
 
-  /** Counts one action of a limit on a caller. @param caller empty if it must not be named. */
+  /** Counts one action of a limit on a caller. A `hiddenCaller` counts only in the totals. */
   add(limit: string, caller: string, action: LimitAction): void {
     this.#advance()
     getOrInsert(this.totals, limit, () => ({ delayed: 0, refused: 0 }))[action]++
@@ -52,7 +55,7 @@ export class LimitedCallers {
       callers: new Map()
     }))
     use[action]++
-    if (caller === '') return
+    if (caller === hiddenCaller) return
     const { callers } = use
     let count = callers.get(caller)
     if (count === undefined && callers.size >= countedMax) {

@@ -24,6 +24,7 @@ import { type Live, present } from '#base/live-options.ts'
 import type { Metrics } from '#base/ports.ts'
 import { Budget, type BudgetOwner, type Pacing } from './budget.ts'
 import { type LimitName, type LimitRule, limitTable } from './limit-table.ts'
+import { hiddenCaller } from './limited-callers.ts'
 
 /** From this many budgets on, idle ones are evicted even if their buckets are not full. */
 const budgetsMax = 100_000
@@ -87,7 +88,7 @@ export class Limiter {
     this.#owner = {
       rule,
       pacing: options,
-      turn: options.schedule && 0,
+      turn: options.schedule === undefined ? undefined : 0,
       nowMs: () => env.nowMs(),
       charged: cost => {
         this.#unreportedCost += cost
@@ -97,8 +98,10 @@ export class Limiter {
         this.#delayed.add(budget)
         this.#scheduleTurn()
       },
-      report: ({ caller }, action) =>
-        env.metrics.limited(name, rule.hidesCallers ? '' : caller.split('\n', 1)[0]!, action),
+      report: ({ caller }, action) => {
+        const shownName = rule.hidesCallers ? hiddenCaller : caller.split('\n', 1)[0]!
+        env.metrics.limited(name, shownName, action)
+      },
       refusal: retryAfterMs =>
         new RingsetError('RATE_LIMITED', `the limit on ${rule.counts} is reached`, { retryAfterMs })
     }

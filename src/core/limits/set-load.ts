@@ -119,13 +119,16 @@ export class SetLoad {
 
   /** The first attempt of a request begins. */
   entered(uid: string): void {
-    if (this.#requests.add(uid, 1) <= countedPerUser && ++this.#queued >= shortQueue)
-      this.#wasLong = true
+    const userRequests = this.#requests.add(uid, 1)
+    if (userRequests > countedPerUser) return
+    this.#queued++
+    if (this.#queued >= shortQueue) this.#wasLong = true
   }
 
   /** The first attempt of a request has ended. */
   left(uid: string): void {
-    if (this.#requests.add(uid, -1) < countedPerUser) this.#queued--
+    const userRequests = this.#requests.add(uid, -1)
+    if (userRequests < countedPerUser) this.#queued--
   }
 
   /**

@@ -51,6 +51,7 @@ import type {
   Ready,
   Refusal
 } from './raft-api.ts'
+import { localReader } from './reads.ts'
 import { ReadyBuilder } from './ready-builder.ts'
 import { tickRepairs } from './replica/repair-turns.ts'
 import {
@@ -287,7 +288,7 @@ export class Raft implements RaftCore {
 
   readIndex(token: number): Refusal | undefined {
     if (this.#state.role !== 'leader') return 'notLeader'
-    return this.#state.reads.add(token, 0) ? undefined : 'overloaded'
+    return this.#state.reads.add(token, localReader) ? undefined : 'overloaded'
   }
 
   handOverLeadership(to: ReplicaId): Refusal | undefined {

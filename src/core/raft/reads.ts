@@ -2,6 +2,9 @@ import type { ReplicaId } from './types.ts'
 
 const maxPendingReads = 65_536
 
+/** The `from` of a read that this replica's own host has requested. No replica has this id. */
+export const localReader: ReplicaId = 0
+
 interface ReadBatch {
   readonly round: number
   readonly index: number
@@ -10,7 +13,7 @@ interface ReadBatch {
 
 interface PendingRead {
   readonly token: number
-  /** The replica that requested the read by message; 0 = requested here. */
+  /** The replica that requested the read by message, or `localReader`. */
   readonly from: ReplicaId
 }
 
@@ -83,9 +86,9 @@ export class Reads {
    */
   drop(to: number[]): void {
     for (const batch of this.#batches) {
-      for (const read of batch.reads) if (read.from === 0) to.push(read.token)
+      for (const read of batch.reads) if (read.from === localReader) to.push(read.token)
     }
-    for (const read of this.#arrived) if (read.from === 0) to.push(read.token)
+    for (const read of this.#arrived) if (read.from === localReader) to.push(read.token)
     this.#batches = []
     this.#arrived = []
     this.#count = 0

@@ -14,6 +14,7 @@
 
 import { flushAnswer } from './following.ts'
 import type { Ready } from './raft-api.ts'
+import { localReader } from './reads.ts'
 import { broadcastHeartbeat, confirmReads, pump } from './replication.ts'
 import type { RaftState } from './state.ts'
 import type { HardState, ReplicaId, Role } from './types.ts'
@@ -133,9 +134,9 @@ export class ReadyBuilder {
   }
 
   #takeReads(state: RaftState): Ready['reads'] {
-    const own = state.confirmed.filter(read => read.from === 0)
+    const own = state.confirmed.filter(read => read.from === localReader)
     for (const read of state.confirmed) {
-      if (read.from === 0) continue
+      if (read.from === localReader) continue
       state.send({
         type: 'readIndexAnswer',
         from: state.id,

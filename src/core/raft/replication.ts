@@ -295,7 +295,8 @@ export function handleAppendAnswer(state: RaftState, answer: MessageOf<'appendAn
     assert(false, 'followers acknowledge only entries that were sent', { from, index })
   }
   const moved = member.accepted(answer.index)
-  if (!moved && !(member.match === answer.index && member.state === 'probe')) return
+  const confirmsProbe = member.state === 'probe' && member.match === answer.index
+  if (!moved && !confirmsProbe) return
   if (member.state === 'replicate') {
     member.inflight.freeTo(answer.index)
   } else if (member.state === 'probe' || member.match + 1 >= state.log.firstIndex()) {

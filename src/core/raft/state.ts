@@ -3,7 +3,7 @@ import type { Random } from '#base/ports.ts'
 import { RaftLog } from './log.ts'
 import { Progress } from './progress.ts'
 import type { LogReader, RaftConfig } from './raft-api.ts'
-import { type ConfirmedRead, Reads } from './reads.ts'
+import { type ConfirmedRead, localReader, Reads } from './reads.ts'
 import type {
   HardState,
   Membership,
@@ -312,7 +312,8 @@ export class RaftState {
     this.uncommittedBytes = 0
     this.snapshotsWanted.length = 0
     this.reads.drop(this.dropped)
-    if (this.confirmed.length > 0) this.confirmed = this.confirmed.filter(read => read.from === 0)
+    if (this.confirmed.length > 0)
+      this.confirmed = this.confirmed.filter(read => read.from === localReader)
   }
 
   useMembership(membership: Membership): void {

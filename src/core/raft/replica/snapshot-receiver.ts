@@ -22,6 +22,9 @@ interface ReceiverPorts {
   readonly spareBytes?: (() => number) | undefined
 }
 
+/** The snapshot id while no snapshot is being received. */
+const noSnapshot = -1
+
 type Chunk = RaftMessage & { type: 'snapshot' }
 
 /**
@@ -31,7 +34,7 @@ type Chunk = RaftMessage & { type: 'snapshot' }
  */
 export class SnapshotReceiver {
   readonly #ports: ReceiverPorts
-  #snapshotId = -1
+  #snapshotId = noSnapshot
   #nextChunk = 0
   #crc = 0
   #crcKnown = false
@@ -82,7 +85,7 @@ export class SnapshotReceiver {
    */
   #checkRoomOrCancel(): boolean {
     const { spareBytes, store, log } = this.#ports
-    const neededBytes = this.#snapshotId === -1 ? this.#neededBytes : 0
+    const neededBytes = this.#snapshotId === noSnapshot ? this.#neededBytes : 0
     if (spareBytes === undefined || spareBytes() > neededBytes) {
       this.#waitsForRoom = false
       return true
@@ -96,7 +99,7 @@ export class SnapshotReceiver {
       Math.min(this.#roomBytes, 2 * this.#receivedBytes)
     )
     this.#neededBytes = Math.max(this.#neededBytes, Math.ceil(1.1 * usedBytes))
-    this.#snapshotId = -1
+    this.#snapshotId = noSnapshot
     store.dropInstall()
     log.error('snapshot_has_no_room', { neededBytes: this.#neededBytes })
     return false
@@ -152,7 +155,7 @@ export class SnapshotReceiver {
   #finish(message: Chunk): void {
     this.#neededBytes = 0
     if (!this.#ports.needed(message.meta)) {
-      this.#snapshotId = -1
+      this.#snapshotId = noSnapshot
       this.#ports.store.dropInstall()
       this.#answer(message, message.chunk + 1, true, message.meta.index)
       return
@@ -161,7 +164,7 @@ export class SnapshotReceiver {
     const hardState = { ...this.#ports.hardState(), commit: message.meta.index }
     this.#ports.store.finishInstall(hardState, () => {
       this.finishing = false
-      this.#snapshotId = -1
+      this.#snapshotId = noSnapshot
       this.#ports.log.info('snapshot_installed', { index: message.meta.index })
       this.#ports.onInstalled(message.meta)
       this.#answer(message, message.chunk + 1, true, message.meta.index)

@@ -35,7 +35,8 @@ export class Starvation {
   tick(nowMs: number): void {
     const isStall = nowMs - this.#tickAtMs > this.#stallMs
     this.#tickAtMs = nowMs
-    if (isStall && this.#stallsAtMs.push(nowMs) > stallCount) this.#stallsAtMs.shift()
+    if (isStall) this.#stallsAtMs.push(nowMs)
+    if (this.#stallsAtMs.length > stallCount) this.#stallsAtMs.shift()
     if (this.#isStarved) this.factor = Math.max(this.factor, 2)
     else if (this.factor > 1 && nowMs >= this.#recoversAtMs) this.factor /= 2
     else return
@@ -43,7 +44,8 @@ export class Starvation {
   }
 
   termChanged(): void {
-    if (this.#electionsAtMs.push(this.#tickAtMs) > electionsKept) this.#electionsAtMs.shift()
+    this.#electionsAtMs.push(this.#tickAtMs)
+    if (this.#electionsAtMs.length > electionsKept) this.#electionsAtMs.shift()
     if (this.#isStarved) this.factor = Math.min(2 * this.factor, factorMax)
   }
 

@@ -64,6 +64,8 @@ export interface VouchingPorts {
 type Claim = Extract<RaftMessage, { type: 'claim' }>
 type ClaimAnswer = Extract<RaftMessage, { type: 'claimAnswer' }>
 
+/** The token of a claim that only reports a mark, and gets no answer. */
+const reportOnly = 0
 const nothing: DurableMark = { term: 0, lastTerm: 0, lastIndex: 0 }
 
 /**
@@ -163,7 +165,7 @@ export class Vouching {
     const evidence = this.#evidence(claim)
     const verdict = this.#judge(claim, evidence)
     if (verdict === 'sound' && claim.standing !== 'new') this.#remember(claim)
-    if (claim.token === 0) return
+    if (claim.token === reportOnly) return
     this.#ports.send({
       type: 'claimAnswer',
       from: this.#ports.id,
@@ -377,7 +379,8 @@ export class Vouching {
     for (const id of this.others()) {
       const unconfirmed = this.#startMatters && !this.#vouchers.has(id)
       if (unconfirmed) this.#sendClaim(id, this.#token, this.#startMark)
-      else if (isBehind(reported, this.#currentMark)) this.#sendClaim(id, 0, this.#currentMark)
+      else if (isBehind(reported, this.#currentMark))
+        this.#sendClaim(id, reportOnly, this.#currentMark)
     }
   }
 

@@ -215,7 +215,8 @@ export class Arbiter implements Role {
     if (this.#hasMoved()) this.#announcer.tick()
     const nowMs = this.#env.nowMs()
     const { downAfterMs } = this.#options
-    if (nowMs - this.#lastTickMs > downAfterMs / 4) this.#liveness.grace(nowMs)
+    const wasStalled = nowMs - this.#lastTickMs > downAfterMs / 4
+    if (wasStalled) this.#liveness.grace(nowMs)
     this.#lastTickMs = nowMs
     if (!this.#replica.leading() || nowMs - this.#checkedMs < downAfterMs / 20) return
     this.#checkedMs = nowMs

@@ -1,6 +1,9 @@
 import type { GreyRule, RoutingTable } from '#protocol/table/table.ts'
 import { tableLimits, validGreyRule } from '#protocol/table/table-rules.ts'
 
+/** In an order to remove canary rules, this version selects all of them. */
+const allVersions = ''
+
 /** Why a rule cannot be in the table. */
 export type RuleRefusal = 'malformed' | 'full'
 
@@ -13,11 +16,8 @@ export function withRule(table: RoutingTable, rule: GreyRule): RoutingTable | Ru
   return { ...table, grey }
 }
 
-/**
- * The table without the rule for a version, or without all rules for ''. Returns the same object
- * when there is no change.
- */
+/** Removes the rule for a version, or for `allVersions`; the same object if there is none. */
 export function withoutRules(table: RoutingTable, version: string): RoutingTable {
-  const grey = table.grey.filter(rule => version !== '' && rule.version !== version)
+  const grey = table.grey.filter(rule => version !== allVersions && rule.version !== version)
   return grey.length === table.grey.length ? table : { ...table, grey }
 }

@@ -59,7 +59,8 @@ export function withMoves(
   const begun: SlotMove[] = []
   for (const slot of new Set(slots)) {
     if (slot >= slotTotal(table)) return 'unknownSlot'
-    if ((pinned.get(slot) ?? to) !== to || placementAgainst(table, slot, to)) return 'pinned'
+    const isPinnedElsewhere = pinned.has(slot) && pinned.get(slot) !== to
+    if (isPinnedElsewhere || placementAgainst(table, slot, to)) return 'pinned'
     const move = moving.get(slot)
     if (move !== undefined && move.to !== to) return 'moving'
     if (move !== undefined || owners[slot] === to) continue

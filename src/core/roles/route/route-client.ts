@@ -454,7 +454,9 @@ export class RouteClient {
   #tryNextReplica(pending: Pending): void {
     const voters = this.#flows.voters(pending.flow!.setId).length
     if (pending.phase !== 'waiting' || pending.hops >= voters) return
-    if (pending.hops++ === 0 || pending.quota.budget.take(this.#env.nowMs())) this.#attempt(pending)
+    const isFirstHop = pending.hops === 0
+    pending.hops++
+    if (isFirstHop || pending.quota.budget.take(this.#env.nowMs())) this.#attempt(pending)
   }
 
   /**

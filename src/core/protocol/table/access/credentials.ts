@@ -87,7 +87,8 @@ export function credentialRefusal(
     if (isSignedOut(access, issuedAtMs)) return 'TOKEN_REVOKED'
   }
   const cutoffs = cutoffsOf(rules, uid, issuedAtMs)
-  if (cutoffs.some(({ isVoid }) => !isVoid)) return 'TOKEN_REVOKED'
+  const isRevokedByCutoff = cutoffs.some(({ isVoid }) => !isVoid)
+  if (isRevokedByCutoff) return 'TOKEN_REVOKED'
   if (cutoffs.length > 0) return 'TOKEN_EXPIRED'
   return access !== undefined && isOfOtherAccount(credential, access) ? 'TOKEN_EXPIRED' : undefined
 }

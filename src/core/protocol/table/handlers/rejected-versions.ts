@@ -12,8 +12,12 @@ export interface Rejection {
 /** The service of a handler, which is the first word of its name: `orders` for `orders.cancel`. */
 export const serviceOfHandler = (name: string): string => name.split('.', 1)[0]!
 
+/** The service of a rejection that applies to every service. */
+const allServices = ''
+
 const covers = ({ service, version }: RejectedVersion, handler: HandlerVersion): boolean =>
-  version === handler.version && (service === '' || service === serviceOfHandler(handler.name))
+  version === handler.version &&
+  (service === allServices || service === serviceOfHandler(handler.name))
 
 /** Whether an operator has rejected this version, and has not started another canary with it. */
 export function isRejected(table: RoutingTable | undefined, handler: HandlerVersion): boolean {

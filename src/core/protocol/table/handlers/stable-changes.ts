@@ -2,6 +2,8 @@ import { list, optional, record, text, type ValueOf } from '#base/fields.ts'
 
 /** The changes of one packet or command. */
 export const stableChangesMax = 256
+/** As the `from` or `to` of a change: the handler has no stable version. */
+export const noStableVersion = ''
 
 // These bounds are copied from `tableLimits`, whose module needs Node. Browsers load this module
 // with the packet kinds.

@@ -1,7 +1,7 @@
 import type { RoutingTable, StableVersion } from '../table.ts'
 import { poolIdOf, tableLimits, validStableVersion } from '../table-rules.ts'
 import { isRejected, withoutRejections } from './rejected-versions.ts'
-import type { StableChange } from './stable-changes.ts'
+import { noStableVersion, type StableChange } from './stable-changes.ts'
 
 /** The table after these changes; the same object if none has an effect. */
 export function withStableChanges(
@@ -12,11 +12,12 @@ export function withStableChanges(
   const changed: StableVersion[] = []
   for (const { tenant, name, from, to } of changes) {
     const entry = { tenant, name, version: to }
-    const present = entries.get(poolIdOf(entry))?.version ?? ''
-    if (present === to || (from ?? present) !== present) continue
+    const present = entries.get(poolIdOf(entry))?.version ?? noStableVersion
+    const isOutdated = from !== undefined && from !== present
+    if (present === to || isOutdated) continue
     // Only an operator, whose changes have no `from`, can promote a rejected version.
     if (from !== undefined && isRejected(table, entry)) continue
-    if (to === '') entries.delete(poolIdOf(entry))
+    if (to === noStableVersion) entries.delete(poolIdOf(entry))
     else if (validStableVersion(entry)) entries.set(poolIdOf(entry), entry)
     else return 'malformed'
     changed.push(entry)

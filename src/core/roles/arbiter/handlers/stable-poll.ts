@@ -1,7 +1,7 @@
 import { type EndpointId, isFrom, transferEndpoint } from '#protocol/endpoint.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
-import type { StableChange } from '#protocol/table/handlers/stable-changes.ts'
+import { noStableVersion, type StableChange } from '#protocol/table/handlers/stable-changes.ts'
 import type { OperatorChanges } from '../operator-changes.ts'
 
 /** After this time, the next report replaces a poll that lacks answers. */
@@ -39,7 +39,7 @@ export class StablePoll {
       return
     }
     const { changes } = received.payload
-    const firsts = changes.filter(change => change.from === '')
+    const firsts = changes.filter(change => change.from === noStableVersion)
     const successions = changes.filter(change => change.from)
     this.#changes.changeStable(firsts, from, () => {})
     if (successions.length > 0) this.#ask(successions)

@@ -7,6 +7,9 @@ import { placementAgainst, sharedSets } from '#protocol/table/tenants/placements
 import { noTenant } from '#protocol/table/tenants.ts'
 import type { PinRefusal } from '../pins.ts'
 
+/** The `changedEpoch` of a split whose handles need no migration. */
+const settled = 0
+
 /** Why a tenant cannot be added, placed or removed. */
 export type TenantRefusal =
   | PinRefusal
@@ -91,8 +94,8 @@ export function withSettledSplit(
   { prefix, changedEpoch }: Pick<TenantSplit, 'prefix' | 'changedEpoch'>
 ): RoutingTable {
   const split = table.splits?.find(other => other.prefix === prefix)
-  if (changedEpoch === 0 || split?.changedEpoch !== changedEpoch) return table
-  return withChangedSplit(table, prefix, { changedEpoch: 0 })
+  if (changedEpoch === settled || split?.changedEpoch !== changedEpoch) return table
+  return withChangedSplit(table, prefix, { changedEpoch: settled })
 }
 
 function withChangedSplit(
