@@ -13,7 +13,7 @@
  */
 
 import { getOrInsert } from '#base/collections/lookup.ts'
-import { RingsetError } from '#base/errors.ts'
+import { assert, RingsetError } from '#base/errors.ts'
 import { compileTable, emptyTableView } from './compile-table.ts'
 import { decodeTable, peekTable, type TableLabel } from './table-codec.ts'
 import { applyDelta, isDelta, makeDelta, peekDelta } from './table-delta.ts'
@@ -130,6 +130,7 @@ class Keeper implements TableKeeper {
    */
   #adopt(view: TableView, delta: Buffer | undefined): void {
     const { epoch, encoded } = this.#view
+    assert(view.epoch > epoch, 'only a newer table is adopted', { epoch, next: view.epoch })
     if (epoch > 0) this.#former.push({ epoch, encoded })
     if (this.#former.length > formerMax) this.#former.shift()
     this.#updates.clear()

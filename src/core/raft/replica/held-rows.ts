@@ -15,6 +15,7 @@
  * Range scans and snapshots read the database directly, so they must wait in `whenStored`.
  */
 
+import { assert } from '#base/errors.ts'
 import type { Membership } from '../types.ts'
 import { ReadAhead } from './read-ahead.ts'
 import type { LiveRow, Rows } from './state-machine.ts'
@@ -200,6 +201,7 @@ export class HeldRows implements Rows {
       this.#wake()
       return undefined
     }
+    assert(this.#writing === undefined, 'at most one write of rows is in progress')
     const rows = this.#takeAll()
     const readers = this.#readers.splice(0)
     this.#changedMs = nowMs

@@ -680,6 +680,7 @@ class Replica implements ReplicaApi {
     if (written === this.#applied) this.#unwrittenMembership = undefined
     const compactTo = this.#trimmer.compactTo(written, this.#sender.logNeededFrom())
     if (compactTo === undefined) return
+    assert(compactTo <= written, 'the log keeps the entries whose rows are not written')
     this.#store.write({ compactTo, sync: false }, () => {})
     this.#raft.compacted(compactTo)
   }

@@ -20,7 +20,7 @@
  *   epoch would get two contents. If that lasts (`LostState`), an operator must `recover`.
  */
 
-import { RingsetError } from '#base/errors.ts'
+import { assert, RingsetError } from '#base/errors.ts'
 import { Announcer, arbitersOf } from '#protocol/announcer.ts'
 import { arbiterEndpoint, type EndpointId } from '#protocol/endpoint.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
@@ -532,6 +532,7 @@ export class Arbiter implements Role {
   }
 
   #proposeBatch(batch: readonly Change[]): void {
+    assert(!this.#inFlight, 'an arbiter has at most one proposal in flight')
     const data = encodeCommands(batch.map(change => change.command))
     const refusal = this.#replica.propose(data, outcome => this.#onOutcome(batch, outcome))
     if (refusal === undefined) {
