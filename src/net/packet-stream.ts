@@ -1,3 +1,14 @@
+/*
+ * Turns a byte `Transport` into a stream of packets, for client connections and links between
+ * nodes. A system call for each small packet would be expensive, so the frames of one event-loop
+ * turn are encoded into a pooled buffer and written together (`WriteTurn`).
+ *
+ * Invariants:
+ * - Frames are never interleaved. They keep their order, except that urgent ones overtake the
+ *   others while the transport is full.
+ * - The stream does not bound its backlog. Its owner must watch `backlogBytes`.
+ */
+
 import { ByteWriter } from '@ringset/core/base/bytes.ts'
 import { Queue } from '@ringset/core/base/collections/queue.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
@@ -208,7 +219,7 @@ export class PacketStream implements TransportOwner {
       return
     }
     transport.write(writer.finish())
-    // Otherwise the transport still uses the buffer.
+    // Reuse the buffer only if the transport has finished with it.
     if (transport.pendingBytes === 0) this.#turn.giveWriter(writer)
   }
 
@@ -283,7 +294,10 @@ export class PacketStream implements TransportOwner {
     this.#readOn()
   }
 
-  /** The owner must not stop reading: the reader would keep the buffer. */
+  /**
+   * Like `received`, for a buffer that is overwritten after the call. The owner must not pause
+   * reading on such a transport, because unread frames would remain in that buffer.
+   */
   receivedLent(buffer: Buffer, sizeBytes: number): void {
     if (this.discarding) return
     this.owner.onPiece?.(sizeBytes)

@@ -1,3 +1,12 @@
+/*
+ * Spreads the routing table by piggybacking it on ordinary traffic. Each frame shows the *epoch*
+ * (version) of its sender's table. A process that sees an older epoch attaches its table, or the
+ * difference, to its next packet on that link. One that sees a newer epoch but gets no table asks
+ * with TABLE_PULL. `TableKeeper` holds the tables; see docs/internals/routing-table.md.
+ *
+ * Invariant: in the mode `stamp`, a link carries each epoch at most once unless the peer asks.
+ */
+
 import type { TableKeeper } from './table/table-keeper.ts'
 import type { TableView } from './table/table-view.ts'
 
@@ -10,11 +19,7 @@ export type CarryMode = 'stamp' | 'always'
 /** A lost or refused table is requested again after this time. */
 const pullEveryMs = 1_000
 
-/**
- * Tracks the routing-table epoch of the other end of one link, and decides whether the next packet
- * carries the own table: at most once per epoch, unless the other end requests it (`stamp`). Free
- * of I/O, so that real and simulated links behave the same.
- */
+/** The state of one end of a link. It does no I/O, so real and simulated links behave alike. */
 export class TableCarrier {
   readonly #mode: CarryMode
   readonly #keeper: Pick<TableKeeper, 'updateFrom'> | undefined

@@ -1,3 +1,18 @@
+/*
+ * The network side of a gateway. It accepts TCP, TLS, WebSocket, long-polling and relayed
+ * connections, and shows them all to the `Transfer` role as connection ids and packets. Anybody can
+ * connect, so most of this file bounds what a peer can consume in each state of its link:
+ *
+ * - `greeting`, before a valid token: small frames, few inputs, a timeout, and a limited number of
+ *   such links. `ClientOrigins` limits the connections from each address.
+ * - `authenticated`: `ClientPacer` limits the input rate, and `ClientBacklogs` the unsent output. A
+ *   slow reader first loses pushes, which heartbeats repair, and then its connection.
+ * - `closing`: queued data gets `closingMs` to leave.
+ *
+ * Invariants: a listener never reuses a connection id, and reports the close of each connection
+ * that it has announced exactly once.
+ */
+
 import type { IncomingMessage } from 'node:http'
 import { createServer, type Server, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
@@ -125,7 +140,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   #receivers = 0
   readonly #stamp = { clusterTag: 0, epoch: 0 }
   #repeatedFrame: Buffer | undefined
-  /** Other packets are sent between the slices of a round, whose packet is still encoded once. */
+  /** Encoded pushes. A large fan-out is interleaved with other packets, which evict `#repeated`. */
   readonly #pushFrames = new WeakMap<Packet, Buffer>()
 
   constructor(options: ClientListenerOptions) {
@@ -218,7 +233,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     return queued
   }
 
-  /** A refusal costs more than a success, unless it is not the client's fault. */
+  /** Charges the user for a refusal that is the client's fault, and closes repeat offenders. */
   #refused(link: ClientLink, code: ErrorCode): void {
     if (!errorCodes[code].retry && code !== 'HANDLER_FAILED') this.#pacer.charge(link, 'ERROR', 0)
     if (violations.has(code) && link.violates(this.#options.clock.nowMs())) {
@@ -455,8 +470,8 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   }
 
   /**
-   * Does not wait until the client has read the reason: the descriptor is needed, and a handshake
-   * would cost more than the refusal.
+   * Closes a socket without a handshake, and without waiting until the client has read the reason.
+   * That frees the descriptor at once, and keeps refusals cheap.
    */
   #refuseAtOnce(socket: Socket, scheme: ClientScheme): void {
     const { metrics, clusterTag } = this.#options
@@ -467,7 +482,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     socket.destroy()
   }
 
-  /** Idle unauthenticated connections must not fill the limit. */
+  /** Evicts the oldest unauthenticated connection after `graceMs`, so idle ones lock nobody out. */
   #makeRoom(nowMs: number): void {
     const [oldest] = this.#greeting
     if (oldest === undefined || nowMs - oldest.sinceMs < graceMs) return
@@ -565,8 +580,8 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
 }
 
 /**
- * The operating system assigns the lowest free number, so it also shows how many descriptors are in
- * use.
+ * The socket's file descriptor. The operating system assigns the lowest free number, so at least
+ * that many descriptors are in use.
  */
 function descriptorOf(socket: Socket): number {
   const { _handle } = socket as unknown as { readonly _handle: { readonly fd?: number } | null }

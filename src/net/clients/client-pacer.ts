@@ -1,3 +1,13 @@
+/*
+ * Rate-limits what clients send to a gateway, by backpressure. `ClientListener` charges each frame
+ * to its user's token bucket (the limit `sentBytes`): its size, plus a fixed price for its kind.
+ * While the bucket is in debt, or the user has used up a share of this event-loop turn, the gateway
+ * stops reading from the connection. The limit `tenantWork` pauses a tenant's connections alike.
+ *
+ * The pacer only delays frames, and never refuses one. All connections of a user share one bucket
+ * and resume in turn, so more connections do not raise the user's rate.
+ */
+
 import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
 import {
   type Budget,
@@ -13,9 +23,7 @@ import type { PacketStream, TurnEnd } from '../packet-stream.ts'
 
 /** Cost of a frame in addition to its size. */
 const frameCostBytes = 128
-/**
- * The same for other kinds. `piece`: of received data, whether it ends a frame or not.
- */
+/** Prices that replace `frameCostBytes`. `piece` is charged for each chunk read from a socket. */
 const costsBytes: Partial<Record<KindName | 'piece', number>> = {
   CONNECT: 2 * 1024,
   TOKEN: 1024,
@@ -55,12 +63,7 @@ export interface PacedLink {
   readonly stream: PacketStream
 }
 
-/**
- * Applies the limit `sentBytes` to the connections of a gateway. Each frame has a cost. After a
- * bounded cost in one turn of the event loop, or while the user is in debt, the gateway does not
- * read from the connection. The connections of a user take turns. The limit `tenantWork` pauses
- * the connections of a tenant in the same way.
- */
+/** Pauses and resumes the connections of one gateway. */
 export class ClientPacer {
   readonly #sent: SentBytes
   readonly #tenants: TenantWork | undefined

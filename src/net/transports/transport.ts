@@ -15,7 +15,10 @@ export interface TransportOwner {
   closed(): void
 }
 
-/** Carries bytes in both directions of one connection, in order. */
+/**
+ * An ordered, two-way byte stream with backpressure. It hides from `PacketStream` whether a
+ * connection uses TCP, TLS, WebSocket or long polling. A received chunk may end within a frame.
+ */
 export interface Transport {
   owner: TransportOwner
   /** False stops reading: backpressure to the peer. */

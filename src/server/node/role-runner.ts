@@ -1,3 +1,18 @@
+/*
+ * Connects the roles of one process to Node's event loop. Roles (router, gateway, logic, arbiter)
+ * have no I/O or timers of their own, so that the simulation can run the same code. The runner
+ * feeds them packets and periodic *ticks*.
+ *
+ * A *turn* is one pass of the event loop. Roles collect work while its events arrive. At its end
+ * the runner calls `flush` on each active role, delivers the packets between local roles, and then
+ * lets the links write. This batches work under load, and adds no wait when idle.
+ *
+ * Invariants:
+ * - `nowMs` does not change during one event.
+ * - Local deliveries are bounded in each turn, so they cannot starve the sockets.
+ * - An exception from a role stops all roles, because its state may be inconsistent.
+ */
+
 import { Queue } from '@ringset/core/base/collections/queue.ts'
 import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import { pause } from '@ringset/core/base/wait.ts'
@@ -43,11 +58,7 @@ interface Hosted {
   isDue: boolean
 }
 
-/**
- * Runs the roles of one process. A turn handles all events of the sockets and the disk from one
- * pass of the event loop, then calls `flush` once per active role. This creates batches under load
- * and costs nothing when idle.
- */
+/** Schedules the events, ticks and flushes of the roles that roles.ts has built. */
 export class RoleRunner {
   readonly #options: RunnerOptions
   readonly #roles: Role[] = []
@@ -56,7 +67,7 @@ export class RoleRunner {
   readonly #atEnd = new Queue<() => void>()
   /** The end of the turn is scheduled, or in progress. */
   #ends = false
-  /** The time of the event or round in progress, after its first reading. */
+  /** The cached clock of the current event: `unread` until first used, undefined between events. */
   #eventMs: number | 'unread' | undefined
   #timer: NodeJS.Timeout | undefined
   /** When the timer fires, which may be before the next tick is due. */
@@ -226,7 +237,8 @@ export class RoleRunner {
   #schedule(): void {
     const { nowMs } = this.#options
     const waitMs = this.#plan.schedule(nowMs(), this.#roles)
-    // A timer that is early sets itself again. Node would wake the process for a cancelled one too.
+    // Keep a timer that fires too early, since it re-arms itself. Cancelling it would save nothing:
+    // Node would still wake the process.
     if (waitMs === undefined || this.#timerAtMs <= this.#plan.dueMs) return
     clearTimeout(this.#timer)
     this.#startTimer(waitMs)

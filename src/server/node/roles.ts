@@ -1,3 +1,13 @@
+/*
+ * Builds the roles of a node from its configuration. The roles in src/core do no I/O. This file
+ * gives each a `RoleEnv` with the real network, clock and routing table, gives routers and arbiters
+ * their Raft replica and store, and gives gateways their `ClientListener`. The code of these roles
+ * is imported on demand, so a node loads only what it runs.
+ *
+ * Callbacks from outside, such as those of sockets, hooks and the archive, must enter a role
+ * through `RoleRunner`, which flushes it afterwards. Client ports stay closed until `listen`.
+ */
+
 import { availableParallelism } from 'node:os'
 import type { Duplex } from 'node:stream'
 import { hostPort, isMqtt, schemeOf } from '@ringset/core/base/host-port.ts'

@@ -1,3 +1,18 @@
+/*
+ * Group commit for all Raft groups of a process, which share one database. An fsync is slow, so
+ * while one batch is being written, all further writes collect in the next (double buffering,
+ * Ongaro's dissertation §10.2). A batch is synced if any of its writers asks for that.
+ *
+ * Each batch carries a *super record*: a sequence number and checksums that chain it to the
+ * previous batch. From these, the next start detects a batch that is missing from the database's
+ * write-ahead log. Records below the *floor* are no longer needed, and are deleted.
+ *
+ * Invariants:
+ * - At most one batch is in flight, and callbacks run in order, after their batch is written.
+ * - After a failed write nothing more is written and no callback runs, so Raft never acknowledges
+ *   data that may not be on disk.
+ */
+
 import type { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import type { DiskFaults } from './disk-faults.ts'
@@ -52,7 +67,7 @@ const recentForMs = 60_000
 const floorSteps = 8
 /** The memory of a larger batch is not kept for the next one. */
 const keptBatchBytes = 1024 * 1024
-/** Its `then` costs a fraction of `queueMicrotask`. */
+/** Schedules microtasks: `resolved.then` costs a fraction of `queueMicrotask`. */
 const resolved = Promise.resolve()
 
 interface SourceState {
@@ -63,12 +78,7 @@ interface SourceState {
   isWritten: boolean
 }
 
-/**
- * The only writer of a process. At most one batch is being written; all groups add their next
- * writes to the following one (double buffering, Ongaro's dissertation §10.2). Each batch carries a
- * super record, so that the next start detects a batch that is missing from the middle or the end
- * of the write-ahead log.
- */
+/** The only writer to the database of a process. */
 export class DiskWriter {
   readonly #parts: DiskWriterParts
   #sequence: number

@@ -1,3 +1,20 @@
+/*
+ * The wire format of all packets, between nodes and to clients. A frame is a fixed big-endian
+ * header, an optional routing table with its length, and a payload whose layout kinds.ts declares.
+ * `PacketStream` connects this codec to a transport. The header, by byte offset:
+ *
+ * - 0: the length of the rest of the frame
+ * - 4: version, kind, flags, and one byte for hop and priority
+ * - 8: `bootId` and `sequence`, which match a response to its request
+ * - 20: the remaining deadline
+ * - 22: `to` and `from`, the indexes of the endpoints on this link
+ * - 24: the *stamp*, the sender's routing knowledge: cluster tag, epoch, slot, slotEpoch, term
+ *
+ * Input is untrusted: memory grows with the bytes received, never with a claimed length. A bad
+ * frame ends the stream, while a bad payload fails only its own packet. Bytes after a payload are
+ * ignored, so that later versions can add fields.
+ */
+
 import { ByteReader, type ByteWriter, getU16, getU32, getU48, putU32 } from '#base/bytes.ts'
 import { type ErrorFacts, RingsetError } from '#base/errors.ts'
 import type { Field } from '#base/fields.ts'

@@ -1,3 +1,12 @@
+/*
+ * Declares the basic requests to routers. Each `request` gives the name, the number on the wire,
+ * the layouts of the request and its response, and who may send it: logic clients (back ends),
+ * gateways, or users directly. Types, codecs and the forwarding in gateways and logics are derived
+ * from these declarations; see docs/internals/extending.md.
+ *
+ * Older versions must keep working: numbers never change, and new fields go last, as `added`.
+ */
+
 import {
   added,
   bool,
@@ -51,7 +60,7 @@ const fromClients = { clients: true, gateways: false, users: false, waits: true 
 const fromGateways = { ...fromClients, gateways: true } as const
 const fromUsers = { ...fromGateways, users: true } as const
 
-/** A time and a session. */
+/** A pagination cursor in the conversation list, made of a time and a session id. */
 const place = text(hardLimits.sessionBytes + 20)
 const accountId = added(optional(text(32)), undefined)
 const users = list(

@@ -1,3 +1,15 @@
+/*
+ * The logic role: the stateless tier between the gateways, which hold the connections, and the
+ * routers, which hold the data. It validates a request, runs the operator's hook, and sends the
+ * request through `RouteClient` to the set that owns its slot. Operations that need several
+ * requests, such as the first message of a conversation, are coordinated here (`CompoundRequest`).
+ *
+ * Invariants:
+ * - Any logic of the set can handle any request or retry. Deduplication is left to the routers.
+ * - A request gets a shorter deadline than the gateway's attempt, so that the gateway normally has
+ *   an answer before it tries another logic.
+ */
+
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
 import { Announcer, arbitersOf } from '#protocol/announcer.ts'
@@ -32,11 +44,7 @@ import type { LogicOptions } from './logic-options.ts'
 type ForwardedKind = RequestWith<'gateways'>
 const forwarded = requestsWith('gateways')
 
-/**
- * The rules of messaging, without state. A logic checks the requests that a gateway forwards, runs
- * the hooks, sends a request to the router group that owns the slot, and returns the answer. Each
- * logic of the set can handle any request and any retry of it.
- */
+/** Validates the requests of gateways, forwards them to routers, and relays the answers. */
 export class Logic implements Role {
   readonly #env: RoleEnv
   readonly #options: LogicOptions
@@ -217,7 +225,8 @@ export class Logic implements Role {
     checkMessage(message)
     const { notice, rewritten, previewOf, onBehalfOf, permit } = message.header ?? plainHeader
     if (notice || rewritten) throw new RingsetError('UNSUPPORTED_MESSAGE')
-    // A device could change a text without the mark of an edit, or use the quota of another user.
+    // Only the server's own services may set these fields. With them, a device could change a text
+    // without the mark of an edit, or use the quota of another user.
     if ((previewOf ?? onBehalfOf ?? permit) && !isFrom(from, 'control'))
       throw new RingsetError('FORBIDDEN')
     return routingKey
@@ -230,7 +239,10 @@ export class Logic implements Role {
     this.#history.read(range, this.#answering(from, request))
   }
 
-  /** While the home is down, the copy in the user's set answers, but it cannot refuse. */
+  /**
+   * Reads a group from its home set, or from the copy in the user's set while the home is down. The
+   * copy may be stale, so its refusals are reported as an outage.
+   */
   #readGroup(from: EndpointId, request: Packet<'GROUP_INFO' | 'GROUP_MEMBERS'>): void {
     const { kind, payload } = request
     const view = this.#env.table()
@@ -245,7 +257,10 @@ export class Logic implements Role {
     })
   }
 
-  /** The set of the user answers a member. Only the home can admit a visitor (ADR 275). */
+  /**
+   * Asks the user's own set, which has a copy for members. After NOT_MEMBER it asks the group's
+   * home, which alone can admit a *visitor*: a user who reads an open group without joining.
+   */
   #readAsMemberOrVisitor(from: EndpointId, request: Packet<'THREAD' | 'PINS' | 'REACTIONS'>): void {
     const { kind, payload } = request
     const options = this.#answering<typeof kind>(from, request)
@@ -285,7 +300,7 @@ export class Logic implements Role {
     )
   }
 
-  /** Returns the router's answer to the gateway, with the work of all requests for it. */
+  /** Request options that relay the result to the gateway, with the total work that it cost. */
   #answering<K extends ForwardedKind>(from: EndpointId, request: Packet): RequestOptions<K> {
     const meter = { bytes: 0 }
     return {

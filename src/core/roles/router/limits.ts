@@ -63,7 +63,10 @@ export interface RouterLimits {
   readonly scannedSessions: number
   /** A user with more conversations than this gets a stored order. The value is at least 1. */
   readonly unorderedSessions: number
-  /** A group with more members becomes large (ADR 238). Only tests choose another number. */
+  /**
+   * A group with more members becomes *large*: its roster is spread over more rows, so that a join
+   * stays cheap (docs/internals/large-groups.md). Only tests choose another number.
+   */
   readonly largeGroupAbove: number
   /**
    * The limit of the groups and their online members in the cache of a leader: see `AudienceCache`.

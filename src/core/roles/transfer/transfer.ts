@@ -1,3 +1,21 @@
+/*
+ * The gateway, whose role is called `transfer`. It holds the connections of one set's users,
+ * forwards their requests to a logic (`ClientRequests`), and pushes what the routers deliver. It
+ * does no I/O itself: `ClientListener` owns the sockets. This file wires the parts together, and
+ * runs the life cycle of a connection:
+ *
+ * 1. `new`: it must send CONNECT with a valid token. A user of another set is redirected.
+ * 2. `opening`: it waits in the `SignInQueue`. Then its *route* (device, gateway, connection id) is
+ *    registered with the routers, which check bans and revocations.
+ * 3. `open`: it is served until it closes, idles, is evicted, or its token expires.
+ *
+ * Invariants:
+ * - Requests are served only on open connections, and a device has at most one of these here.
+ * - Routes are valid for one boot id, which changes with a restart or an expired lease. Router
+ *   packets for another boot id are dropped.
+ * - Nothing is durable: reconnects and heartbeats repair the loss of the gateway's memory.
+ */
+
 import { restMs, TickList } from '#base/collections/tick-list.ts'
 import { type ErrorCode, errorCodes } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
@@ -61,7 +79,7 @@ const setSilentMs = 10_000
 /** A registration of a client that can wait is retried for this time. It keeps its turn. */
 const patientRegisterMs = 30_000
 
-/** An MQTT client has a timeout of its own, which QUEUED does not extend. */
+/** How long a sign-in can queue. MQTT clients cannot wait: QUEUED does not extend their timeout. */
 function urgencyOf({ canWait, isUrgent }: Admission, { scheme }: Connection): Urgency {
   if (!canWait || isMqtt(scheme)) return 'impatient'
   return isUrgent ? 'urgent' : 'idle'
@@ -75,10 +93,7 @@ function routeOf(
   return { ...place, deviceId, class: deviceClass, connSeq }
 }
 
-/**
- * The gateway: authenticates clients, forwards their requests to a logic of its set, and pushes new
- * messages. It has no durable state: reconnects and heartbeats repair the loss of its memory.
- */
+/** The gateway role. `RoleRunner` or the simulation calls it with packets and ticks. */
 export class Transfer implements TransferRole {
   readonly #env: RoleEnv
   readonly #links: ClientLinks
@@ -255,7 +270,8 @@ export class Transfer implements TransferRole {
     this.handlers.instances.onTable()
     const view = this.#env.table()
     const resumedEpoch = resumptionOf(view.table, this.#options.setId)?.epoch ?? 0
-    // A resumed set knows no connection, and tells each device of the loss when it connects again.
+    // A set that was resumed after a rollback has dropped all routes. Make all devices reconnect,
+    // which also tells them of the loss.
     if (resumedEpoch !== this.#resumedEpoch && this.#connections.size > 0) {
       this.#instance.expired(this.#instance.bootId)
     }
@@ -471,8 +487,8 @@ export class Transfer implements TransferRole {
   }
 
   /**
-   * An MQTT client cannot follow a redirect, so its transport does. The connection stays here for
-   * the limits, and ends with a drain.
+   * Has the transport proxy an MQTT client to the user's set, since the client cannot follow a
+   * redirect. The connection still counts against the limits here, and ends with a drain.
    */
   #forward(connection: Connection, setId: string): void {
     const addresses = addressesOf(this.#env.table(), setId, connection.scheme)
@@ -492,7 +508,7 @@ export class Transfer implements TransferRole {
     this.#end(connection)
   }
 
-  /** A router may still know the connections of an earlier run of this gateway. */
+  /** Dispatches a router's packet, unless it is for the connections of an earlier boot id. */
   #onRouterPacket(from: EndpointId, order: ConnectionPacket): void {
     if (!isFrom(from, 'router') || order.payload.transferBootId !== this.#instance.bootId) {
       this.#env.metrics.count('transfer_fenced_total')

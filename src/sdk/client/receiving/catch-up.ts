@@ -1,3 +1,19 @@
+/*
+ * The client's repair loop. Pushes may be lost, and nothing reveals the loss of the last one. So
+ * the heartbeat, PING, also asks what the device has missed (`DeviceSync` answers it). The missing
+ * messages arrive as pushes for the `Inbox`, followed by PONG.
+ *
+ * A PING has the device's *position*, the place in its set's log up to which it knows all changes,
+ * and the *cursors* that have moved: for a session, the msgid up to which the device has it. If
+ * there is no position, or the set cannot use it, all cursors are compared, one *share* (a hash
+ * partition of the sessions that fits into a PING) at a time.
+ *
+ * Invariants:
+ * - At most one PING is awaited. If nothing at all arrives before its timeout, the connection
+ *   counts as dead.
+ * - A catch-up that makes no progress backs off.
+ */
+
 import type { Random } from '@ringset/core/base/ports.ts'
 import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
@@ -7,9 +23,11 @@ import { Heartbeat } from '../connection/heartbeat.ts'
 import type { Inbox } from './inbox.ts'
 
 const answerTimeoutMs = 10_000
-/** The same after the application was suspended. A user is waiting then. */
+/** The timeout of a PING after the application was suspended. It is short, since a user waits. */
 const probeTimeoutMs = 500
-/** Longer than the 5 s after which a gateway responds that a read has timed out. */
+/**
+ * Silence after a request that triggers a PING. A live gateway reports a read timeout after 5 s.
+ */
 const probeAfterMs = 5_500
 const minPauseMs = 200
 const maxPauseMs = 10_000
@@ -39,14 +57,9 @@ interface CatchUpEnv {
 }
 
 /**
- * Decides when to send PING, and with which cursors. At most one PING is unanswered. It is sent
- * after connecting, at each heartbeat, when a message arrives before its predecessor, when requests
- * get no response, and again while the response reports more messages. Without progress the
- * interval grows, until the listener has processed messages.
- *
- * A PING has the position of the device and the cursors that have changed. All cursors are
- * compared, share by share, only if the device has no position or the set does not know the changes
- * since.
+ * Decides when to send PING, and with which cursors: after connecting, at each heartbeat, when a
+ * message arrives before its predecessor, when requests get no response, and again while the
+ * response reports more messages.
  */
 export class CatchUp {
   /** The last answer on this connection has completed the comparison, and had all messages. */

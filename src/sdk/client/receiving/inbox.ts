@@ -1,3 +1,17 @@
+/*
+ * The client's reorder buffer. Pages of messages arrive duplicated, out of order or not at all, but
+ * the application's listener must see each session in order. Like a TCP receiver, the inbox keeps a
+ * *cursor* for each session: it drops messages up to the cursor, delivers the next one, and buffers
+ * later ones. `CatchUp` fetches what is missing.
+ *
+ * Invariants:
+ * - The listener gets one message of a session at a time, in msgid order. Only ranges that the
+ *   server no longer has, or does not send to this device, are skipped.
+ * - A cursor passes a message only when the listener has finished with it. After a crash a message
+ *   may therefore be delivered again, but is not lost.
+ * - The buffer is bounded. Messages that do not fit are fetched again.
+ */
+
 import { Link, LinkedSet } from '@ringset/core/base/collections/linked-set.ts'
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
@@ -47,7 +61,10 @@ class SessionState {
   ahead = noMessages
   /** The message that the listener is processing; undefined: none. */
   offered: number | undefined
-  /** A summary has been buffered. It may be next although its msgid is not. */
+  /**
+   * Whether a *summary* was buffered: a stand-in for a range of messages of a large group. It has
+   * the last msgid of its range, so it may be next although its msgid is not `cursor + 1`.
+   */
   hasSummaries = false
   readonly unreportedLink: Link<SessionState> = new Link(this)
   readonly changedLink: Link<SessionState> = new Link(this)
@@ -96,11 +113,7 @@ class CursorList {
   }
 }
 
-/**
- * Orders the received pushes and catch-up pages, which may be duplicated, out of order or
- * incomplete: delivers every message once, by msgid, without a gap. A cursor moves only when its
- * message is complete.
- */
+/** Orders the received messages, and tracks which cursors must be acknowledged and stored. */
 export class Inbox {
   readonly position: DevicePosition
   /**
@@ -250,15 +263,16 @@ export class Inbox {
   }
 
   /**
-   * Moves the cursor over messages that the set no longer has, or that are not for this device.
-   * Only the answer to a heartbeat tells which is the case. A set that names the branches of its
-   * log gives such answers, so the messages of its other pages wait for one.
+   * Moves the cursor to the start of a page, over messages that have expired or are not for this
+   * device. Only expired ones are reported as missed, and only `wantedFrom` in the answer to a
+   * heartbeat tells the two apart. So other pages wait for that answer, unless the server is too
+   * old to give it, which shows in positions without a `branch`.
    */
   #skip(state: SessionState, { first, wantedFrom }: Page): void {
     const { reportsMissed } = this.#options
     const awaitsAnswer = this.highWaterMark.value?.position.branch !== undefined
     if (reportsMissed && awaitsAnswer && wantedFrom === undefined) return
-    // The break at the start of an era is a report itself.
+    // A jump to a new era of msgids needs no report: its break message tells of the possible loss.
     const isReported = reportsMissed && first % eraMessages !== 0
     const missedFrom = isReported ? Math.max(wantedFrom ?? first, state.cursor + 1) : first
     const cursor = Math.min(missedFrom, first) - 1
@@ -337,7 +351,7 @@ export class Inbox {
     for (let state = unreported.first; state && cursors.length < limit; state = unreported.first) {
       unreported.delete(state.unreportedLink)
       if (state.cursor === 0) continue
-      // Mostly there is one. An empty array would grow to 17 places for it.
+      // Usually there is one cursor. A push to an empty array would make V8 allocate 17 elements.
       if (cursors.length === 0) cursors = [cursorOf(state)]
       else cursors.push(cursorOf(state))
     }

@@ -1,3 +1,16 @@
+/*
+ * The client's send queue. When an acknowledgement is missing, the client cannot know whether its
+ * message was stored. So it retries under the same `clientMsgId`, over any number of connections,
+ * and the router deduplicates. Each session has its own queue and a `SendWindow` of messages in
+ * flight, which keeps their order. The outbox does no I/O: its owner calls `pump` and `tick`.
+ *
+ * Invariants:
+ * - A message keeps its id. New ids stay below `idCeiling`, which the owner raises after it has
+ *   reserved them, so that a restarted client does not use one again.
+ * - Each message ends exactly once: acknowledged, refused for good, cancelled, or at its deadline.
+ * - While an attempt may have taken effect (`inDoubt`), a refusal is not reported as "not sent".
+ */
+
 import { Link, LinkedSet } from '@ringset/core/base/collections/linked-set.ts'
 import { SmallMap } from '@ringset/core/base/collections/small-map.ts'
 import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
@@ -39,9 +52,12 @@ export const defaultOutboxOptions: OutboxOptions = {
 
 const minBackoffMs = 100
 const maxBackoffMs = 5_000
-/** While a set is down, few messages are retried often, and many do not use up the budget. */
+/**
+ * While a set is down, the backoff is capped at this time per unacknowledged message. A few
+ * messages are thus retried quickly, and many do not exhaust the user's rate limit.
+ */
 const outageMsPerMessage = 100
-/** Up to this number of messages, a search in each tick costs less than the wheel. */
+/** Up to this number of messages, a linear scan in each tick costs less than the timer wheel. */
 const searchedMax = 16
 
 type Details = Partial<Pick<Outgoing, 'atMs' | 'key' | 'header'>>
@@ -118,11 +134,7 @@ class SessionQueue {
   }
 }
 
-/**
- * The messages to send. Each is sent again with the same id, over any number of connections, until
- * it is acknowledged, rejected permanently, or past its deadline. The messages of a session are
- * stored in the order of `add`: see `SendWindow`.
- */
+/** The messages that are waiting to be sent or acknowledged. */
 export class Outbox {
   readonly #options: OutboxOptions
   readonly #stream: number
@@ -465,7 +477,10 @@ export class Outbox {
     item.onDone(result, item)
   }
 
-  /** Limits the number of queues. Ids of a session may have gaps but must not decrease. */
+  /**
+   * Drops an empty queue if there are too many. Raising `#baseId` keeps the session's ids from
+   * going back when it gets a new queue; gaps are allowed.
+   */
   #dropIfEmpty(queue: SessionQueue, session: string): void {
     if (!queue.waiting.isEmpty || queue.window.messages.length > 0) return
     if (this.#queues.size <= this.#options.total) return

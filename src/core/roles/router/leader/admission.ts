@@ -1,3 +1,18 @@
+/*
+ * Decides whether this router may serve a request for a slot. Routing tables spread lazily, so the
+ * caller, the router or both may be out of date. Each request therefore carries its slot and the
+ * *slotEpoch*: the table version at which that slot last changed owner. Comparing it with the
+ * slotEpoch in this set's log shows who is behind:
+ *
+ * - STALE_SLOT, MOVED: the caller is, and needs a newer table.
+ * - ROUTER_BEHIND: this router is, and the caller retries.
+ * - SLOT_SEALED: the slot is frozen for a move.
+ *
+ * Invariant: a request is admitted only by a leader whose log owns the slot at exactly that
+ * slotEpoch. The slot may still be sealed before the command commits, so the state machine checks
+ * again when it applies it. docs/internals/routing-table.md has the full matrix.
+ */
+
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { actorOf } from '#protocol/endpoint.ts'
@@ -42,8 +57,8 @@ export interface RouterParts {
   readonly baseReaders: BaseReaders
   readonly archive?: Archive | undefined
   /**
-   * Whether there is no archive, although the operator has not given up the messages of a former
-   * one.
+   * Whether archived messages are unreachable: no archive is configured, but the operator has not
+   * given up the messages of a former one.
    */
   lacksArchive(): boolean
   readonly notifications?: NotificationOptions | undefined
@@ -60,10 +75,7 @@ export function isBehind({ env, machine, rows }: RouterParts): boolean {
   return env.table().epoch < machine.ownership.routeEpoch(rows)
 }
 
-/**
- * Decides whether a request for a slot is proposed or refused: see the status matrix in
- * docs/internals/routing-table.md. Commands are checked again when they are applied.
- */
+/** The checks that request handlers make before they read or propose. */
 export class Admission {
   readonly #parts: RouterParts
   readonly #ofLogicClients = new WeakSet<PacketHeader>()
@@ -73,8 +85,8 @@ export class Admission {
   }
 
   /**
-   * Why a request must be refused; undefined if it may be executed. Read the slot of the request
-   * only afterwards, because that of an earlier logic client may be corrected.
+   * Why a request must be refused; undefined if it may be executed. This may overwrite `slot` and
+   * `slotEpoch` of the request (see `noteLogicClient`), so read them only afterwards.
    * @param slot as this router has computed it from the key of the request.
    */
   refusal(request: PacketHeader, slot: number): ErrorCode | undefined {
@@ -152,15 +164,17 @@ export class Admission {
     if (request.slot === home) return home
     const { table } = this.#parts.env.table()
     const isCurrent = request.epoch >= (table?.splits?.at(-1)?.epoch ?? 0)
-    // A logic client asks the home about a group, and an earlier one names its original slot.
+    // Logic clients send group requests to the home. An old version names its slot before any
+    // split.
     const asksHome = request.kind.startsWith('GROUP_') && this.#ofLogicClients.has(request)
     if (request.slot === own && isCurrent && !asksHome) return own
     return (request.slot - home) % table!.slotCount === 0 ? home : own
   }
 
   /**
-   * The answer to a request that names another slot than this router has computed. The two may know
-   * different splits. Undefined: the request has been given its slot, and is checked as usual.
+   * Handles a request that names another slot than this router has computed, which is legitimate if
+   * the two know different splits.
+   * @returns the refusal, or undefined after correcting the request of an old logic client.
    */
   #misrouted(request: PacketHeader, slot: number): ErrorCode | undefined {
     const { env, setId } = this.#parts

@@ -22,8 +22,8 @@ const forgetAfter = 4 * backoffMax
 
 /**
  * Spreads the leaders of sets that share nodes. A node hands one set over to another node that
- * leads at least two sets fewer. Each such step reduces the imbalance, so the steps end. See ADR
- * 74. Sets that share only machines follow `planLeaders`. The home site of a set has priority.
+ * leads at least two sets fewer. Each such step reduces the imbalance, so the steps end. Sets that
+ * share only machines follow `planLeaders`. The home site of a set has priority.
  */
 export class LeaderBalancer {
   readonly #parts: RouterParts

@@ -4,7 +4,7 @@ type Router = Pick<RouterEntry, 'replicaId' | 'nodeId' | 'address' | 'role' | 's
 
 /**
  * Set id → the replica that should lead it, for sets that share machines but no process. Their
- * nodes do not know each other's leaders, so all derive the same plan from the table. See ADR 174.
+ * nodes do not know each other's leaders, so all derive the same plan from the table.
  */
 export function planLeaders(
   sets: readonly { readonly id: string; readonly routers: readonly Router[] }[]

@@ -1,3 +1,15 @@
+/*
+ * Detects dead gateways. A crashed gateway cannot unregister its connections, so its users would
+ * stay online for ever. Each gateway *instance* (its id and a random boot id) therefore holds a
+ * lease, which it extends with RENEW. When the lease runs out, the leader logs `expireTransfer`,
+ * and `Presence` ignores all connections of that instance. "Transfer" is the gateway's role name.
+ *
+ * Invariants:
+ * - Renewals stay in the leader's memory and cost no log entry. Only the expiry is replicated.
+ * - A gateway is not blamed for the leader's absence: a new leader grants each live instance a full
+ *   lease, and a stall of the leader extends all leases.
+ */
+
 import { stretchedMs } from '#base/retry/recurring-lag.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { transferEndpoint } from '#protocol/endpoint.ts'
@@ -19,11 +31,7 @@ interface Lease {
   expiring: boolean
 }
 
-/**
- * Leases of gateway instances, only in the leader's memory. An instance that does not renew in time
- * is declared dead through the log. A new leader first grants one full lease to each instance it
- * finds.
- */
+/** The leases of the gateway instances, in the leader's memory. */
 export class Leases {
   readonly evictions: Evictions
   readonly #ports: SharedPorts
@@ -117,7 +125,7 @@ export class Leases {
     this.#leases.forEach((lease, id) => {
       if (stalledMs > stallMs) lease.untilMs += stalledMs
       if (lease.untilMs > nowMs || lease.expiring) return
-      // The expiry would make all users of a starved gateway sign in again.
+      // Give an overloaded gateway more time: an expiry would make all its users reconnect.
       const lagMs = this.#ports.parts.env.lagMs(transferEndpoint(lease.transferId))
       const graceMs = stretchedMs(this.#leaseMs, lagMs) - this.#leaseMs
       if (nowMs >= lease.untilMs + graceMs) this.#expire(id, lease)

@@ -1,3 +1,20 @@
+/*
+ * Group commit for the router's leader. Each Raft entry costs a disk write and a round of
+ * replication, so the commands of an event-loop turn share one entry. The entry keeps growing while
+ * the disk writes the previous one, or briefly when CPU time is scarce. An idle set thus adds no
+ * latency, and a busy one gets large batches.
+ *
+ * To propose, call `open`, encode one command into the writer, and at once call `request` or `own`
+ * to say who gets the result. `submit` passes the entries to Raft, and `RouterMachine` applies
+ * them.
+ *
+ * Invariants:
+ * - Commands are logged in the order of writing. If Raft refuses an entry, those queued behind it
+ *   fail too, since they may depend on it.
+ * - Each command gets exactly one result, and is never proposed in a later term.
+ * - Pending commands are bounded in number and bytes: at the limit, `open` returns undefined.
+ */
+
 import { ByteWriter } from '#base/bytes.ts'
 import { Queue } from '#base/collections/queue.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
@@ -15,7 +32,10 @@ import type { RowWork } from '../state/rows/row-work.ts'
 
 /** A timer is not worth its cost for a shorter wait. */
 const shortestWaitMs = 0.5
-/** With this share of `processorWait` or more, entries wait for the full time. */
+/**
+ * The value of `processorWait` (the share of time spent waiting for a CPU) from which an entry
+ * waits the full `gatherMs`.
+ */
 const scarceShare = 0.5
 /** The highest number of pending commands is remembered for one to two times this period. */
 const peakPeriodMs = 100
@@ -48,11 +68,7 @@ interface ProposalsOptions {
   settle(caller: EndpointId, request: Packet, result: unknown): void
 }
 
-/**
- * Collects the commands of a turn in one log entry (more only when a limit is reached), and of
- * several turns when CPU time is scarce. `open` → write the command → `request` or `own`, which
- * closes it.
- */
+/** Batches commands into log entries, and hands each result to its caller. */
 export class Proposals {
   hasWork = false
   readonly #options: ProposalsOptions
@@ -198,12 +214,12 @@ export class Proposals {
   }
 
   /**
-   * Whether the open entry should wait for further commands.
+   * Decides whether the open entry waits for further commands, and if so schedules a wake-up.
    *
-   * Each entry costs CPU time on all replicas. When that is scarce, fewer and larger entries are
-   * faster. The measure of scarcity is squared, because short waits for a CPU are normal even when
-   * there is enough CPU time. Without followers an entry costs too little to wait. Neither does an
-   * entry wait that has as many commands as were recently pending at once: all callers then wait
+   * Each entry costs CPU time on all replicas, so fewer and larger entries are faster when CPUs are
+   * busy. The wait grows with the square of the scarcity, because short waits for a CPU are normal.
+   * There is no wait with a single voter, where entries are cheap. Nor is there one when the entry
+   * has as many commands as were recently pending at once: probably all callers are then waiting
    * for it, and no further command would arrive.
    */
   #gathers(): boolean {

@@ -18,7 +18,11 @@ const retryAfterMs: Partial<Record<ErrorCode, number>> = {
   PROPOSAL_DROPPED: 10
 }
 
-/** Answers requests, and states their work. A request without an id gets no answer. */
+/**
+ * Sends the router's responses. Each carries the Raft term and the work spent on the request
+ * (`RowWork`), which the caller charges to the user's rate limit. Transient errors suggest a retry
+ * delay. A packet with sequence 0 is one-way, and gets no response.
+ */
 export class Replies {
   readonly #env: RoleEnv
   readonly #term: () => number

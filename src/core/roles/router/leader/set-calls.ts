@@ -75,8 +75,8 @@ const errorsOfLeaders = new Set<ErrorCode>([
  * hints from each result. The callers decide when to retry.
  *
  * A link delivers its packets or breaks, and a leader answers each request. A call that is merely
- * late is therefore still in progress, and a retry would delay it further (ADR 249). It fails when
- * the link breaks, or when another replica names another leader.
+ * late is therefore still in progress, and a retry would delay it further. It fails when the link
+ * breaks, or when another replica names another leader.
  */
 export class SetCalls {
   readonly #env: RoleEnv

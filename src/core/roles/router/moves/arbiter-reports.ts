@@ -7,8 +7,8 @@ import type { RoleEnv } from '#protocol/role.ts'
 /** Interval at which a report is repeated, until the table shows that it arrived. */
 const reportMs = 200
 /**
- * After this time without an answer, the next arbiter is tried. A process that hangs still accepts
- * packets, while the users of sealed slots wait.
+ * Timeout after which the next arbiter is tried. A hung process still accepts packets, so only its
+ * silence reveals it. The timeout is short because the users of sealed slots are waiting.
  */
 const silenceMs = 400
 const tablePullMs = 100

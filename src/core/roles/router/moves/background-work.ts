@@ -1,27 +1,29 @@
 /**
- * The pause after a piece of work is this many times as long as the piece: when CPUs are busy,
- * pieces take longer and are less frequent.
+ * The pause after a slice of work, as a multiple of the slice's duration. On a busy CPU slices take
+ * longer, so background work backs off by itself.
  */
 const pauseFactor = 3
 const pauseMaxMs = 1_000
-/** A piece without an end is ignored after this time, so that it does not block other work. */
+/** Timeout of a slice, so that a worker which never calls `end` cannot block the others. */
 const pieceMaxMs = 1_000
 
 /**
- * Schedules background work: copying slots that are still served, and deleting rows of slots that
- * left. It allows one piece at a time, with pauses, to limit the effect on other users. Several
- * small slots share a piece, so that the pauses follow the data and not the number of slots.
+ * Throttles the background work of moves, which is copying slots that are still served and deleting
+ * slots that have left, to protect the latency of other users. Work runs in slices, one
+ * at a time, each followed by a pause. Several small slots share a slice, so that the total pause
+ * depends on the amount of data and not on the number of slots.
  */
 export class BackgroundWork {
   readonly #workers = new Set<object>()
-  /** The sum of the shares of all workers that have joined the present piece. */
+  /** The sum of the shares of all workers that have joined the current slice. */
   #used = 0
   #beganMs = 0
   #untilMs = Number.NEGATIVE_INFINITY
 
   /**
-   * Whether a worker may begin now. A worker may always begin its own piece again.
-   * @param share the part of a piece that its work fills, up to 1.
+   * Tries to start or join a slice. A worker that is already in the slice always succeeds.
+   * @param share the fraction of a slice that the work needs, up to 1.
+   * @returns false if the worker must try again later.
    */
   begin(worker: object, nowMs: number, share = 1): boolean {
     if (nowMs >= this.#untilMs || (this.#workers.size === 1 && this.#workers.has(worker))) {

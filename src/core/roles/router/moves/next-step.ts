@@ -3,8 +3,8 @@ import type { TableView } from '#protocol/table/table-view.ts'
 import type { SlotState, SlotStep } from '../state/ownership.ts'
 
 /*
- * These functions are the decisions of a leader that follow from a table. The model
- * test/models/slot-move.pml has the same ones.
+ * Pure functions that choose the next step of a slot move from the routing table and the slot's
+ * state in this set's log. The formal model test/models/slot-move.pml makes the same decisions.
  */
 
 /** A slot according to the log of a set: see `Ownership`. */
@@ -32,10 +32,7 @@ export function firstStep(
   return state === 'none' ? 'import' : undefined
 }
 
-/**
- * The steps with which a set follows the ends of moves. Each is decided for one slot, and slots
- * share a step only if all its fields are equal.
- */
+/** The `lastStep` of each of these slots, with equal steps combined into one command. */
 export function lastSteps(view: TableView, setId: string, all: readonly LoggedSlot[]) {
   const steps = new Map<string, Step & { readonly move: number; readonly slots: number[] }>()
   for (const logged of all) {
@@ -49,7 +46,9 @@ export function lastSteps(view: TableView, setId: string, all: readonly LoggedSl
 }
 
 /**
- * The step with which a set follows the end of a slot's move; undefined if the table shows no end.
+ * The step that brings the log in line with a move that the table has ended; undefined while the
+ * move runs. The new set logs `take` if it was completed and `drop` if it was aborted; the old set
+ * logs `leave` or `unseal`.
  */
 function lastStep(view: TableView, setId: string, logged: LoggedSlot): Step | undefined {
   const { slot, state, slotEpoch, move } = logged

@@ -16,8 +16,9 @@ interface Outbox {
 }
 
 /**
- * Whether messages of slots that left still wait in an outbox. Outbox items never change until they
- * are acknowledged, so they are read once for all cleaners.
+ * Tells the slot cleaners whether messages are safe to delete. An outbox item for another set only
+ * refers to its message, which must therefore stay until the item is acknowledged. Items never
+ * change, so each is read once, for all cleaners together.
  */
 export class OutboxScanner {
   readonly #parts: RouterParts
@@ -49,7 +50,7 @@ export class OutboxScanner {
     }
   }
 
-  /** An item has the slot that its session had when the item was added. */
+  /** The current home slot of an item's session. The stored slot may predate a split. */
   #homeOf({ slot, session }: { readonly slot: number; readonly session: string }): number {
     const space = this.#parts.machine.ownership.newestSpace(this.#parts.rows)
     const name = space.splits && routingKeyOf(session)

@@ -1,3 +1,24 @@
+/*
+ * The receiving side of a slot move (slot-mover.ts has the overview). A slot may hold a long
+ * history, but its users are blocked from the moment the old set *seals* (freezes) it. So the data
+ * is pre-copied, as in the live migration of a virtual machine: each *pass* fetches the messages
+ * added since the previous one, while the old set keeps serving. `SlotBatch` decides when to seal.
+ * The final pass then fetches the last messages, the session states and all other rows.
+ *
+ * Pages are requested from the old set's `SlotSource` with SLOT_READ, and proposed to this set's
+ * Raft log as *imports*.
+ *
+ * If the old set is *lost* (its majority is gone for good), there is one pass and no seal. The
+ * source is its *survivor*, a single replica that may lack acknowledged messages. The copies that
+ * other sets keep of the slot's sessions are therefore read first. Each session then gets a
+ * *break*: it continues in a new *era* of much higher msgids, so that no msgid is used twice.
+ *
+ * Invariants:
+ * - Imports are logged in the order in which they were read, at most `importsMax` at a time.
+ * - The final pass accepts data of the old set only from a replica that knows of the seal.
+ * - Progress is only in memory and each step is idempotent, so any leader can start over.
+ */
+
 import type { ByteWriter } from '#base/bytes.ts'
 import { encodeMessage } from '#protocol/content/stored-message.ts'
 import { eraMessages } from '#protocol/eras.ts'
@@ -25,7 +46,7 @@ import { isDone } from './step-proposal.ts'
 type Answer = PayloadOf<'SLOT_READ_OK'>
 type Part = PayloadOf<'SLOT_READ'>['part']
 
-/** One sequence of steps of an arrival. */
+/** A chain of steps that run one after another. `read` is its request in flight, if any. */
 interface Task {
   read: SetCall | undefined
   /** The next step of the task. It is retried until it succeeds. */
@@ -39,7 +60,7 @@ interface Fork {
   readonly last: number
 }
 
-/** Writes a change of rows. */
+/** Encodes the command that changes the rows with these keys. */
 type Change = (writer: ByteWriter, keys: readonly string[]) => void
 
 export interface ArrivalPorts {
@@ -61,7 +82,7 @@ interface ArrivalSource {
   readonly setId: string
   /** The set is lost: one replica provides its remaining data, which no longer changes. */
   readonly lost: boolean
-  /** The part of a piece of background work that the first page of a pass fills. Default: 1. */
+  /** The share (up to 1) of a `BackgroundWork` slice that a pass's first page needs. Default: 1. */
   readonly share?: number
 }
 
@@ -75,21 +96,12 @@ const importsMax = 4
 /** Size of the existing rows that one entry changes. */
 const changeBytes = 16 * 1024
 
-/**
- * Copies one slot into its new set, on the leader: in passes while the old set still serves the
- * slot, and the rest after its `SlotBatch` has got the seal. All data is logged in the order in
- * which it was read; after the seal without waiting for the disk in between. The progress is only
- * in memory. This leader or a new one may start again at any time, because each step can be
- * repeated.
- *
- * The slot of a lost set has several sources: first the copies of all other sets, then the survivor
- * (ADR 321).
- */
+/** Copies one slot into this set, on the leader. */
 export class SlotArrival {
   readonly head: ArrivingSlot
   /** The old set is lost: one replica provides its remaining data, which no longer changes. */
   readonly lost: boolean
-  /** The set that has the slot. */
+  /** The id of the old set. */
   readonly #source: string
   readonly #share: number
   readonly #ports: ArrivalPorts
@@ -98,14 +110,18 @@ export class SlotArrival {
    * Session → newest message that is stored or being logged, for the sessions seen by this arrival.
    */
   readonly #held = new Map<string, number>()
-  /** A piece of a base is being logged. The next request depends on its result. */
+  /**
+   * Whether a piece of a *base* is being logged. A base is a session's state before its oldest
+   * stored message. A large one comes in pieces, and the next request depends on the last result.
+   */
   #awaitsPiece = false
   /** The work in progress. After the seal two tasks run at once. */
   #tasks: Task[] = []
+  /** The number of imports that are proposed but not yet applied. */
   #imports = 0
   #sealed: boolean
   #copied = 0
-  /** How often a recovered slot was recovered, including this time. */
+  /** The era in which a recovered slot continues. Each recovery raises it. */
   #era = 1
   /** The key of the last block of the journal that is stored or being logged. */
   #journalAfter = ''
@@ -115,7 +131,10 @@ export class SlotArrival {
   #reading = false
   #pausedUntilMs = 0
 
-  /** Prepares the first pass, which the next `tick` begins. @param onStage `stage` has advanced. */
+  /**
+   * Prepares the first pass, which the next `tick` begins.
+   * @param onStage called when a pass has ended: see `stage`.
+   */
   constructor(head: ArrivingSlot, source: ArrivalSource, ports: ArrivalPorts, onStage: () => void) {
     this.head = head
     this.lost = source.lost
@@ -204,7 +223,10 @@ export class SlotArrival {
     })
   }
 
-  /** Begins to read the sessions of a lost slot. It waits for each set that is in the table. */
+  /**
+   * Starts reading the other sets' copies of a lost slot's sessions. No set in the table is
+   * skipped, even if it is down, because it may have the only copy of a message.
+   */
   #beginCopies(task: Task): void {
     const { env, setId } = this.#ports.parts
     const sets = this.lost ? env.table().table!.sets.map(({ id }) => id) : []
@@ -249,7 +271,9 @@ export class SlotArrival {
     this.#runStep(task, compare)
   }
 
-  /** Stores the messages of the next fork again, after the break of its session. */
+  /**
+   * Appends the survivor's messages of the next fork after the session's break, with new msgids.
+   */
   #nextFork(task: Task): void {
     if (this.#imports > 0) return
     const fork = this.#forks.shift()
@@ -402,7 +426,8 @@ export class SlotArrival {
   /** Ends a page of copies. Only their messages are used, so their sessions are not imported. */
   #endCopies(task: Task, next: string): void {
     if (this.#imports > 0) return
-    // A copy may have begun with a message that does not follow those in this set.
+    // Forget the expected msgids and rely on the stored ones: an import of a copy may have had no
+    // effect, if its first message did not follow those in this set.
     this.#held.clear()
     if (next === '') this.#copySets.shift()
     this.#runStep(task, () => this.#sessions(task, next))
@@ -504,7 +529,8 @@ export class SlotArrival {
   }
 
   /**
-   * The rows of a recovered slot, which begin a new era. The last row has the number of that era.
+   * Adapts a page of the survivor's rows: removes the old era row, advances `#era` past it, and
+   * adds the new era row to the last page.
    */
   #recovered({ rows, next }: Answer): Answer['rows'] {
     const key = eraKey(this.head.slot)
@@ -526,6 +552,7 @@ export class SlotArrival {
     step()
   }
 
+  /** Sends SLOT_READ to the current source. After a failure, `tick` retries the task's step. */
   #ask(
     task: Task,
     part: Part,
@@ -561,7 +588,8 @@ export class SlotArrival {
   }
 
   /**
-   * Logs the data after all earlier imports and continues. Waits while too many are being logged.
+   * Proposes an import and runs `nextStep` without waiting for the commit, so that reading and
+   * logging overlap. While `importsMax` imports are in flight, it leaves the step to `tick`.
    */
   #import(
     task: Task,
@@ -582,8 +610,8 @@ export class SlotArrival {
       this.#imports--
       onResult()
       if (!isDone(result)) {
-        // The move or the leadership is over, and with it this arrival. Or the log had no room, and
-        // the step is retried.
+        // Start over after a pause, since the log may only have been full. If the move or the
+        // leadership has ended instead, this arrival is discarded.
         this.#pause()
         this.#begin()
       }

@@ -1,3 +1,17 @@
+/*
+ * Garbage collection after a slot has left this set (slot-mover.ts has the overview). Deleting the
+ * slot's key range is not enough: its users also had *copies* of sessions whose home is another
+ * slot, and those are stored under the home's keys. The cleaner pages through the slot's rows,
+ * follows them to the copies, and proposes the keys in small `dropRows` commands as background
+ * work. Finally it proposes `forget`. Until then no ordinary move into this set begins, so that new
+ * rows never mix with the old ones.
+ *
+ * Invariants:
+ * - A message stays while an outbox for another set refers to it (`OutboxScanner`).
+ * - A copy stays while another member of its session lives in this set.
+ * - A row is deleted after the copies that it leads to, so a new leader can find what is left.
+ */
+
 import type { RowPage, RowRange } from '#raft/replica/store.ts'
 import { writeCommand } from '../state/commands.ts'
 import { slotGroupRows } from '../state/groups/group-copies.ts'
@@ -14,10 +28,7 @@ const keysPerEntry = 500
 const pageBytes = 64 * 1024
 const restMs = 100
 
-/**
- * Deletes the rows of a slot that left, on the leader, once no message of it waits in an outbox.
- * Only then may another slot arrive: its rows must not mix with the old ones.
- */
+/** Deletes the rows of one slot that has left, on the leader. */
 export class SlotCleaner {
   readonly slot: number
   readonly #epoch: number

@@ -1,3 +1,18 @@
+/*
+ * Finishes the splits of slots. Adding a tenant splits a new slot off each original slot, without
+ * rewriting any row. An original slot and those split off it form a *family*. At first the family's
+ * records of which slot needs which chat group are inexact, so a move would take along the wrong
+ * copies. The *division* corrects them (see `Divisions`).
+ *
+ * The leader makes passes over the open divisions. It reads which groups the users of each slot
+ * have, but no messages, and proposes the differences. Families without groups are ended in bulk.
+ *
+ * Invariants:
+ * - A family is divided only while none of its slots moves, and `SlotSource` holds back a move
+ *   until the division has ended.
+ * - Additions are logged before removals, so some slot always refers to a needed copy.
+ */
+
 import { restMs } from '#base/collections/tick-list.ts'
 import { parseSession } from '#protocol/session.ts'
 import { slotOfKey, slotTotal } from '#protocol/table/slot-of.ts'
@@ -19,9 +34,9 @@ const passPauseMs = 200
 
 type Need = CommandOf<'divideGroups'>['needs'][number]
 
-/** The work of one term. */
+/** The in-memory progress of one Raft term. Replacing the object cancels its running work. */
 const newTerm = () => ({
-  /** The number of slots for which all divisions have ended. */
+  /** The total number of slots when a pass last found no division. A new split raises the total. */
   dividedTotal: 0,
   /** The original slots that this pass has yet to visit. */
   queue: [] as number[],
@@ -30,10 +45,7 @@ const newTerm = () => ({
 })
 type Term = ReturnType<typeof newTerm>
 
-/**
- * Logs the splits of the table, and makes their slots independent of their parents: see
- * `Divisions`. It reads which groups the users of each slot have, and no messages.
- */
+/** Logs the splits of the routing table, and carries out their divisions. */
 export class SlotDivider {
   readonly #ports: SharedPorts
   #term = newTerm()
@@ -94,7 +106,7 @@ export class SlotDivider {
     const { divisions, ownership } = machine
     const { parts } = divisions.of(rows, original)
     const slots = [...new Set(parts.flatMap(({ parent, slot }) => [parent, slot]))]
-    // The settling of a slot finds its groups by the rows that a division changes.
+    // Also wait for `SlotSettler`, which finds a slot's groups by the rows that a division changes.
     const isAtRest = (slot: number): boolean =>
       ownership.state(rows, slot) === 'owned' && ownership.move(rows, slot) === 0
     return slots.every(isAtRest) ? slots : undefined

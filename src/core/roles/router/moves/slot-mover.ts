@@ -1,3 +1,30 @@
+/*
+ * Slot moves, as seen by the leader of a set. A slot is a hash partition of the users and sessions;
+ * a set is a Raft group of routers that owns some slots. To grow or shrink the cluster, a slot must
+ * pass to another set with all its data while its users keep sending, and any leader may crash on
+ * the way.
+ *
+ * The arbiters own the routing table, and begin a move by listing it there. The epoch of that table
+ * identifies the move: this is the number called `move` in this folder. Then:
+ *
+ * 1. The new set copies the data while the old set still serves it (`IncomingBatches`).
+ * 2. The old set *seals* the slot, which freezes its data (`SlotSource`).
+ * 3. The new set copies the rest, and reports `imported` to the arbiters (`ArbiterReports`).
+ * 4. The arbiters change the owner in the table. The new set logs `take`, the old one `leave`.
+ * 5. The new set fetches messages that it missed, and the old set deletes its rows (`EndedMoves`).
+ *
+ * This file is the reconciliation loop on both sides: it compares the table with each slot's state
+ * in the set's log (`Ownership`), and starts whichever step is due.
+ *
+ * Invariants:
+ * - At most one set serves a slot. Only the arbiters complete or abort a move; after a timeout, the
+ *   old set merely asks them to abort.
+ * - Every step is idempotent and follows from the table and the log, so a new leader continues a
+ *   move without its predecessor's memory.
+ *
+ * docs/internals/slot-moves.md has the states and the special cases.
+ */
+
 import { getOrInsert } from '#base/collections/lookup.ts'
 import { restMs } from '#base/collections/tick-list.ts'
 import { stretchedMs } from '#base/retry/recurring-lag.ts'
@@ -24,9 +51,11 @@ import { proposeStep } from './step-proposal.ts'
  */
 const silenceMaxMs = 5_000
 const standstillMaxMs = 60_000
-/** The new set repeats its request for the seal at this interval, as a sign of life. */
+/** Interval of the new set's keepalive, which is a repeated request for the seal. */
 const reminderMs = 1_000
-/** Without an event, all moving slots are visited after a pause, which grows with their number. */
+/**
+ * Polling interval of `#compare` while nothing changes. It grows with the number of moving slots.
+ */
 const comparePause = { leastMs: 50, mostMs: 400, msPerSlot: 0.1 }
 
 export interface MoverPorts
@@ -36,11 +65,7 @@ export interface MoverPorts
   arbiterReachable(): boolean
 }
 
-/**
- * Moves slots between sets, on the leader. It compares the table with the log for each slot in a
- * move, and takes the next step. Only the table tells whether a move is in progress, complete or
- * cancelled; see docs/internals/slot-moves.md.
- */
+/** Drives all moves into and out of this set while this replica leads. */
 export class SlotMover {
   /** Answers requests of other sets. */
   readonly source: SlotSource
@@ -50,13 +75,16 @@ export class SlotMover {
   #incoming: IncomingBatches
   #ended: EndedMoves
   #emptySet: EmptySetDetector
+  /** Slots whose final step (`take`, `leave` …) is proposed but not yet applied. */
   readonly #stepping = new Set<number>()
   #remindsAtMs = 0
   #comparesAtMs = 0
   /** The value of `Ownership.changes` at the last comparison with the table. */
   #comparedChanges = -1
   #hasUnsettled = false
-  /** A state has changed: the next step starts in this turn, because users of a slot wait. */
+  /**
+   * Asks the router to call `resume` in this turn. Waiting for the next tick would prolong a seal.
+   */
   hasWork = false
 
   constructor(ports: MoverPorts, puller: GapPuller, arbiters: () => readonly EndpointId[]) {
@@ -92,7 +120,7 @@ export class SlotMover {
     this.hasWork = true
   }
 
-  /** Begins all cleaning and settling again, because these know the former slots of sessions. */
+  /** Restarts cleaning and settling, because a split changes which slot a session belongs to. */
   onSplit(): void {
     this.#ended.stop()
     this.#ended = new EndedMoves(this.#ports, this.#puller)
@@ -132,6 +160,7 @@ export class SlotMover {
     return new EmptySetDetector(this.#ports.parts, report)
   }
 
+  /** Compares every moving slot with the table, and starts the steps and reports that are due. */
   #compare(view: TableView): void {
     const { env, machine, rows, setId } = this.#ports.parts
     const { ownership } = machine
@@ -184,7 +213,7 @@ export class SlotMover {
     return [...groups.values()]
   }
 
-  /** The sealed slots whose new set does not work on them. */
+  /** The sealed slots whose new set has timed out. The arbiters are asked to abort their moves. */
   #stuck(view: TableView, listed: readonly LoggedSlot[]): number[] {
     const { env } = this.#ports.parts
     const nowMs = env.nowMs()
@@ -196,14 +225,14 @@ export class SlotMover {
       const { to } = view.move(slot)!
       const routers = view.set(to)?.routers ?? []
       const lagsMs = routers.map(({ replicaId }) => env.lagMs(routerEndpoint(to, replicaId)))
-      // A starved set also needs longer for an election.
+      // Extend the timeout for an overloaded set, whose elections also take longer.
       return nowMs - askedAtMs > stretchedMs(silenceMaxMs, 4 * Math.max(0, ...lagsMs)) ? slot : []
     })
   }
 
   /**
-   * Repeats the request for the seal, as a sign of life. While this set waits for its disks or for
-   * the arbiters, it has nothing else to request.
+   * Sends the old sets a keepalive by requesting the seal again. While this set waits for its disks
+   * or for the arbiters it requests no data, and the old set would take it for dead.
    */
   #remind(view: TableView, imported: readonly number[]): void {
     const { env, calls } = this.#ports.parts

@@ -1,3 +1,17 @@
+/*
+ * The last step of a move in the new set (slot-mover.ts has the overview). A set keeps a *copy* of
+ * each session of its users, fed by the session's *home* set. During a move, a home with an older
+ * routing table may have sent messages to the old set only. So the settler asks the home of each
+ * session for newer messages, through `GapPuller`, and then logs `settle`. The slot is already
+ * served meanwhile.
+ *
+ * Invariant: a home answers only once it routes by a table that names this set. Each message is
+ * therefore either covered by the answer or sent here later.
+ *
+ * The settler also exchanges each session's read cursors with the set of the other member, who may
+ * have moved at the same time.
+ */
+
 import type { GapPuller, RenewalCaller } from '../leader/channels/gap-puller.ts'
 import { writeCommand } from '../state/commands.ts'
 import { slotGroupRows } from '../state/groups/group-copies.ts'
@@ -9,12 +23,7 @@ import { isDone, proposeStep } from './step-proposal.ts'
 const pageBytes = 16 * 1024
 const restMs = 100
 
-/**
- * Runs on the leader after a slot has arrived: it requests newer messages for each copy of its
- * users from the copy's home set. Home sets answer only after they route by a table that names this
- * set, so that no message that went only to the old set is missed. It also exchanges the read
- * cursors of each session with the set of the other member, who may have moved at the same time.
- */
+/** Brings the copies of one arrived slot up to date, on the leader. */
 export class SlotSettler implements RenewalCaller {
   readonly slot: number
   readonly #epoch: number
@@ -24,6 +33,7 @@ export class SlotSettler implements RenewalCaller {
   readonly #kinds = [slotGroupRows.name, 'user-page']
   /** The last key that was read of the first kind in `#kinds`. */
   #after: string | undefined
+  /** Requests and proposals in flight. The next page is read when there are none. */
   #open = 0
   /** Sessions whose state is still to be sent to the other member's set. */
   #statesToSend: string[] = []

@@ -1,3 +1,24 @@
+/*
+ * The sending side of a slot move (slot-mover.ts has the overview). The new set pulls the data with
+ * SLOT_READ and tracks the progress itself. Each request names a part and a position and is
+ * answered from stored rows, so the transfer survives a change of leader here. The parts are:
+ *
+ * - `sizes`: how large some slots are, so that the new set can form batches.
+ * - `sessions`, `messages`, `journal`: the bulk of the data, readable while the slot is served.
+ * - `seal`: freezes the slots through the log. Their users wait until the move ends.
+ * - `rows`, `plain`: the remaining rows of one slot, or those of many slots without sessions. These
+ *   rows change in place, so they are readable only after the seal.
+ *
+ * Recoveries use the same requests. The *survivor*, the one remaining replica of a lost set,
+ * answers without being a leader. With `ofCopies`, a recovering set reads what this set stores of
+ * the sessions of a slot.
+ *
+ * Invariants:
+ * - Only the set that the routing table names for the move or the resumption may read.
+ * - Apart from `ofCopies`, an answer says `sealed` only if all its slots are frozen for this move.
+ * - A request is checked again after each asynchronous read, since the move may have ended.
+ */
+
 import { getOrInsert } from '#base/collections/lookup.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
@@ -60,10 +81,7 @@ const fewRanges = 3
 const measuredSlotBytes = 8
 const empty: Answer = { sealed: false, next: '', sessions: [], messages: [], rows: [] }
 
-/**
- * The sending side of a slot move: answers the requests of the slot's new set from rows alone, so
- * that any leader can continue. Data that changes before the seal is requested again after it.
- */
+/** Answers the SLOT_READ requests of other sets. */
 export class SlotSource {
   readonly #ports: SourcePorts
   #reading = 0
@@ -97,7 +115,7 @@ export class SlotSource {
     else this.#sessions(from, request)
   }
 
-  /** The activity since the first call for this slot. */
+  /** When the new set last asked about a sealed slot. The first call starts the clock. */
   activity(slot: number): Readonly<SealActivity> {
     const nowMs = this.#ports.parts.env.nowMs()
     return getOrInsert(this.#seals, slot, () => ({ askedAtMs: nowMs, readAtMs: nowMs }))
@@ -112,14 +130,18 @@ export class SlotSource {
     return Math.min(limitBytes, this.#ports.parts.env.windowBytes(to))
   }
 
-  /** A request is refused as a whole. The new set retries it with the slots that still move. */
+  /**
+   * Why a request must be refused, or undefined. One bad slot refuses the whole request; the new
+   * set retries with the slots that still move.
+   */
   #refusal(from: EndpointId, request: SlotRead): ErrorCode | undefined {
     const { env } = this.#ports.parts
     const { payload } = request
     const survives = this.#ports.survives()
     const view = env.table()
     const own = view.set(this.#ports.parts.setId)
-    // The failure that has destroyed a set may have left this one without a leader too.
+    // No leader is needed on a survivor, nor for reading copies from a set without a majority: the
+    // failure that destroyed the lost set may have hit this one too.
     const isLeft = survives || (payload.ofCopies && own !== undefined && lacksMajority(own))
     const leadership = isLeft ? undefined : this.#ports.admission.leadership()
     if (leadership !== undefined) return leadership
@@ -166,13 +188,17 @@ export class SlotSource {
     const state = machine.ownership.state(rows, slot)
     if (state === 'sealed' && machine.ownership.move(rows, slot) === move.epoch) return undefined
     if (state !== 'owned') return 'MOVED'
-    // Until its division has ended, a slot names groups of which the new set must get no copy.
+    // After a split, make the caller retry until `SlotDivider` has finished. Until then the slot
+    // lists groups that its users do not need, and the new set must not copy those.
     const isLogged = slotTotal(machine.ownership.space(rows)) >= slotTotal(view.table!)
     if (!isLogged || machine.divisions.holds(rows, slot)) return 'OVERLOADED'
     return part === 'rows' || part === 'plain' ? 'BAD_PACKET' : undefined
   }
 
-  /** A resumed set reads the copies of its own slots, and compares its copies with their homes. */
+  /**
+   * Like `#slotRefusal`, for a caller in `SessionMerge`. It reads this set's copies of its own
+   * sessions, and checks its copies of sessions whose home is here.
+   */
   #mergeRefusal(callerSet: string, slot: number): ErrorCode | undefined {
     const { parts, fence, survives } = this.#ports
     const { env, machine, rows } = parts
@@ -256,7 +282,8 @@ export class SlotSource {
     const pageBytes = this.#pageBytes(caller)
     const pieceBytes = this.#pageBytes(caller, this.#ports.limits.pageBytes)
     const { env, machine, rows } = this.#ports.parts
-    // Only the last source of a session replaces its damaged messages.
+    // A survivor sends a break in place of messages that it cannot read, because no other source is
+    // left. It does not when its copies are read, since a later source may have them.
     const survives = this.#ports.survives() && !payload.ofCopies
     const messages: { session: string; message: Message }[] = []
     const bases: { session: string; base: Buffer }[] = []
@@ -349,7 +376,11 @@ export class SlotSource {
     return this.#ports.survives() && this.#ports.parts.env.table().table!.splits !== undefined
   }
 
-  /** If the new set needed another base after the seal, users would wait for all its pieces. */
+  /**
+   * The state of a session whose home is the moving slot. It also postpones the expiry of the
+   * session's messages: otherwise the new set might need a new base (the state before the oldest
+   * stored message) after the seal, while users wait.
+   */
   #ownState(slot: number, session: string): Answer['sessions'][number] {
     const { parts } = this.#ports
     holdExpiry(parts, parts.machine.sessions.get(parts.rows, slot, session))
@@ -391,8 +422,9 @@ export class SlotSource {
   }
 
   /**
-   * The former logs of a slot whose set has served after it went back in time. They make the new
-   * set report a rollback to each device that has been in either history (ADR 321).
+   * The slot's `formerLogs` row, extended by the point at which this set's history forked.
+   * Undefined unless this is the survivor of a set that assigned msgids after a rollback. The row
+   * makes the new set report a rollback to each device that has seen either history.
    */
   #forkedRow(slot: number): Answer['rows'][number] | undefined {
     const { env, machine, rows } = this.#ports.parts
@@ -409,7 +441,10 @@ export class SlotSource {
     return machine.formerLogs.extendedRow(rows, { slot, source }, logs)
   }
 
-  /** What a slot would have inherited, if the survivor of a lost set lacks its split. */
+  /**
+   * The rows that a split slot inherits from its parent, if this log has not applied the split.
+   * That happens on the survivor of a lost set.
+   */
   #unloggedRows(slot: number): Answer['rows'] {
     const { machine, rows } = this.#ports.parts
     const source = this.#loggedSlot(slot)

@@ -37,8 +37,8 @@ interface BlockRow extends Row {
 
 /**
  * The newest changes of sessions, in the order of the Raft log. A heartbeat finds what a device has
- * missed here, without reading all sessions of its user (ADR 75). Changes are numbered from 0 and
- * stored in a ring of blocks, so one row covers many messages and no row is deleted.
+ * missed here, without reading all sessions of its user. Changes are numbered from 0 and stored in
+ * a ring of blocks, so one row covers many messages and no row is deleted.
  */
 export class ChangeLog implements RowCache {
   readonly #count: GroupTable<CountRow>

@@ -118,8 +118,8 @@ export class Ownership implements RowCache {
   }
 
   /**
-   * Adds the next split (ADR 292). Each new slot begins with the state, the epoch and the move of
-   * its parent, as if it had always existed and had taken the same steps.
+   * Adds the next split. Each new slot begins with the state, the epoch and the move of its parent,
+   * as if it had always existed and had taken the same steps.
    */
   split(rows: RowReader, slotCount: number, { prefix, epoch }: Split): void {
     this.#begin(rows, slotCount)

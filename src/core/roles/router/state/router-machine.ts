@@ -1,3 +1,14 @@
+/*
+ * The Raft state machine of a set. A log entry is a header and a batch of commands, built by
+ * `Proposals`. The first byte of a command selects its handler in commands.ts, which changes the
+ * tables of `RouterState`. Those cache their rows, and write them back once per entry.
+ *
+ * Invariants:
+ * - Applying is deterministic. Handlers take the time and the slot layout from the entry and the
+ *   log, never from the local clock or routing table.
+ * - A refused command returns a `CommandError`, and the rest of the entry still runs.
+ */
+
 import { ByteReader } from '#base/bytes.ts'
 import type { Attempt, Rows, StateMachine } from '#raft/replica/state-machine.ts'
 import { handlerOf, readEntryHeader } from './commands.ts'
@@ -6,7 +17,7 @@ import type { RowReader } from './rows/row-table.ts'
 import { CountedRows } from './rows/row-work.ts'
 import { applySplits } from './splits/apply-splits.ts'
 
-/** Applies log entries to the state of a set: see docs/architecture.md. */
+/** Applies committed entries, on every replica. */
 export class RouterMachine extends RouterState implements StateMachine {
   /** The wall clock in the last entry that this process has applied. */
   appliedAtMs: number | undefined
@@ -41,14 +52,14 @@ export class RouterMachine extends RouterState implements StateMachine {
   }
 
   /**
-   * Attempts the reads of an entry. Commands have no length, so this ends at the first one without
-   * a plan.
+   * Prefetches the rows that an entry will read, so that `apply` need not wait for the disk. It
+   * stops at the first command without a `plan`: commands have no length, so none can be skipped.
    */
   plan(data: Buffer, stored: RowReader, attempt: Attempt): void {
     const reader = new ByteReader(data)
     const { slotCount, count } = readEntryHeader(reader)
-    // The log has the tenants before it assigns slots. Without them, a plan would look for a user
-    // in the wrong slot, and leave that row in the cache.
+    // Prefetch nothing until the log has the slot layout with its tenants. A plan would otherwise
+    // look for a user in the wrong slot, and leave that row in the cache.
     const space = this.ownership.space(stored)
     if (space.slotCount === 0) return
     this.keys.useSlotCount(slotCount)

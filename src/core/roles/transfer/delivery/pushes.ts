@@ -9,20 +9,24 @@ import type { Connection } from '../connections/connection.ts'
 const messageOverheadBytes = 48
 
 /**
- * The pushes of one turn. All pages for one connection are merged into one PUSH (up to a size). A
- * page that goes alone to many connections is one packet object for all of them, so that it is
- * encoded once.
+ * Batches the gateway's pushes, because the cost of fan-out is mostly per packet. A *page* is a run
+ * of messages of one session. The pages that a connection gets in one event-loop turn are merged,
+ * in order, into PUSH packets of bounded size. A page that goes alone to many connections is one
+ * packet object for all of them, so that `ClientListener` can reuse its encoding.
+ *
+ * A push to a slow connection may be dropped. `PushRepeats` and the device's heartbeat repair that.
  */
 export class Pushes {
   /**
-   * The log mark of the last DELIVER. A push carries it, because it may have messages up to there.
+   * The set's log position in the last DELIVER. Each push carries it, so that a device can later
+   * find out whether it has messages from log entries that the set has lost.
    */
   mark: LogMark | undefined
   readonly #links: ClientLinks
   readonly #metrics: Metrics
   readonly #maxBytes: number
   readonly #due = new Queue<Connection>()
-  /** The last page that was sent alone, and its packets. Its receivers are adjacent. */
+  /** A cache of the last page sent alone and its packets. Its receivers are flushed in a row. */
   #page: Page | undefined
   #pushes: Packet<'PUSH'>[] = []
 

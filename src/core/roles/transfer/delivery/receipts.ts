@@ -1,3 +1,13 @@
+/*
+ * The gateway's side of delivery receipts. A device's PUSH_ACK shows up to which message it has a
+ * session. The gateway reports that to its set's leader, which tells the sender
+ * (router/leader/delivery/receipts.ts).
+ *
+ * Receipts must not slow down messages. They are cumulative, so the gateway delays and merges them,
+ * and lowers their rate under load. Reports are bounded and unacknowledged. A new leader gets the
+ * recent ones again, and the device's next PING repairs any other loss.
+ */
+
 import { routerEndpoint } from '#protocol/endpoint.ts'
 import { packet, priorities } from '#protocol/packets/packet.ts'
 import { type NotificationRef, notificationLimits } from '#protocol/push/notification-kinds.ts'
@@ -29,16 +39,12 @@ const toleratedDelayMs = 25
  * wait for these writes.
  */
 const itemsMax = 50
-/** Longer than a router needs to store a receipt. */
+/** How long receipts are kept for a new leader: longer than a router takes to store one. */
 const keptMs = 40_000
 /** Further receipts are dropped. The PINGs of the devices repeat them. */
 const receiptsMax = 10_000
 
-/**
- * Reports up to which message devices have their sessions to the leader of the set. A new leader
- * gets the latest reports again, because the previous one may not have stored them. What is lost
- * nevertheless is repeated by the next PING of the device.
- */
+/** Batches the receipts of all connections of a gateway. */
 export class Receipts {
   readonly #env: RoleEnv
   readonly #route: RouteClient

@@ -1,3 +1,18 @@
+/*
+ * Serves the requests of signed-in clients on a gateway. `Transfer` passes their packets here, and
+ * `LogicCaller` carries the resulting requests into the cluster. There are three paths:
+ *
+ * - SEND becomes APPEND at once, without waiting for earlier messages. The router checks the order.
+ * - PING becomes one or more SYNCs, which find what the device has missed.
+ * - Other requests (all called *reads* here) wait in a queue for each user, like the SYNCs. The
+ *   user is charged for the work that they cause, which is measured in bytes.
+ *
+ * Invariants:
+ * - A request acts as the uid of the connection's token, whatever its payload says.
+ * - Unanswered requests are bounded per connection; message bytes and running reads per user.
+ * - The messages that a PING finds are sent before its PONG, which says `more` if any were dropped.
+ */
+
 import { SmallMap } from '#base/collections/small-map.ts'
 import { Tally } from '#base/collections/tally.ts'
 import { restMs, type Ticking } from '#base/collections/tick-list.ts'
@@ -42,16 +57,16 @@ const watchedCostBytes = 64
 const freeDevices = 4
 const historyMessages = 1_000
 /**
- * A request of a few bytes returns a page of about 256 KiB: the limit prevents that one user keeps
- * the set busy.
+ * Limit of one user's concurrent reads. A request of a few bytes can return about 256 KiB, so
+ * without it one user could keep the set busy.
  */
 const readsAtOnce = 4
 /** No further part of a SYNC is read above this, so that the heads of all parts fit into PONG. */
 const headsMax = 5_000
 
 /**
- * Periodic heartbeats wait this long for others, up to this number. Together they share the turns
- * of each process on the way, and one round of ReadIndex.
+ * Periodic heartbeats are batched for this long, or up to `heartbeatsAtOnce`. A batch shares the
+ * event-loop turns of each process on the way, and one round of Raft's ReadIndex.
  */
 const heartbeatDelayMs = 200
 const heartbeatsAtOnce = 32
@@ -80,10 +95,7 @@ interface SyncPart extends Read {
   readonly found: Changes | undefined
 }
 
-/**
- * Requests of authenticated clients: each packet becomes one request to logic, each answer one
- * packet to the client.
- */
+/** Translates client packets into requests to a logic, and the results into responses. */
 export class ClientRequests {
   readonly interests: Interests
   readonly notices: Notices
@@ -257,7 +269,8 @@ export class ClientRequests {
   }
 
   /**
-   * After OVERLOADED a client pauses all its messages, which one of several sets must not cause.
+   * The error for an overloaded set. OVERLOADED makes a client pause all its messages, so it is
+   * used only if the cluster has no other set that could take them.
    */
   #overloadCode(): ErrorCode {
     return this.#env.table().table?.sets.length === 1 ? 'OVERLOADED' : 'SET_OVERLOADED'
@@ -292,7 +305,7 @@ export class ClientRequests {
     for (const part of heartbeats) this.#sync(part)
   }
 
-  /** A heartbeat is answered before the history requests of the user's other devices. */
+  /** Queues a SYNC with priority, ahead of the history requests of the user's other devices. */
   #sync(part: SyncPart): void {
     this.#reads.run(part.connection.uid, part, part.costBytes, true)
   }
@@ -412,7 +425,8 @@ export class ClientRequests {
       (result, workBytes) => {
         const failed = result instanceof RingsetError
         connection.inFlight--
-        // The set does not answer: each waiting request would wait for the whole timeout again.
+        // After a transient failure, fail the user's queued requests too. Otherwise each would wait
+        // for a whole timeout in turn.
         if (failed && errorCodes[result.code].retry) this.#failWaiting(uid, result)
         const copiesBytes = kind === 'GROUP_CHANGE' ? this.#workOfCopies(uid) : 0
         this.#finished(read, costOf(result, workBytes) + copiesBytes)

@@ -1,3 +1,18 @@
+/*
+ * The gateway's retry queue, which hides crashed logics and router elections from clients. A
+ * request goes to a logic that `LogicPicker` chooses. After a timeout or a transient error it is
+ * retried, at another logic if there is one, until an answer, a final error or its deadline.
+ * Backoff and a retry budget keep retries from adding to an overload. Under overload (`SetLoad`),
+ * messages, heartbeats and sign-ins go before other requests.
+ *
+ * Invariants:
+ * - All attempts have the same id and payload, so that the router can deduplicate them.
+ * - Each request completes exactly once. If an attempt may have stored a message (`maybeDone`), the
+ *   error never claims that nothing happened.
+ * - The requests for one set fill at most a quarter of the queue, so a dead set leaves room for the
+ *   others (I-5 in docs/architecture.md).
+ */
+
 import { restMs } from '#base/collections/tick-list.ts'
 import { type ErrorCode, errorCodeOf, errorCodes } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
@@ -48,7 +63,10 @@ const maxBackoffMs = 1_000
 /** A request that has waited this long for a shorter queue is refused. */
 const deferMaxMs = 2_000
 
-/** These maintain connections, which continue as soon as their set is back. */
+/**
+ * Requests that keep retrying while their set is down, instead of failing fast. They maintain
+ * connections, which should continue as soon as the set is back.
+ */
 const waitsForSet = new Set<LogicRequest>(['REGISTER', 'UNREGISTER', 'SYNC'])
 
 /** The requests to one set. */
@@ -67,12 +85,12 @@ class Call implements PendingEntry {
   readonly set: SetCalls
   readonly kind: LogicRequest
   readonly payload: PayloadOf<LogicRequest>
-  /** Of its message, if it has one. */
+  /** The size of the request's message; 0 if it has none. */
   sizeBytes = 0
   workBytes = 0
   readonly deadlineAtMs: number
   readonly onDone: Done<LogicRequest>
-  /** Empty during a backoff. */
+  /** The logic that has the current attempt; empty while no attempt is in flight. */
   sentTo: EndpointId = ''
   sentAtMs = 0
   /** It is in its first attempt, and counts in the load of its set. */
@@ -80,7 +98,10 @@ class Call implements PendingEntry {
   avoid: EndpointId = ''
   failures = 0
   maybeDone = false
-  /** When it counts as not served; undefined after it was counted. */
+  /**
+   * When `ServiceMeter` counts the request as not served. Undefined once it is counted, and for
+   * requests to other sets.
+   */
   lateAtMs: number | undefined = undefined
   code: ErrorCode = 'UNREACHABLE'
 
@@ -101,11 +122,7 @@ class Call implements PendingEntry {
   }
 }
 
-/**
- * The gateway's bounded retry queue for requests to logic. Each request is retried with the same
- * idempotency id and payload, at another logic if there is one, until an answer, a final error or
- * its deadline. Under overload, messages and heartbeats go before other requests (`SetLoad`).
- */
+/** Sends requests to the logics of the gateway's set, and retries them. */
 export class LogicCaller {
   /** How long requests waited in the queues of the slowest set, as of the last tick. */
   queueDelayMs = 0
@@ -120,7 +137,9 @@ export class LogicCaller {
   #heldBytes = 0
   #sequence = 0
   #reportAtMs = 0
-  /** The session of the last message, and its set. A message is admitted before it is sent. */
+  /**
+   * A cache for `#setOfSession`, which each message calls twice: to be admitted, and to be sent.
+   */
   #session = ''
   #sessionSet = ''
 
@@ -154,7 +173,7 @@ export class LogicCaller {
     const { quota, load, deferred } = set
     const bytes = kind === 'APPEND' ? messageBytes(payload as PayloadOf<'APPEND'>) : 0
     if (!this.#hasRoom(quota, bytes)) {
-      // After OVERLOADED a client also pauses its messages to other sets (I-5).
+      // Report a silent set as unavailable: OVERLOADED would pause the client's other messages too.
       if (load.isSilent) onDone(new RingsetError('SET_UNAVAILABLE'), 0)
       else onDone(new RingsetError('OVERLOADED', undefined, { retryAfterMs: 200 }), 0)
       return

@@ -18,7 +18,10 @@ export const parsingLimits = {
   queueBytes: 16 * 1024 * 1024,
   /** The share of one core that the thread may use. */
   busyPercent: 10,
-  /** The rest of a longer pause is the debt of the job's user, and delays no others. */
+  /**
+   * The longest pause after a job. If `busyPercent` requires a longer one, it is charged to the
+   * job's user, so that it does not delay other users.
+   */
   pauseMs: 500,
   idleMs: 60_000
 }
@@ -45,7 +48,10 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
   readonly #file: string
   readonly #queue = new FairQueue<Job>(16 * jobBytes)
   readonly #closing = new AbortController()
-  /** The milliseconds of long pauses that each user has caused. Time pays for them. */
+  /**
+   * A token bucket of parser time for each user, in ms. A slow job is charged the pause that it
+   * would have required, and the user's jobs are refused until the bucket is out of debt.
+   */
   readonly #debts: Limiter
   #worker: Worker | undefined
   #idleTimer: NodeJS.Timeout | undefined

@@ -1,3 +1,16 @@
+/*
+ * The receiving end of the *channels*, the ordered streams by which other sets keep this set's
+ * copies of sessions up to date (see channel-sender.ts). Senders pipeline and retry their batches,
+ * so these may overlap or arrive after a hole. The leader tracks for each source how far it has
+ * proposed, and proposes only the items that follow. channel-commands.ts applies them.
+ *
+ * Invariants:
+ * - CHANNEL_OK is cumulative, and names an applied position, never one that is only proposed. The
+ *   sender deletes its items on that basis.
+ * - A batch is accepted only with a routing table at least as new as the sender's, because the
+ *   table decides which members live here.
+ */
+
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
@@ -34,10 +47,7 @@ const batchBytesMax = 4 * 1024 * 1024
 const channelsMax = 4_096
 const waitingMax = 16
 
-/**
- * Receives the channels from other sets: proposes the next items, and answers with the position
- * that is applied.
- */
+/** Answers CHANNEL on the leader. */
 export class ChannelReceiver {
   readonly #ports: SharedPorts
   readonly #plans: MessagePlans
@@ -112,8 +122,9 @@ export class ChannelReceiver {
   }
 
   /**
-   * Whether the positions of a batch mean the same in both sets. The first batch after a resumption
-   * restarts the inbox, and the sender then retries it.
+   * Checks that both sets count positions from the same start. After one of them was resumed from a
+   * rollback, this proposes a restart of the inbox.
+   * @returns false if the sender must retry the batch.
    */
   #isOfPresentHistories(channel: IncomingChannel, { payload }: ChannelPacket): boolean {
     const { parts, proposals } = this.#ports

@@ -1,3 +1,20 @@
+/*
+ * The sending end of the *channels* between sets. A message is committed in its session's *home*
+ * set, but members in other sets read it from a *copy* in their own set. Waiting for those sets
+ * would let one outage stop everybody. So this is a transactional outbox: the log entry that stores
+ * a message also queues it for each target set, and the leader sends it afterwards.
+ *
+ * Items have consecutive positions. `OutgoingChannel` keeps a window of batches in flight, and the
+ * target's `ChannelReceiver` acknowledges the position that it has applied. Delivery is at least
+ * once: a new leader resends everything after the last logged acknowledgement.
+ *
+ * Invariants:
+ * - An item leaves the outbox only when the target has applied it, or has left the cluster.
+ * - If the recipient has moved, the item is queued for the new set before the old one may
+ *   acknowledge it. Group messages are exempt, because the new set pulls them.
+ * - Nothing is sent while the routing table is behind the log, or the `Fence` forbids it.
+ */
+
 import { restMs } from '#base/collections/tick-list.ts'
 import { decodeMessage } from '#protocol/content/stored-message.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
@@ -138,20 +155,21 @@ export class ChannelSender {
     const redirections: { position: number; redirection: CommandOf<'redirect'> }[] = []
     for (const [i, { session, message }] of items.entries()) {
       const position = firstPosition + i
-      // A slot that arrives in a set pulls the messages of its groups.
+      // Group messages need no redirect: a member's new set pulls them after the move.
       if (channel.redirected.has(position) || isGroup(session)) continue
       const route = this.#ports.routes.ofItem(session)
       const { slot, localMembers } = route
       const targetSets = route.targetSets.filter(setId => setId !== channel.targetSet)
       const wanted = targetSets.length < route.targetSets.length
-      // The target set is now the home of the session, but the member for whose copy the message
-      // was queued may have left it.
+      // Redirect also if the target is on the route because it has become the session's home: the
+      // member for whom the message was queued may have left it.
       const home = !isState(message) && env.table().owner(slot)?.setId === channel.targetSet
       if (wanted && !(home && (targetSets.length > 0 || localMembers !== 0))) continue
       const { msgid } = decodeMessage(message)
       const redirection = { slot, session, msgid, localMembers, targetSets }
       redirections.push({ position, redirection })
-      // A set that had no message of the session yet has dropped the read cursors that came first.
+      // Send the read cursors again after the first message (msgid 0 stands for the session's
+      // state). A set drops cursors that arrive before it has any message of the session.
       if (msgid === 1 && targetSets.length > 0) {
         redirections.push({ position, redirection: { ...redirection, msgid: 0 } })
       }
@@ -195,8 +213,8 @@ export class ChannelSender {
   }
 
   /**
-   * Handles a target that has items which this replica does not have. That is normal if a newer
-   * leader has sent them, so it is an error only if a majority confirms this leader.
+   * Handles an acknowledgement beyond the end of the outbox. That is normal if a newer leader has
+   * sent those items. If a quorum confirms this leader, the set has lost entries, and is fenced.
    */
   #reportPosition(channel: OutgoingChannel, position: number): void {
     this.#ports.parts.replica.read(confirmed => {

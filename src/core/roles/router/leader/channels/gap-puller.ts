@@ -1,3 +1,16 @@
+/*
+ * Repairs this set's *copies* of sessions whose *home*, the set that numbers their messages, is
+ * elsewhere. Channels normally feed the copies, but after a slot move some messages have gone to
+ * another set. The state machine records a *gap* when a message arrives before its predecessor.
+ * `SlotSettler` also asks for a *renewal*: a comparison with the home, although no gap is known. In
+ * both cases the leader reads from the home with HISTORY_READ, and proposes the result as `fill`.
+ *
+ * Invariants:
+ * - A pull starts right after the copy's newest message, so the copy never has a hole.
+ * - Gaps are replicated, so a new leader continues. Renewals are in memory, and end with the term.
+ * - Pulls are limited in total and per home, so one dead set cannot block those from the others.
+ */
+
 import { encodeMessage } from '#protocol/content/stored-message.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { isGroup } from '#protocol/session.ts'
@@ -43,10 +56,7 @@ const pullsPerHomeMax = 16
 const restMs = 200
 const pullMessages = 500
 
-/**
- * Pulls missing messages of session copies from their home sets. Pushed messages are fast but may
- * be lost; pulls guarantee completeness.
- */
+/** Schedules the pulls round-robin over the sessions, and retries those that fail. */
 export class GapPuller {
   readonly #parts: RouterParts
   readonly #routes: SessionRoutes
@@ -214,7 +224,7 @@ export class GapPuller {
     this.#proposals.own(() => {
       if (this.#pulls.get(session) !== pull) return
       this.#pulls.delete(session)
-      // The home of a busy session always has further messages.
+      // Compare with `latest` of this answer. A busy session would never give an empty answer.
       const { machine, rows } = this.#parts
       const isComplete = machine.sessions.get(rows, wanted.slot, session).latest >= latest
       if (isComplete && this.#renewals.get(session) === pull.renewal) this.#renewed(session)
@@ -222,8 +232,8 @@ export class GapPuller {
   }
 
   /**
-   * Logs a base that the home has sent. If that fails, the messages after the base leave a gap, and
-   * the pull is retried.
+   * Logs a *base*: the state of the session before the oldest message that the home still stores.
+   * If that fails, the messages after the base leave a gap, and the pull is retried.
    */
   #takeBase(command: CommandOf<'pullBase'>): void {
     const writer = this.#proposals.open()

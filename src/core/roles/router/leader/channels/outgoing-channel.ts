@@ -28,7 +28,10 @@ interface Flight {
 const freshMax = 2_048
 /** Messages below this size are not decoded to weigh them. An event of this size has few users. */
 const smallEventBytes = 256
-/** The window of small batches grows once for each such part of the round trip (ADR 243). */
+/**
+ * The window of small batches grows by one step for each such part of the round trip. Otherwise
+ * messages to a distant set would wait for the acknowledgements of earlier ones.
+ */
 const windowStepMs = 20
 const windowStepsMax = 8
 const firstBackoffMs = 50

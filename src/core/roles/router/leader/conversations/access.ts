@@ -1,6 +1,6 @@
 /*
- * What a router shows to a user who does not take part in a conversation (ADR 305). Every port and
- * service reads through a router, so these decisions hold for all of them.
+ * What a router shows to a user who does not take part in a conversation. Every port and service
+ * reads through a router, so these decisions hold for all of them.
  */
 
 import { readersOf } from '#protocol/group-settings.ts'

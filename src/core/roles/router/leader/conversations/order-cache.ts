@@ -32,7 +32,7 @@ interface CachedOrder {
 
 /**
  * The order of the conversations of users who have many. A message does not touch it: the next
- * request of the list updates it from the change log (ADR 164).
+ * request of the list updates it from the change log.
  */
 export class OrderCache {
   readonly #parts: RouterParts

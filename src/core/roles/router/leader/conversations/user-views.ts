@@ -56,7 +56,7 @@ export function participantOf(
   return rulesOf(row.session).participant(parts.machine, parts.rows, row, userOf(parts, uid))
 }
 
-/** A *visitor* reads a group without ever having joined it (ADR 275). */
+/** A *visitor* reads a group without ever having joined it. */
 export function isVisitor(parts: RouterParts, row: SessionRow, uid: string): boolean {
   const { machine, rows } = parts
   if (!isGroup(row.session) || machine.groups.member(rows, row, uid) !== undefined) return false

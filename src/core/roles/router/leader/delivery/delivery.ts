@@ -1,3 +1,19 @@
+/*
+ * Pushes new messages towards the online devices of this set's users. The state machine reports
+ * each message that it applies. At the end of the event-loop turn, the leader looks up the members'
+ * connections (`Presence`), and batches the messages into DELIVER packets per gateway.
+ * `GroupDelivery` chooses the recipients in groups.
+ *
+ * Delivery is best effort, and only lowers latency: nothing is logged or retried, and the device's
+ * next heartbeat (`DeviceSync`) repairs a loss. Followers remember recent messages
+ * (`UnsentChanges`), so that a new leader can push what its predecessor may have missed.
+ *
+ * Invariants:
+ * - Only committed messages are pushed.
+ * - DELIVER names the gateway's boot id, so a restarted gateway cannot pass it to another user who
+ *   now has the same connection id.
+ */
+
 import { SmallMap } from '#base/collections/small-map.ts'
 import { type EndpointId, transferEndpoint } from '#protocol/endpoint.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
@@ -43,10 +59,7 @@ interface Outgoing {
   bytes: number
 }
 
-/**
- * Sends the messages applied in this turn to the gateways of the online members in this set.
- * Nothing is kept for retries: the next heartbeat of the device repairs a lost DELIVER.
- */
+/** Collects the messages of one turn, and sends them in `flush`. */
 export class Delivery {
   hasWork = false
   readonly groups: GroupDelivery
@@ -84,12 +97,12 @@ export class Delivery {
     else this.#unsent.keep({ slot: row.slot, session: row.session, msgid })
   }
 
-  /** A user has a new connection, or has lost one. */
   onSplit(): void {
     this.groups.onSplit()
     this.hasWork = true
   }
 
+  /** A user has a new connection, or has lost one. */
   connectionsChanged(slot: number, uid: string): void {
     this.groups.connectionsChanged(slot, uid)
     this.hasWork = true
@@ -118,7 +131,7 @@ export class Delivery {
     this.hasWork = this.#unsent.isWaiting || this.groups.isWaiting
   }
 
-  /** Older messages are sent before those of this turn. */
+  /** Queues messages that were held back, ahead of those of this turn. */
   #prepend(older: readonly MessageRef[]): void {
     if (older.length === 0) return
     const newer = this.#arrivals.values()

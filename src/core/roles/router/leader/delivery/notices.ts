@@ -1,3 +1,14 @@
+/*
+ * Tells online devices about events that are not messages: changed *read states* (the cursors and
+ * unread count of a session) and *signals* (ephemeral hints such as "typing"). It is the
+ * counterpart of delivery.ts. The events of one event-loop turn are merged into one NOTIFY for each
+ * gateway.
+ *
+ * Nothing is retried. A notice carries the whole current state and not a difference, so the next
+ * notice or the answer to the device's next PING replaces a lost one. A lost signal stays lost.
+ * Only the leader sends read states; any replica forwards signals.
+ */
+
 import { getOrInsert } from '#base/collections/lookup.ts'
 import { RingsetError } from '#base/errors.ts'
 import { type EndpointId, isFrom, transferEndpoint } from '#protocol/endpoint.ts'
@@ -40,14 +51,14 @@ interface Change {
 /** The limit of the signals of one turn. Further ones are dropped. */
 const signalsMax = 1_000
 
-/** The server API limits pieces by the size of their group. Users cannot send any. */
+/**
+ * Whether this endpoint may originate the signal. A `piece` of a streamed message must come from
+ * the server API, which limits them by the size of the group. Users cannot send one.
+ */
 const isOrigin = (from: EndpointId, { piece }: PayloadOf<'SIGNAL'>): boolean =>
   isFrom(from, 'control') || (!piece && isFrom(from, 'logic'))
 
-/**
- * Sends changes to the devices of the users in this set, once per turn, without retries. A device
- * gets missed changes with the response to its next PING.
- */
+/** Collects the notices of one turn, and sends them in `flush`. */
 export class Notices {
   hasWork = false
   readonly #parts: RouterParts
@@ -118,7 +129,7 @@ export class Notices {
     this.#addSignal(uid, { session, from: sender, name, ...(piece && { piece }) })
   }
 
-  /** The set of the sender has the roster, and forwards the signal to the other sets. */
+  /** Fans a signal out to a group. The sender's set also forwards it to the other members' sets. */
   #signalGroup(from: EndpointId, payload: PayloadOf<'SIGNAL'>): void {
     const { uid: sender, session, name, piece } = payload
     const isForwarded = isFrom(from, 'router')

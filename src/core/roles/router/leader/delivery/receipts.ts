@@ -1,3 +1,16 @@
+/*
+ * Delivery receipts in conversations of two. A receipt says that a device of one member has all
+ * messages up to a msgid; the other member, the *viewer*, then sees them as delivered. Logging each
+ * receipt would add a command for each message. So this is a write-behind cache: the leader tells
+ * the viewer at once (through `Notices`, or the viewer's set), and logs only the newest receipt
+ * after `storeAfterMs`. If the member has read the messages by then, none is needed.
+ *
+ * Invariants:
+ * - A stored receipt only moves forward.
+ * - Unstored receipts are bounded, and are lost with the leadership. That is safe because gateways
+ *   resend them to a new leader, and devices report them in heartbeats until they are stored.
+ */
+
 import { restMs } from '#base/collections/tick-list.ts'
 import { RingsetError } from '#base/errors.ts'
 import { type EndpointId, isFrom, routerEndpoint } from '#protocol/endpoint.ts'
@@ -13,7 +26,7 @@ import type { Notices } from './notices.ts'
 
 type Item = PayloadOf<'RECEIPTS'>['items'][number]
 
-/** A position that is higher than the stored one. */
+/** A receipt that is ahead of the stored one. */
 interface Receipt {
   readonly session: string
   /** The user who sees it, and the position of the other member in the session id. */
@@ -37,7 +50,7 @@ const storesPerTick = 64
 const timelyStoresPerTick = 12
 /** Receipts are due at multiples of this time, so that they share entries. */
 const gridMs = 500
-/** The time that a connection may take to open, and a difference of clocks. */
+/** Margin for the time that a connection takes to open, and for clock skew. */
 const connectMarginMs = 10_000
 /**
  * Heartbeats may repeat hundreds of receipts at once, each for another connection. Beyond this
@@ -52,11 +65,7 @@ const receiptsMax = 65_536
 /** Limit of one packet to another set. */
 const itemsMax = 1_000
 
-/**
- * The last message of each session that a device of a user has received. The leader sends this
- * position to the other member at once, without a log entry. It stores only the newest position of
- * a session after some time, so one entry covers many messages.
- */
+/** The leader's receipts that are not stored yet. */
 export class Receipts {
   hasWork = false
   readonly #ports: SharedPorts
@@ -149,9 +158,10 @@ export class Receipts {
   }
 
   /**
-   * A receipt was stored. Only connections that have begun after the result need another notice. If
-   * the first one was lost, the next heartbeat has it.
+   * Decides who needs a second notice when a receipt is stored. Older connections were told when it
+   * arrived, or learn it by heartbeat.
    * @param viewers bit i = member i sees the receipt.
+   * @returns a wall-clock time: notify the connections opened since then. 0 means all.
    */
   unknownSinceMs({ session, state }: SessionRow, viewers: number): number {
     if (this.#queue.size === 0 || (viewers !== 1 && viewers !== 2)) return 0
@@ -196,7 +206,7 @@ export class Receipts {
     return restMs - (nowMs % restMs)
   }
 
-  /** Sends receipts to other sets. A lost packet is replaced when the receipt is stored. */
+  /** Sends receipts to other sets, without retries: the channel brings them again once stored. */
   flush(leading: boolean): void {
     this.hasWork = false
     if (!leading) return

@@ -48,8 +48,8 @@ const stepWorkBytes = 64 * 1024
 const tenantShare = 0.5
 
 /**
- * Carries out the erasures of the users of this set (ADR 112). Each step is retried until it
- * succeeds. The progress is in the user's slot, so that another leader or set continues.
+ * Carries out the erasures of the users of this set. Each step is retried until it succeeds. The
+ * progress is in the user's slot, so that another leader or set continues.
  */
 export class Eraser {
   readonly #parts: RouterParts

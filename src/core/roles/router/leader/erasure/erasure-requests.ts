@@ -1,3 +1,13 @@
+/*
+ * Serves the requests that erase a user's messages. These are spread over the home sets of all the
+ * user's sessions and rooms, and are too many for one log entry. So a first ERASE only records the
+ * erasure in the user's own set. The `Eraser` there then drives it, with an ERASE for each step in
+ * a session, and USER_ROOMS for the rooms of a slot.
+ *
+ * Invariants: each request does a bounded amount of work and can be retried, and only a router may
+ * request a step that deletes.
+ */
+
 import type { ByteWriter } from '#base/bytes.ts'
 import { RingsetError } from '#base/errors.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
@@ -29,7 +39,7 @@ interface Ports extends SharedPorts {
 const pageRooms = 8
 const pageBytes = 256 * 1024
 
-/** Answers ERASE and USER_ROOMS. Each request does a bounded step, and can be retried. */
+/** Answers ERASE and USER_ROOMS, on the leader. */
 export class ErasureRequests {
   readonly #ports: Ports
 
@@ -121,7 +131,7 @@ export class ErasureRequests {
     )
   }
 
-  /** Archived messages are recalled like the others, so devices, sinks and files follow. */
+  /** Erases a page of archived messages by recalling them, so devices, sinks and files follow. */
   #eraseArchived(from: EndpointId, request: Packet<'ERASE'>): void {
     const { parts, replies } = this.#ports
     const { slot, slotEpoch, payload } = request

@@ -1,3 +1,28 @@
+/*
+ * Detects that a whole set (a Raft group of routers) has been rolled back, and stops it. Raft
+ * assumes that disks never forget. If all replicas start from older copies of their data, they
+ * agree with each other, and would assign msgids again that users have already seen.
+ *
+ * Only an outsider can notice that. Each leader begins a *branch* of the log, with a random id. A
+ * branch and an index form a *mark*, which names one committed entry. The set gives marks to its
+ * *witnesses*: the arbiters (`ArbiterWitness`) and the other sets (`Witness`). In each term, and on
+ * each new link, the leader asks for them back. A mark that its log lacks is a *proof* of a
+ * rollback. The leader logs it (`SetHistory`), and the set is *fenced*: it refuses all requests.
+ *
+ * The first leader after a start waits up to `witnessWaitMs` for the answers. Then it serves
+ * *unchecked* and keeps asking, so that a dead witness does not take this set down too.
+ *
+ * Invariants:
+ * - A proof fences the set only once it is committed. A deposed leader lacks newer entries too, but
+ *   cannot commit.
+ * - An unchecked set gives a witness no mark before that witness has answered.
+ * - No messages go to another set before it has answered in this term.
+ * - A fence is lifted without an operator only if all witnesses agree with the log again, and no
+ *   message was lost or accepted meanwhile.
+ *
+ * See docs/internals/lineage.md.
+ */
+
 import { restMs } from '#base/collections/tick-list.ts'
 import { backoffMs } from '#base/retry/backoff.ts'
 import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
@@ -13,7 +38,7 @@ import type { BranchStart } from '../sync/branch-start.ts'
 import { ArbiterWitness, markReportMs } from './arbiter-witness.ts'
 import type { WarmUp } from './warm-up.ts'
 
-/** The pauses before a witness is asked again. While the leader waits, they do not grow. */
+/** Bounds of the retry backoff for WITNESS. In the state `waiting` it stays at the minimum. */
 const firstPauseMs = 50
 const pauseMaxMs = 1_000
 
@@ -25,18 +50,13 @@ interface Question {
   dueAtMs: number
 }
 
-/** Whether the table has resumed this set with another history than that of this replica. */
+/** Whether an operator has resumed the set with a history that this replica does not have. */
 export function isAbandoned({ env, machine, rows, setId }: RouterParts): boolean {
   const order = resumptionOf(env.table().table, setId)
   return order !== undefined && order.index > machine.resumption.ofGroup(rows).index
 }
 
-/**
- * Stops a set that has gone back in time (docs/internals/lineage.md). In each term, and at each new
- * contact, the leader asks its *witnesses*, the arbiters and the other sets, for the marks that
- * they have of its log. If the log lacks one, all replicas have lost committed entries, and the
- * leader fences the set.
- */
+/** Checks the leader's log against the witnesses, and tells the router whether it may serve. */
 export class Fence {
   /**
    * A leader that is not `open` refuses requests and does no background work.
@@ -61,7 +81,9 @@ export class Fence {
   #isLeading = false
   /** The log has a proof, or will have one. */
   #hasProof = false
+  /** The set serves although some witness has not answered since the set started. */
   #isUnchecked = false
+  /** The current fence has been written to the process log. */
   #isReported = false
   /** The wait of this leader has ended without the answers of all witnesses. */
   #hasGivenUp = false
@@ -140,8 +162,9 @@ export class Fence {
   }
 
   /**
-   * A mark of an outdated set would later fence its newest disks. So the arbiters get none before
-   * they have answered, and none of a set that is unchecked and has no new message to protect.
+   * The mark to report to the arbiters, if any. Suppose the set runs on old disks by mistake: a
+   * mark from now would fence it after the right disks are put back. So an unchecked set reports
+   * none until the arbiters have answered and it has a new message to protect.
    */
   #markForArbiters(): SetMark | undefined {
     const { machine, rows } = this.#ports.parts
@@ -150,8 +173,8 @@ export class Fence {
   }
 
   /**
-   * The mark for the witnesses. A set that may be outdated gives none: its newer disks, if they are
-   * put back, lack the present branch.
+   * The mark of the last applied entry, for the witnesses. Undefined unless this replica leads an
+   * `open` set: a mark from outdated disks would fence the newer ones when they are put back.
    */
   mark(): SetMark | undefined {
     const { machine, rows, replica } = this.#ports.parts
@@ -171,7 +194,10 @@ export class Fence {
     return !this.#otherSets().includes(setId)
   }
 
-  /** Whether the channel from a set may carry items. Their acknowledgement has a mark. */
+  /**
+   * Whether items from a set may be accepted. Their acknowledgement carries a mark, so an unchecked
+   * set first waits for the sender's answer as a witness.
+   */
   mayReceiveFrom(setId: string): boolean {
     return !this.#isUnchecked || this.maySendTo(setId)
   }
@@ -223,6 +249,10 @@ export class Fence {
     if (call === undefined) pause()
   }
 
+  /**
+   * Compares a witness's marks with the log, and records a proof if one is missing. Marks from
+   * before the last resumption are ignored: the operator has given up those histories.
+   */
   #check(witness: string, marks: readonly SetMark[]): void {
     const { machine, rows } = this.#ports.parts
     const abandonedTo = machine.resumption.ofGroup(rows).index
@@ -250,7 +280,8 @@ export class Fence {
       if (writer === undefined) return
       this.#proofs.delete(witness)
       writeCommand(writer, 'fence', proof)
-      // A new term clears the proofs after it has failed the commands of the previous one.
+      // Retry a failed proposal only in the same term. `#ofArbiters` is replaced in each term, so
+      // its identity stands for the term.
       const term = this.#ofArbiters
       proposals.own(result => {
         if (isCommandError(result) && term === this.#ofArbiters) this.#proofs.set(witness, proof)
@@ -259,7 +290,10 @@ export class Fence {
     }
   }
 
-  /** Logs whether the set serves unchecked, so that a further start does not hide this one. */
+  /**
+   * Records in the Raft log whether the set serves unchecked. Otherwise a second restart would hide
+   * that the rollback may have happened at the first one.
+   */
   #proposeCheck(): void {
     if (this.state !== 'open' || this.#isProposingCheck) return
     const { proposals, parts } = this.#ports
@@ -299,6 +333,7 @@ export class Fence {
     return this.#ofArbiters.hasAnswered ? sets : [...sets, 'arbiters']
   }
 
+  /** Recomputes `state` from the log, the routing table and the answers so far. */
   #update(): void {
     const { env, machine, rows, setId } = this.#ports.parts
     const facts = this.#isLeading ? machine.history.fence(rows) : undefined
@@ -312,6 +347,10 @@ export class Fence {
     this.#isUnchecked = this.#isLeading && (this.#hasGivenUp || machine.history.isUnchecked(rows))
   }
 
+  /**
+   * Ends the initial wait once all witnesses have answered or it has timed out.
+   * @returns true if the leader must keep waiting.
+   */
   #isWaiting(): boolean {
     if (this.#waitsUntilMs === 0) return false
     const { env, setId } = this.#ports.parts

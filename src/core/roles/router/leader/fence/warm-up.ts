@@ -1,9 +1,10 @@
 import type { EndpointId } from '#protocol/endpoint.ts'
 
 /**
- * Tells whether a replica knows that its set was checked since it could last have gone back in
- * time. Only then may it serve as a leader before the witnesses have answered, so an ordinary
- * election never waits for another group.
+ * Decides whether a new leader may serve before the witnesses have confirmed its log (see
+ * fence.ts). A replica starts cold, because its disk may be an old copy. It becomes *warm* when it
+ * has ended the wait as a leader, or has followed one leader for longer than that wait can take. So
+ * an ordinary election never waits for another Raft group.
  */
 export class WarmUp {
   isWarm = false
@@ -12,7 +13,7 @@ export class WarmUp {
   #term = 0
   #sinceMs = 0
 
-  /** Begins as not warm. @param waitMs a leader has ended its check after this time. */
+  /** Starts cold. @param waitMs the longest time that a leader waits for its witnesses. */
   constructor(waitMs: number) {
     this.#waitMs = waitMs
   }
@@ -26,8 +27,8 @@ export class WarmUp {
   }
 
   /**
-   * The link to another replica of the set has opened or broken. A process that is resumed from a
-   * snapshot of its memory notices only that all its links break.
+   * Notes that the link to another replica has opened or broken. Losing all links makes the replica
+   * cold: it is the only sign that the process was restored from a memory snapshot.
    */
   onPeer(peer: EndpointId, up: boolean): void {
     if (up) this.#linked.add(peer)

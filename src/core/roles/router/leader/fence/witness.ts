@@ -7,8 +7,10 @@ import type { SharedPorts } from '../shared-ports.ts'
 import { isAbandoned } from './fence.ts'
 
 /**
- * Makes this set a witness of the sets with which it has channels (ADR 320). Their marks are logged
- * before the commands that depend on them: the import of a batch, and the trim of an outbox.
+ * Remembers how far the logs of other sets have got, so that they can detect their own rollback
+ * (see fence.ts). Their channel packets carry *marks*, which name committed log entries. A mark is
+ * logged here before the command that relies on it: the import of a batch, or the trim of an
+ * outbox.
  */
 export class Witness {
   readonly #ports: SharedPorts
@@ -48,7 +50,7 @@ export class Witness {
   onQuestion(from: EndpointId, request: Packet<'WITNESS'>): void {
     if (!isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
     const { parts, admission, replies } = this.#ports
-    // An abandoned history fences nothing.
+    // Do not answer from a history that an operator has given up: its marks must fence nobody.
     const mayAnswer = parts.env.table().table !== undefined && !isAbandoned(parts)
     const code = admission.leadership() ?? (mayAnswer ? undefined : 'NO_TABLE')
     if (code !== undefined) {

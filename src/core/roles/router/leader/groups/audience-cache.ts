@@ -7,9 +7,9 @@ import type { OnlineUsers } from './online-users.ts'
 const smallAudience = 512
 
 /**
- * The audiences of a leader, within a limit of listeners (ADR 257). Above the limit, idle audiences
- * leave, the least recently used first. Above twice the limit, busy ones leave too, but only after
- * their digests are sent.
+ * The audiences of a leader, within a limit of listeners. Above the limit, idle audiences leave,
+ * the least recently used first. Above twice the limit, busy ones leave too, but only after their
+ * digests are sent.
  */
 export class AudienceCache {
   readonly #parts: RouterParts

@@ -20,7 +20,7 @@ interface Count {
 
 /**
  * The slots whose sets need the messages of a group. The group lists the slots that its members had
- * when they joined. After a split these are not exact, so the roster is read instead (ADR 292).
+ * when they joined. After a split these are not exact, so the roster is read instead.
  */
 export class MemberSlots {
   readonly #parts: RouterParts

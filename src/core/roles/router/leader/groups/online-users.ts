@@ -7,7 +7,7 @@ const pageBytes = 64 * 1024
 
 /**
  * The users of this set who may be online, so that a new leader need not look up each member of a
- * large group. Every replica keeps them, from the first message of such a group on (ADR 238).
+ * large group. Every replica keeps them, from the first message of such a group on.
  */
 export class OnlineUsers {
   hasWork = false

@@ -32,7 +32,7 @@ type Batch = Map<string, PageViews | undefined>
 
 /**
  * The passive devices of a large group that show it, or those that do not. They get digests, and at
- * once what concerns their users (ADR 244).
+ * once what concerns their users.
  */
 export class PassiveListeners {
   readonly listeners = new Map<string, Listener>()

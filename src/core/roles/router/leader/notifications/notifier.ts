@@ -65,9 +65,9 @@ interface Watch extends WheelEntry {
 }
 
 /**
- * Decides which devices get a push notification: see docs/reference/rules.md and ADR 121. A message
- * only starts a timer. When that ends, the rows say what is still unread, so a notification covers
- * all messages until then.
+ * Decides which devices get a push notification: see docs/reference/rules.md. A message only starts
+ * a timer. When that ends, the rows say what is still unread, so a notification covers all messages
+ * until then.
  */
 export class Notifier {
   readonly groups: GroupRounds

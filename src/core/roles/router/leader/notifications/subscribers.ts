@@ -139,7 +139,7 @@ interface Audience extends GroupRef {
 /**
  * Passes the new messages of groups on to their subscribers, in rounds. A round covers all messages
  * since the last one, and the pause after it grows with its size. So a group causes about 50
- * examinations in a second, however busy it is. See ADR 239 for crowded groups.
+ * examinations in a second, however busy it is.
  */
 export class GroupRounds {
   readonly #parts: RouterParts

@@ -10,8 +10,8 @@ import type { SessionRoutes } from '../session-routes.ts'
 
 /**
  * A user can see the presence of users who have sent a message to this user and are visible. The
- * set of this user stores who has sent a message. The sets of the others store who is visible.
- * In a team, all users of a tenant count as contacts of each other (ADR 276).
+ * set of this user stores who has sent a message. The sets of the others store who is visible. In a
+ * team, all users of a tenant count as contacts of each other.
  */
 export class Contacts {
   readonly #parts: RouterParts

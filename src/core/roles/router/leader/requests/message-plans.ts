@@ -14,7 +14,10 @@ import type { SharedPorts } from '../shared-ports.ts'
 /** The members of a larger group are looked up over several turns, when the message is sent. */
 const plannedMembersMax = 256
 
-/** The reads that a leader needs to admit, apply and deliver a message (ADR 261). */
+/**
+ * Prefetches the rows that a leader needs to admit, apply and deliver a message, so that these
+ * steps do not block the event loop on the disk.
+ */
 export class MessagePlans {
   readonly #ports: SharedPorts
   readonly #notifier: Pick<Notifier, 'prepare'>

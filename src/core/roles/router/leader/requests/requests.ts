@@ -1,3 +1,20 @@
+/*
+ * The write path of a router's leader; `Reads` is its counterpart. A request that changes state
+ * passes four stages:
+ *
+ * 1. `take` validates it, and `Admission` checks that this leader owns its slot.
+ * 2. It is encoded as a command and handed to `Proposals`. Messages first wait in a fair queue by
+ *    sender, so that one user's burst cannot fill the log. Their rows are prefetched meanwhile.
+ * 3. Every replica applies the committed command (state/commands).
+ * 4. `settle` turns the result into the response.
+ *
+ * Invariants:
+ * - A request that becomes a command succeeds only after that is committed and applied.
+ * - Whatever depends on the routing table or the configuration, such as target sets and quotas, is
+ *   decided here and written into the command, so that all replicas apply the same.
+ * - A queued message is admitted again before it is proposed, since its slot may have moved.
+ */
+
 import { FairQueue } from '#base/collections/fair-queue.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
@@ -72,7 +89,7 @@ interface RequestHandlers extends SharedPorts {
 
 /** Size of a waiting message, without its body. */
 const appendCostBytes = 2_048
-/** Each user's messages get this share of an entry in turn. */
+/** The quantum of the fair queue: the bytes that one sender may submit in each round. */
 const quantumBytes = 8 * 1024
 /**
  * A sender whose oldest message has waited this long must slow down. With a longer queue, messages
@@ -88,10 +105,7 @@ interface Pending {
   readonly reads: Readiness
 }
 
-/**
- * Requests that change state: they are checked here, executed when applied, and answered by
- * `settle`. Throws RingsetError for malformed input.
- */
+/** Handles the requests that change state. Throws RingsetError for malformed input. */
 export class Requests {
   hasWork = false
   readonly #with: RequestHandlers
@@ -193,8 +207,8 @@ export class Requests {
       return
     }
     const { uid } = payload
-    // The sender's gateway charges the work. It may be in another process, and the tenants that use
-    // the ports of this one must learn that they are not alone.
+    // Charge nothing, only to mark the tenant as active in this process, so that other tenants here
+    // must share with it. The real work is charged by the sender's gateway, perhaps elsewhere.
     const { tenantWork } = this.#with.parts.env
     if (!isBackEnd(from)) tenantWork?.charge(tenantWork.tenantOf(uid), 0)
     const costBytes = messageBytes(payload) + appendCostBytes
@@ -277,7 +291,8 @@ export class Requests {
     const payload = withMarkedRecall(this.#with.parts, route.slot, request.payload)
     const isExempt = isBackEnd(from)
     const { admission } = this.#with
-    // An erased user is banned. A reminder has a text of its user, and must not follow the erasure.
+    // Refuse a banned user's reminder even from a back end. Erasing a user also bans the user, and
+    // the reminder would store that user's text again.
     const isBanned = payload.header?.reminder
       ? admission.hasBan(payload.uid)
       : admission.isBanned(from, payload.uid)
@@ -325,9 +340,9 @@ export class Requests {
   }
 
   /**
-   * Handles an amendment whose target the routers lack. It has passed all other checks and is no
-   * duplicate, so it is proposed again with the target from the archive.
-   * @returns false if that cannot help.
+   * Retries an amendment (an edit, recall, reaction or pin) that failed because its target message
+   * is no longer in the routers. It fetches the target from the archive, and proposes both.
+   * @returns false if that cannot help, and the caller must report the failure.
    */
   #amendsArchived(from: EndpointId, request: Packet): boolean {
     if (request.kind !== 'APPEND' || this.#fetched.delete(request)) return false
@@ -341,8 +356,10 @@ export class Requests {
   }
 
   /**
-   * The first message of a conversation of two is counted by the set of its sender, and may need a
-   * recipient with a profile. After QUOTA_NEEDED the logic asks the sets for both.
+   * Charges the first message of a conversation of two to the sender's quota of new conversations.
+   * @returns the refusal, if any. QUOTA_NEEDED means that this set cannot decide, because the
+   * sender's quota is in another set or the recipient's profile must be checked. The logic then
+   * does both, and retries with `counted`.
    */
   #quotaRefusal(message: PayloadOf<'APPEND'>, route: SessionRoute): ErrorCode | undefined {
     const { limits, parts, quotas } = this.#with
@@ -591,7 +608,10 @@ export class Requests {
     }
   }
 
-  /** One command may move a read cursor by a limited number of messages. */
+  /**
+   * Answers READ, or proposes it again if the cursor has not reached its target: one command
+   * advances a cursor only by a limited number of messages.
+   */
   #settleRead(caller: EndpointId, request: Packet<'READ'>, stored: ReadState): void {
     const { parts, replies } = this.#with
     const { uid, session, msgid } = request.payload

@@ -15,7 +15,7 @@ import type { Wait } from '../search/searched-session.ts'
 
 const pageBytes = 64 * 1024
 
-/** The steps of NAMES. It reads the rows that exist anyway, so no write keeps a list (ADR 160). */
+/** The steps of NAMES. It reads the rows that exist anyway, so no write keeps a list. */
 export function* slotNames(
   parts: RouterParts,
   request: PayloadOf<'NAMES'>

@@ -13,7 +13,10 @@ export const scannedKinds: readonly string[] = [
   baseRows.name
 ]
 
-/** A cursor of the archive's sink. The slot and the archive both store it (ADR 128). */
+/**
+ * A cursor of the archive's sink. The slot and the archive both store it, so that a rewound or
+ * emptied archive is noticed before the routers delete their messages.
+ */
 export interface ArchivePosition {
   readonly slot: number
   readonly era: number

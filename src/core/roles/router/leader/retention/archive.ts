@@ -72,8 +72,8 @@ export interface Inventory {
 }
 
 /**
- * The archive as a router uses it (ADR 107). The callback runs once, within a bounded time, in a
- * later turn of the router.
+ * The archive as a router uses it. The callback runs once, within a bounded time, in a later turn
+ * of the router.
  */
 export interface Archive {
   /** Reads a page of messages. The page is undefined if the archive has failed, or is behind. */

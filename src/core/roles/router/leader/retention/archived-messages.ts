@@ -24,7 +24,7 @@ const readAttempts = 3
 
 /**
  * Archived messages with all their amendments applied, in rows of their own. The archive decides
- * which amendments exist below `first` of the session, and the router from there on (ADR 139).
+ * which amendments exist below `first` of the session, and the router from there on.
  */
 export class ArchivedMessages {
   readonly row: SessionRow

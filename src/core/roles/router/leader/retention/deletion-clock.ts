@@ -20,8 +20,9 @@ const askEveryMs = 250
 const aheadMaxMs = 60_000
 
 /**
- * The time by which a leader deletes (ADR 136). A majority of the replicas has reached it, and it
- * follows a jump of the wall clock only after the grace period.
+ * The clock by which a leader deletes expired data. One wrong wall clock must not delete
+ * everything, so this is a time that a majority of the replicas has reached, and it follows a jump
+ * only after the grace period.
  */
 export class DeletionClock {
   readonly #parts: RouterParts

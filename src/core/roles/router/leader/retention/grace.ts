@@ -8,8 +8,9 @@ export interface PendingDeletion {
 }
 
 /**
- * The grace period of some limits (ADR 136). It follows the monotonic clock, and begins again with
- * each change and each term, so nothing but `retention.graceMs` can shorten it.
+ * The grace period between tightening a retention limit and deleting by it, in which an operator
+ * can undo a mistake. It follows the monotonic clock, and begins again with each change and each
+ * term, so nothing but `retention.graceMs` can shorten it.
  */
 export class Grace {
   readonly #env: RoleEnv
@@ -50,7 +51,11 @@ export class Grace {
     return true
   }
 
-  /** States what waits for the end of the period. */
+  /**
+   * Tells the operator which deletions are postponed until the grace period ends: logs a warning
+   * for each new one, sets the gauge, and lists them in `pending`.
+   * @param held descriptions of all postponed deletions. They replace the previous list.
+   */
   hold(held: readonly string[]): void {
     const { log, metrics } = this.#env
     for (const what of held) {

@@ -26,9 +26,9 @@ interface Estimate {
 }
 
 /**
- * Applies `retention.quotas` (ADR 404). The data of a tenant is spread over the sets, each of which
- * counts its part in `TenantBytes`. A leader asks the other sets in the background, so no write
- * waits for them (I-5), and a tenant can exceed its quota by what it writes there in a second.
+ * Applies `retention.quotas`. The data of a tenant is spread over the sets, each of which counts
+ * its part in `TenantBytes`. A leader asks the other sets in the background, so no write waits for
+ * them (I-5), and a tenant can exceed its quota by what it writes there in a second.
  */
 export class TenantQuota {
   readonly #ports: SharedPorts

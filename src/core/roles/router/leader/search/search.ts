@@ -100,7 +100,7 @@ class Results {
   }
 }
 
-/** Answers SEARCH in the set of its user, in steps of about one read (ADR 111). */
+/** Answers SEARCH in the set of its user, in steps of about one read. */
 export function* search(
   parts: RouterParts,
   request: Request,
@@ -118,7 +118,7 @@ export function* search(
   return yield* searchIn(parts, sessions, request, limitBytes)
 }
 
-/** Answers SEARCH_OPEN in the home of some of its groups (ADR 236). */
+/** Answers SEARCH_OPEN in the home of some of its groups. */
 export function* searchOpenGroups(
   parts: RouterParts,
   request: OpenRequest,

@@ -1,3 +1,20 @@
+/*
+ * Finds what a device has missed. Pushes may be lost, so each heartbeat of a device becomes a SYNC
+ * to its user's set. The client's side is src/sdk/client/receiving/catch-up.ts.
+ *
+ * Comparing all sessions in each heartbeat would be too expensive. So a device sends its
+ * *position*, the place in this set's log up to which it knows all changes, and only some *cursors*
+ * (the msgid up to which it has a session). The answer has a new position, a *head* (the newest
+ * msgid) for sessions that changed, and the messages after the cursors. If the position is too old
+ * or from another log, the answer says `compare`. The device then reports all its cursors, one
+ * *share* (a hash partition of its sessions) at a time.
+ *
+ * Invariants:
+ * - A change is either covered by the answer, or comes after the returned position.
+ * - The work of an answer is bounded. A long SYNC has several *parts*: `next` says where the
+ *   gateway continues.
+ */
+
 import { eraMessages } from '#protocol/eras.ts'
 import { groupLimits, type MsgidRange } from '#protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
@@ -44,11 +61,7 @@ const partWorkBytes = 128 * 1024
 /** With more changed sessions than this, the device compares all of its sessions. */
 const changedSessionsMax = 1_000
 
-/**
- * Answers SYNC: finds what a device lacks. The work follows the number of sessions that have
- * changed since the position of the device, and of its cursors. Only a request with a share
- * examines all sessions of the user (ADR 75).
- */
+/** Answers SYNC, on the leader. */
 export class DeviceSync {
   readonly #ports: SyncPorts
   readonly #pages: MessagePages
@@ -229,7 +242,10 @@ export class DeviceSync {
     }
   }
 
-  /** A passive device gets summaries of a large group, unless it shows it and lacks little. */
+  /**
+   * Reads the page that a device lacks. A *passive* device, which names the groups on its screen in
+   * `shown`, gets only summaries of a large group, unless that is shown and little is missing.
+   */
   *#read(
     found: Found,
     request: Request,
@@ -261,8 +277,8 @@ export class DeviceSync {
   }
 
   /**
-   * The cursor from which a device continues. It may have messages that the backup of a restored
-   * cluster lacked.
+   * The cursor from which a device continues. One from before a restore is capped at `latest`,
+   * because the device may have messages that the backup lacked.
    */
   #cursorOf(reported: number, latest: number): number {
     const era = this.#ports.parts.env.table().table?.origin?.era ?? 0

@@ -10,7 +10,10 @@ import type { DeletionClock } from '../retention/deletion-clock.ts'
 const clockMarginMs = 60_000
 const sampleEveryMs = 5_000
 
-/** Where a new device starts that does not get a cursor for each conversation (ADR 165). */
+/**
+ * Chooses the time from which a new device gets messages, if its user has too many conversations to
+ * send it a cursor for each.
+ */
 interface StartTime {
   /** A time of the wall clock. All future messages have a later time, by the clock of any set. */
   readonly startMs: number

@@ -29,13 +29,18 @@ interface Waiting extends BatchOrigin {
   slots: number[]
 }
 
-/** A batch and all its first slots. It ends when none of them is on its way into this set. */
+/** A batch and the slots that it began with. It ends when none of them is still arriving. */
 interface Running {
   readonly batch: SlotBatch
   readonly slots: readonly number[]
 }
 
-/** Forms the slots that move into this set into batches, and runs these. It lasts for one term. */
+/**
+ * The scheduler of moves into this set, for one Raft term. It asks the old sets for the sizes of
+ * the waiting slots, groups them with `nextBatch`, logs their first step, and runs a `SlotBatch`
+ * for each group. It limits how many batches run and how many are sealed, and allows a seal only
+ * while an arbiter is reachable to complete the move.
+ */
 export class IncomingBatches {
   readonly #ports: BatchPorts
   readonly #running = new Set<Running>()
@@ -115,7 +120,10 @@ export class IncomingBatches {
     env.metrics.observe('router_slot_sealed_ms', sealedMs)
   }
 
-  /** Slots that an earlier leader has begun to import are first, because they may be sealed. */
+  /**
+   * The incoming slots without a batch, grouped by origin and first step. Those that an earlier
+   * leader began to import come first, because they may be sealed.
+   */
   #waiting(view: TableView): Waiting[] {
     const { machine, rows, setId: ownSet } = this.#ports.parts
     const { ownership } = machine
@@ -139,7 +147,7 @@ export class IncomingBatches {
     return [...groups.values()].sort((a, b) => rank(a) - rank(b) || a.move - b.move)
   }
 
-  /** The slots of a lost set have several sources, and arrive one by one. */
+  /** Starts batches while there is room. A lost set's slots have several sources, and go singly. */
   #beginBatches(waiting: Waiting): void {
     while (waiting.slots.length > 0 && this.#hasRoom()) {
       const slots = waiting.lost ? [{ slot: waiting.slots[0]! }] : this.#choose(waiting)

@@ -2,7 +2,9 @@ import { batchLimits } from '#protocol/work/batch-sizes.ts'
 import type { MeasuredSlot } from './slot-batch.ts'
 
 /**
- * Chooses the slots of the next batch (ADR 350).
+ * Chooses the slots of the next batch. Sealed slots come first, because their users are waiting.
+ * Then come empty slots in bulk, a large slot alone, and small slots up to limits that keep their
+ * shared seal short.
  * @param measured waiting slots of one move from one set.
  * @param isAll no further slot of that move is waiting to be measured.
  * @returns no slots if more must be measured first.

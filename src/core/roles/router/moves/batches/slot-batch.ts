@@ -1,3 +1,21 @@
+/*
+ * Moves several slots into this set together (../slot-mover.ts has the overview). Each move costs
+ * log entries in both sets and a new epoch of the routing table, which is too much to pay for each
+ * of thousands of small slots. A batch shares one seal and one `imported` step. Its phases are:
+ *
+ * 1. `copying`: each slot with sessions is pre-copied by its own `SlotArrival`, in passes, until a
+ *    pass finds little or `passesMax` is reached.
+ * 2. `sealing`: the old set is asked to freeze the slots. From now on their users wait.
+ * 3. `finishing`: the arrivals copy the rest. *Plain* slots, which have no sessions, are read now,
+ *    many in one request.
+ * 4. `imported`: that step is proposed. `SlotMover` reports it to the arbiters.
+ *
+ * Invariants:
+ * - `imported` follows all data of its slots in the log.
+ * - A batch exists only in memory. The log and the table track single slots, so a slot may leave
+ *   its batch at any time, and the next leader may form other batches.
+ */
+
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { batchShare } from '#protocol/work/batch-sizes.ts'
 import type { SetCall } from '../../leader/set-calls.ts'
@@ -30,7 +48,7 @@ const passesMax = 8
 /** One request names this many plain slots. Their rows fill about a page. */
 const plainSlotsMax = 1_024
 
-/** The request for a part that concerns whole slots. One slot has the form of version 1.1.0. */
+/** Builds a SLOT_READ for whole slots. A single slot omits `slots`, as version 1.1.0 expects. */
 export function batchRead(
   part: 'seal' | 'sizes' | 'plain',
   slots: readonly number[],
@@ -40,14 +58,7 @@ export function batchRead(
   return slots.length === 1 ? request : { ...request, slots: [...slots] }
 }
 
-/**
- * Slots that arrive together, on the leader of their new set (ADR 350). They share the seal and the
- * step `imported`, and so one epoch. Each slot with sessions is copied by its own `SlotArrival`.
- * The rows of all others are requested together, after the seal.
- *
- * A batch is only in memory. The log and the table know single slots, so a slot may leave its batch
- * at any time, and the next leader may form other batches.
- */
+/** Slots that arrive together, on the leader of their new set. */
 export class SlotBatch {
   readonly origin: BatchOrigin
   /** The slots that still arrive with this batch. The log must have them as `importing`. */
@@ -56,7 +67,7 @@ export class SlotBatch {
   sealedAtMs: number | undefined
   readonly #ports: BatchPorts
   readonly #arrivals = new Map<number, SlotArrival>()
-  /** The slots without an arrival whose rows are not being logged yet. */
+  /** The plain slots whose rows have not been proposed yet. */
   readonly #unread = new Set<number>()
   #phase: 'copying' | 'sealing' | 'finishing' | 'imported'
   #call: SetCall | undefined
@@ -70,7 +81,7 @@ export class SlotBatch {
     this.origin = origin
     this.slots = new Set(slots.map(({ slot }) => slot))
     this.#ports = ports
-    // The users of slots that an earlier leader has had sealed are waiting already.
+    // Skip the pre-copy if an earlier leader already had slots sealed: their users are waiting.
     const isSealed = slots.some(({ isSealed }) => isSealed)
     this.#phase = origin.lost ? 'finishing' : isSealed ? 'sealing' : 'copying'
     for (const { slot, isPlain, sizeBytes } of slots) {
@@ -116,7 +127,7 @@ export class SlotBatch {
     return [...this.#arrivals.values()].every(arrival => arrival.stage === stage)
   }
 
-  /** The slots are served while they are copied, and sealed only when all copies are on disk. */
+  /** Once every arrival has its pass on disk, either requests the seal or starts another pass. */
   #endPass(): void {
     if (!this.#allAre('copied')) return
     const arrivals = [...this.#arrivals.values()]
@@ -144,7 +155,7 @@ export class SlotBatch {
     })
   }
 
-  /** A slot that has got a session since it was measured gets its own arrival now. */
+  /** Reads and imports plain slots. One that has gained a session gets its own arrival instead. */
   #readPlain(): void {
     this.#ask('plain', [...this.#unread].slice(0, plainSlotsMax), ({ slots = [], rows }) => {
       const read = slots.filter(({ slot }) => this.#unread.has(slot))
@@ -172,8 +183,9 @@ export class SlotBatch {
   }
 
   /**
-   * The step follows the imports directly. A command is logged only together with all earlier ones
-   * that have not failed yet, and a failure makes its slot incomplete again.
+   * Proposes `imported` without waiting for the imports to commit. This is safe because a command
+   * is logged only together with all earlier ones that have not failed yet, and a failed import
+   * makes its slot incomplete again.
    */
   #finish(): void {
     const step = { step: 'imported', slots: [...this.slots], move: this.origin.move } as const

@@ -30,10 +30,10 @@ const emptyBytesMax = 1_024
 const referringKinds = [slotGroupRows.name, listingRows, 'user-page', importedCopyRows.name]
 
 /**
- * Reads many slots at once, so that the work follows their rows and not their number. The rows are
- * at least as new as the call.
+ * Reads many slots with shared range reads, so that the cost depends on the number of rows and not
+ * of slots. The rows are at least as new as the call.
  * @param pageBytes the limit for the rows of one slot.
- * @param done gets the contents of some of the slots, and of at least one.
+ * @param done gets the contents of at least one slot. Call again for those that are missing.
  */
 export function scanSlots(
   parts: ScanParts,
@@ -106,7 +106,10 @@ function readPrefixes(
 
 const prefixOf = ([key]: Row): number => Number.parseInt(key.slice(0, 4), 16)
 
-/** Reads slots one by one, because their rows are among many of another slot of their family. */
+/**
+ * Reads slots one by one. This is the fallback when an original slot and those split off it (a
+ * *family*), whose rows share a key prefix, do not fit into one page together.
+ */
 function readEach(
   parts: ScanParts,
   [slot, ...rest]: readonly number[],

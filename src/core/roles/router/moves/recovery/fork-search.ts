@@ -15,7 +15,7 @@ export interface SharedSession extends SessionRef {
 
 /**
  * Finds the sessions in which the survivor of a lost set has other messages than this set under the
- * same msgids. That happens if the set went back in time and served before it was fenced (ADR 321).
+ * same msgids. That happens if the set went back in time and served before it was fenced.
  *
  * Two timelines that agree on a message agree on all earlier ones. So the search compares the
  * newest common msgid of each session, and goes back only while the messages differ.

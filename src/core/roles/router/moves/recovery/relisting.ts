@@ -29,10 +29,10 @@ interface Visit {
 }
 
 /**
- * After the recovery of a lost set, lists the sessions whose home is here for the users of that set
- * again (ADR 321). Its survivor lacks the conversations that began in its lost entries, and the new
- * set of a user requests only those that the user's index has. Each set visits its sessions once
- * for each recovery.
+ * Repairs users' conversation lists after the recovery of a lost set. The surviving replica may not
+ * know the newest conversations of its users, and their new set fetches only those in each user's
+ * index. So after each recovery, every set visits the sessions whose home it is, and announces them
+ * again to the sets of the affected members.
  */
 export class Relisting {
   readonly #ports: SharedPorts
@@ -65,7 +65,7 @@ export class Relisting {
     return 0
   }
 
-  /** The visit begins when all slots of the lost set have arrived. */
+  /** The recovery that still needs a visit, once all slots of the lost set have arrived. */
   #dueRecovery(): LastRecovery | undefined {
     const { env, machine, rows } = this.#ports.parts
     const { recovery, sets = [] } = env.table().table ?? {}

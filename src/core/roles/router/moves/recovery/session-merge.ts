@@ -1,3 +1,22 @@
+/*
+ * Repairs the sessions of a set that an operator has resumed after a rollback (set-resumption.ts).
+ * Each session has a *home* set, which assigns its msgids, and *copies* in the sets of its other
+ * members. After a rollback, a copy may have messages that the home has lost, or other messages
+ * under the same msgids. Before the set serves again, its leader:
+ *
+ * 1. extends the sessions whose home is here from all copies. In a conflict the copy wins, because
+ *    its set may have served all along, and the home's messages are set aside;
+ * 2. adds a *break* to each session, a jump to much higher msgids, and appends the messages that
+ *    were set aside;
+ * 3. drops those of its own copies that their homes contradict.
+ *
+ * Invariants:
+ * - Afterwards a msgid names the same message in a session's home and its copies (I-2 in
+ *   docs/architecture.md).
+ * - No copy is dropped before its home has read it: a home that is being resumed too answers step 3
+ *   only after its own merge.
+ */
+
 import { encodeMessage } from '#protocol/content/stored-message.ts'
 import { eraMessages, isBreak, lastBefore, nextEra } from '#protocol/eras.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
@@ -31,14 +50,7 @@ interface Place {
 
 const rangesMax = 200
 
-/**
- * Makes the sessions of a resumed set agree with those of the other sets (I-2), by the rules of a
- * recovery. Where two sets have different messages under one msgid, the copy wins over the home,
- * because its set may have served all the time. The home's messages then follow the break.
- *
- * Homes are merged first, and the set's own copies are checked afterwards. A home that is resumed
- * at the same time answers that check only after its merge, so no copy is dropped unread.
- */
+/** One attempt at the merge, written as a generator: see `Steps`. A new leader starts over. */
 export class SessionMerge {
   readonly #ports: SharedPorts
   readonly #pause: (resume: () => void) => void
@@ -103,7 +115,7 @@ export class SessionMerge {
     }
   }
 
-  /** The last copy that is merged wins, so sets that are resumed too come first. */
+  /** The other sets in merge order. The last copy wins, so resumed sets come first. */
   #otherSets(): string[] {
     const { env, setId } = this.#ports.parts
     const table = env.table().table!
@@ -123,7 +135,7 @@ export class SessionMerge {
       yield* this.#drop({ slot, session }, yield* this.#forkMsgid(source, place))
     }
     yield* this.#importMessages(source, copies)
-    // The read positions of a dropped session have counted other messages.
+    // Take the read cursors of a diverged session from the copy: ours counted other messages.
     const sessions = copies
       .filter(copy => diverged.some(({ session }) => session === copy.session))
       .map(({ session, state }) => ({ slot, session, state, latest: 0, senders: Buffer.alloc(0) }))

@@ -1,3 +1,20 @@
+/*
+ * The command that gives a new message its place in a session. It runs on every replica of the
+ * session's *home* set, in log order. Senders retry, retries overtake each other, and the slot may
+ * have moved since the leader admitted the request, so the binding checks are made here.
+ * `executeAppend` checks ownership, duplicates (`Dedup`), the sender's order (streams.ts) and
+ * permissions. It then stores the message (apply-message.ts), and queues it for the other members'
+ * sets and for the journal.
+ *
+ * Invariants:
+ * - The new msgid is `latest + 1`. Msgids jump only at a *break*, a marker message that begins a
+ *   new *era* after a possible loss of data.
+ * - A retry within the deduplication window gets the first msgid, and stores no second message.
+ * - The message, its deduplication record and its outbox items are written by one log entry.
+ * - The result depends only on the entry and the rows. The leader has put the time, the target sets
+ *   and the sender's permissions into the entry.
+ */
+
 import type { ByteReader, ByteWriter } from '#base/bytes.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { platformBytes } from '#base/platform-bytes.ts'
@@ -216,8 +233,8 @@ function uidOf({ data, fromStart, uidEnd }: Append): string {
 }
 
 /**
- * The two senders of a message in `Dedup`: the one that owns its id, and the one that owns its
- * order. See `Dedup.get`.
+ * The two keys of a message in `Dedup`. The first scopes its clientMsgId: the device, or the whole
+ * user for an idempotency key. The second scopes its order: the device, or a back end's stream.
  */
 function sendersOf({
   data,
@@ -306,7 +323,9 @@ function executeAppend(
   return { msgid, duplicate: false, atMs: wallMs }
 }
 
-/** A header with a permit has at least one byte for each earlier field. */
+/**
+ * The minimum size of a header with a permit. Shorter headers need not be decoded to look for one.
+ */
 const permitHeaderBytes = 20
 
 function permitOf(sent: Append): number | undefined {
@@ -336,7 +355,8 @@ function attachment(
 }
 
 /**
- * The home passes the newest message of a session to the outboxes, the journal and the files.
+ * Queues the newest message of a session for the other sets, adds it to the journal, and releases
+ * any files that it removes. Only the session's home calls this.
  * @param stored its timeline row.
  */
 export function announce(
@@ -355,7 +375,11 @@ export function announce(
   if (!isContent) releaseFiles(state, entry, row, stored.subarray(1))
 }
 
-/** Whether the sender may send this message. @returns how it is stored, unless as it was sent. */
+/**
+ * Checks whether the sender may send this message.
+ * @returns an error code to refuse it, a `Verdict` to store it with changes, or undefined to store
+ * it as it was sent.
+ */
 function judge(
   state: RouterState,
   { rows, wallMs }: AppliedEntry,
@@ -436,10 +460,11 @@ function duplicateResult(
   // Damage has destroyed the message, so its content is unknown.
   if (ordinal === undefined) return { msgid, duplicate: true, atMs: 0 }
   const again = messageIn(layTimelineRow(msgid, first.atMs, ordinal, sent))
-  // The leader marks a recall by what it knows of the target at that time.
+  // Ignore the fields in which an honest retry may differ. The leader sets `notice` on a recall by
+  // what it knows of the target at that time.
   const isRecall = again.header?.kind === messageKinds.recall
   const notice = (isRecall ? first : again).header?.notice
-  // An outbox marks a message as deferred when it has waited, also after its first attempt.
+  // A client sets `deferred` once a message has waited, which may be after the first attempt.
   const header = { ...(again.header ?? plainHeader), notice, deferred: first.header?.deferred }
   // Another device of the user may retry with the same idempotency key.
   const repeated = marked({ ...again, header, deviceId: first.deviceId }, first.header ?? {})

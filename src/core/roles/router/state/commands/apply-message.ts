@@ -1,3 +1,18 @@
+/*
+ * Applies a message to a session. A message can enter a set from its sender, through a channel from
+ * another set, by a pull that fills a gap, or with a moving slot. All paths end here, so that every
+ * copy of a session derives the same state. There are two steps:
+ *
+ * 1. `storeMessage` writes the message and its effects on earlier ones, such as an edit.
+ * 2. `publishMessage` makes it the session's newest message, counts it and reports it for delivery.
+ *
+ * They are separate because a slot move stores the bulk of the messages in advance, and publishes
+ * them only after the old set has sealed (frozen) the slot.
+ *
+ * Invariants: a move may repeat step 1, so it must be idempotent. Step 2 runs in msgid order, which
+ * the callers ensure. Any new effect of a message belongs in one of the two steps.
+ */
+
 import { decodeMessage } from '#protocol/content/stored-message.ts'
 import type { Message } from '#protocol/packets/layouts.ts'
 import { isContent, type MessageHeader, messageKinds } from '#protocol/packets/message-header.ts'
@@ -16,11 +31,6 @@ import { involvedBy } from '../threads/pair-threads.ts'
 import { applyToPairThreads, applyToThreads } from '../threads/thread-rules.ts'
 import { noteNewGroup } from '../users/guests.ts'
 import type { AppliedEntry } from './command.ts'
-
-/*
- * Every message enters a set through this file: from its sender, through a channel, pulled for a
- * gap, as a break, or with a slot. An effect of a message belongs in one of the two steps below.
- */
 
 /**
  * Adds the next message to a session.
@@ -182,7 +192,8 @@ function changeGroup(
   if (state.groups.info(rows, row).isLarge) state.listener.largeGroupChanged?.()
   if (uids?.length === 0) return
   state.rosterChanged(entry, row, uids)
-  // Heartbeats ignore the changes of a group that their user has left.
+  // Record a change for each affected user too. Heartbeats ignore the changes of a group that their
+  // user has left, so the devices would otherwise miss the removal.
   for (const uid of uids ?? []) {
     if (state.ownership.state(rows, slotOfKey(uid, space)) === 'none') continue
     state.changes.addOwn(state.index, uid, row.session)
@@ -203,7 +214,8 @@ export function advanceSession(
 }
 
 /**
- * Whether the slot of a user is here and has all its rows. A sealed one has been copied already.
+ * Whether a group can be added to this user's index now (an *introduction*). The user's slot must
+ * be here in full, and not sealed: a sealed slot's new set might miss the addition.
  */
 export function acceptsIntroductions(
   { ownership }: RouterState,

@@ -1,3 +1,16 @@
+/*
+ * The replicated side of the *channels* between sets. A session's *home* set numbers its messages,
+ * and the sets of the other members keep *copies*. `ChannelReceiver` proposes what arrives, and
+ * `GapPuller` what it has fetched. An item is a message, the read cursors of a session, or an
+ * *introduction*, which adds a group to a user's index.
+ *
+ * Invariants:
+ * - The items from one set are applied once each, in the order of their positions. An item that
+ *   must `wait`, for example for a slot move, holds back the later ones, and is sent again.
+ * - A copy grows only by its next message. An earlier one is a duplicate. A later one is not
+ *   stored, but records a *gap* for `GapPuller`.
+ */
+
 import { ByteReader, type ByteWriter } from '#base/bytes.ts'
 import { list, struct, u16, uint } from '#base/fields.ts'
 import { decodeMessage } from '#protocol/content/stored-message.ts'
@@ -257,8 +270,8 @@ function extendCopy(
 }
 
 /**
- * The set of the other member sends the positions of both members. If those of the member here
- * are outdated, this set replies with the current ones.
+ * Merges the read cursors and receipts that the other member's set has sent. If this set knows
+ * newer ones, it queues its own state in reply.
  */
 function mergePositions(
   state: RouterState,

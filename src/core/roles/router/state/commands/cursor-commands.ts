@@ -1,3 +1,12 @@
+/*
+ * The commands that record how far a member of a conversation of two has read (`readTo`) and
+ * received (`deliveredTo`) its messages. Each member's set keeps the cursors of both in the
+ * session's row. Changes travel through the outbox, and channel-commands.ts merges them.
+ *
+ * Invariants: these commands only move a cursor forward, so a retry is harmless, and never beyond
+ * the newest message. Reading a message implies having received it.
+ */
+
 import { struct, u8, u16, uint } from '#base/fields.ts'
 import { session } from '#protocol/packets/layouts.ts'
 import { namesOfSession, parseSession } from '#protocol/session.ts'
@@ -43,7 +52,8 @@ export const cursorCommands = {
       const row = state.sessions.get(rows, homeSlot, session)
       const { msgid } = command
       const member = row.state.members[position]!
-      // A cursor above the newest message is not lowered: each retry would read further messages.
+      // Ignore a msgid beyond the newest message instead of capping it. With a cap, each retry
+      // would mark the messages that have arrived since as read.
       if (msgid <= member.readTo || msgid > row.latest)
         return readStateOf(new PairParticipant(row, position))
       // The other member may be on the way to another set, which would miss the change.

@@ -36,9 +36,9 @@ export interface PlannedMessage extends SessionRef {
 }
 
 /**
- * Attempts the reads that applying a message needs (ADR 261). While the row of the session
- * is not in memory, it assumes that the session exists, and attempts all other reads with it, so
- * that one round is enough.
+ * Attempts the reads that applying a message needs. While the row of the session is not in memory,
+ * it assumes that the session exists, and attempts all other reads with it, so that one round is
+ * enough.
  */
 export function planMessage(planning: Planning, message: PlannedMessage): void {
   const { state, rows, attempt } = planning

@@ -12,7 +12,10 @@ import { applyMessage } from './apply-message.ts'
 import { type AppliedEntry, command, sizedMessage } from './command.ts'
 import { arrivalCommand, arriving, importGroupMessage } from './slot-commands.ts'
 
-/** The commands with which the recovery of a lost set keeps what any copy has: see ADR 321. */
+/**
+ * The commands that merge other sets' copies into a slot of a lost set, whose surviving replica may
+ * lack acknowledged messages. See `SlotArrival`.
+ */
 export const recoveryCommands = {
   /** Extends sessions of the slot with messages from the copies of another set. */
   importCopies: arrivalCommand({

@@ -77,9 +77,9 @@ export function viewerBit(session: string, uid: string): number {
 }
 
 /**
- * The results of edits, reactions and pins, which each copy derives from its timeline (ADR 85).
- * A slot move may apply a message twice, or before it is visible. So each row has the msgid of the
- * newest amendment that it includes, and ignores older ones.
+ * The results of edits, reactions and pins, which each copy derives from its timeline. A slot move
+ * may apply a message twice, or before it is visible. So each row has the msgid of the newest
+ * amendment that it includes, and ignores older ones.
  */
 export class Amendments {
   readonly late: LateAmendments

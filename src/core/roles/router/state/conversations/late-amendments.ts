@@ -9,8 +9,8 @@ import { readMessage, type SessionRef } from '../sessions/timelines.ts'
 const msgidList = list(uint())
 
 /**
- * The index of the stored amendments whose targets had already moved to the archive (ADR 139). Each
- * copy derives it from its timeline. A repeated message has no effect.
+ * The index of the stored amendments whose targets had already moved to the archive. Each copy
+ * derives it from its timeline. A repeated message has no effect.
  */
 export class LateAmendments {
   readonly #targets: SlotTable<Row & { msgids: number[] }>

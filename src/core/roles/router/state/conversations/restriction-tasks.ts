@@ -21,7 +21,10 @@ export const taskRows = {
   codec: struct({ uid, session })
 } as const
 
-/** The blocks and clears of a slot's users that the other slot may still lack (ADR 86). */
+/**
+ * The blocks and clears of a slot's users that may not have been copied yet to the other member's
+ * slot, or to a group's home. A conversation's home needs them, and may be in either slot.
+ */
 export class RestrictionTasks {
   /** Slots with new tasks. The leader takes them out; they are not a part of the state. */
   readonly grown = new Set<number>()

@@ -63,7 +63,7 @@ export function nextVersion(version: number, era: number): number {
   return Math.max(version, era * eraMessages) + 1
 }
 
-/** What users have set for their conversations and their privacy (ADR 86). */
+/** What users have set for their conversations and their privacy. */
 export class UserSettings {
   readonly tasks: RestrictionTasks
   readonly #privacy: SlotTable<PrivacyRow>

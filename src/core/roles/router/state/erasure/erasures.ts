@@ -24,7 +24,7 @@ const postponed = struct({ uid, slots: list(u16()) })
 type Postponed = ValueOf<typeof postponed>
 const postponedList = list(postponed)
 
-/** The erasures that are unfinished, and when each erased user's last one has ended (ADR 112). */
+/** The erasures that are unfinished, and when each erased user's last one has ended. */
 export class Erasures {
   readonly #running: SlotTable<Row & { erasures: Erasure[] }>
   readonly #postponed: SlotTable<Row & { users: Postponed[] }>

@@ -4,9 +4,12 @@ import { featureLevels } from '#protocol/table/feature-level.ts'
 import { setMark } from '#protocol/witnesses/set-marks.ts'
 import { command } from '../commands/command.ts'
 
-/** The commands that detect a set which has gone back in time: see ADR 320. */
+/** The log commands of rollback detection. leader/fence/fence.ts explains the mechanism. */
 export const fenceCommands = {
-  /** Like `beginBranch`. Marks and events name the branch. `isStart`: see `SetHistory.begin`. */
+  /**
+   * Like `beginBranch`, and also records the branch in `SetHistory`, so that marks and events can
+   * name it. For `isStart`, see `SetHistory.begin`.
+   */
   beginWitnessedBranch: command({
     number: 221,
     layout: struct({ id: id48(), isStart: bool() }),

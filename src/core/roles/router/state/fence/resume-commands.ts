@@ -10,10 +10,14 @@ import type { RouterState } from '../router-state.ts'
 import { messagesOf, readMessage } from '../sessions/timelines.ts'
 import { setAsideKey, setAsideRows } from './resumption-state.ts'
 
-/** The commands with which a set continues in place: see `SetResumption`. */
+/**
+ * The log commands with which a rolled-back set resumes from the history that an operator has
+ * chosen. `SetResumption` and `SessionMerge` explain the procedure.
+ */
 export const resumeCommands = {
   /**
-   * The first command after the refounding of the group. `slots`: those of the set, by the table.
+   * Closes the set for the merge, begins a new era of msgids and lifts the fence. It is the first
+   * command of the refounded Raft group. `slots`: those that the routing table gives this set.
    */
   resume: command({
     number: 232,
@@ -40,7 +44,10 @@ export const resumeCommands = {
     }
   }),
 
-  /** Empties a session that another set has in another history. `dropMessages` completes that. */
+  /**
+   * Empties a session that another set contradicts, and deletes up to `limit` of its messages.
+   * `dropMessages` deletes the rest.
+   */
   dropDiverged: command({
     number: 233,
     level: featureLevels.lineage,

@@ -1,3 +1,19 @@
+/*
+ * The replicated state of rollback detection. A set whose replicas all start from older disks
+ * cannot notice that alone. So it leaves *marks* with *witnesses* (the arbiters and the other
+ * sets), and is *fenced*, refusing all requests, if one of them has a mark that its log lacks. A
+ * mark is a log index and a *branch*: the random id of the entries from one leader.
+ *
+ * leader/fence/fence.ts runs that protocol. These rows hold what must survive a change of leader:
+ * the set's branch and message counts, the reason for a fence, and the marks that it keeps for
+ * other sets. The counts tell an operator how many messages a rollback has cost.
+ *
+ * Invariants:
+ * - Only applied commands change these rows, so all replicas agree on them.
+ * - `suspectStart` stays while the set is unchecked or fenced, so a restart cannot hide a fork.
+ * - A further proof never lowers the recorded loss.
+ */
+
 import { bool, id48, list, optional, struct, uint, type ValueOf } from '#base/fields.ts'
 import { name } from '#protocol/packets/layouts.ts'
 import {
@@ -62,7 +78,7 @@ type HistoryRow = Row & ValueOf<typeof historyFields>
 const branchCounts = struct({ counts: list(struct({ index: uint(), messages: uint() })) })
 type CountsRow = Row & ValueOf<typeof branchCounts>
 
-/** How far this set has got, and how far it has seen the other sets get: see ADR 320. */
+/** The progress of this set's log, and the marks that it keeps as a witness of other sets. */
 export class SetHistory {
   readonly #own: GroupTable<HistoryRow>
   readonly #counts: GroupTable<CountsRow>
@@ -132,8 +148,8 @@ export class SetHistory {
   }
 
   /**
-   * Whether the witnesses, and not this set, may have been in the wrong history: their proofs have
-   * no more messages than this log. Any other fence stays until an operator decides.
+   * Whether the fence may be lifted without an operator: the missing entry is known, and no message
+   * was lost or accepted since. The witnesses may then have seen the wrong history, not this set.
    */
   mayLiftFence(rows: RowReader): boolean {
     const { fence } = this.#own.ofGroup(rows)

@@ -145,9 +145,9 @@ export function bucketOf(uid: string): number {
 
 /**
  * The settings and the roster of groups. Each copy derives them from its timeline, so they always
- * match its newest message (ADR 82). The roster is divided by a hash of the uid, so that a change
- * writes a small row and a command can compute its key: into shards, or for a large group into
- * buckets, which stay encoded in memory. See docs/internals/large-groups.md.
+ * match its newest message. The roster is divided by a hash of the uid, so that a change writes a
+ * small row and a command can compute its key: into shards, or for a large group into buckets,
+ * which stay encoded in memory. See docs/internals/large-groups.md.
  */
 export class Groups {
   readonly infos: SlotTable<InfoRow>

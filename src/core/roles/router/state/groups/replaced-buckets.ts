@@ -30,7 +30,7 @@ interface ItemRow extends Row {
 
 /**
  * A queue of the buckets of large rosters that were replaced as a whole. The other rows of their
- * members are corrected later, a few buckets in each entry (ADR 238).
+ * members are corrected later, a few buckets in each entry.
  */
 export class ReplacedBuckets {
   readonly #ends: GroupTable<EndsRow>

@@ -116,7 +116,7 @@ export const settingsRows: CachedRowKind<Row & JournalSettings> = {
 const setAsideEvents = list(struct({ sink: name, ...setAsideFields }))
 export type SetAsideRow = Row & { events: ValueOf<typeof setAsideEvents> }
 
-/** The events of a slot that receivers have refused, by position. They have no bodies (ADR 140). */
+/** The events of a slot that receivers have refused, by position. They have no bodies. */
 export const setAsideRows: CachedRowKind<SetAsideRow> & SlotRowKind = {
   name: 'journal-aside',
   version: 1,

@@ -44,8 +44,8 @@ export interface PlacedItem {
 type Connection = ReportedRow['connections'][number]
 
 /**
- * The events of each slot in their order, and how far each sink has got: see docs/build/events.md
- * and ADR 103. An event refers to its message, so the journal has no bodies.
+ * The events of each slot in their order, and how far each sink has got: see docs/build/events.md.
+ * An event refers to its message, so the journal has no bodies.
  */
 export class Journal {
   /** Slots with new events. The leader takes them out; they are not a part of the state. */

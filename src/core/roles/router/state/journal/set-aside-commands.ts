@@ -12,7 +12,7 @@ import type { Journal } from './journal.ts'
 
 const done = { done: true }
 
-/** The commands for events that a receiver has refused or missed (ADR 140). */
+/** The commands for events that a receiver has refused or missed. */
 export const setAsideCommands = {
   /** Like `advanceSink`, for a batch in which not all events were simply delivered. */
   settleBatch: command({

@@ -6,7 +6,7 @@ import type { SessionRow } from '../sessions/sessions.ts'
 
 /**
  * How far one user has read a sequence of messages. Nothing here assumes that the sequence is a
- * whole conversation, or says where the numbers are stored (ADR 162).
+ * whole conversation, or says where the numbers are stored.
  */
 export interface ReadProgress {
   /** The newest message that the user may know of. */

@@ -19,8 +19,8 @@ import type { RecordOwner } from './records.ts'
 const addedBytes = 64
 
 /**
- * The records of the files of one session, at its home (ADR 119). They change in the same entry as
- * the timeline, so the life of a file follows that of its message after any crash or move.
+ * The records of the files of one session, at its home. They change in the same entry as the
+ * timeline, so the life of a file follows that of its message after any crash or move.
  */
 export class MessageFiles {
   readonly #state: RouterState

@@ -14,8 +14,8 @@ interface Owner {
 export const collectionPrefixOf = (key: string): string => key.slice(0, key.indexOf('/', 2) + 1)
 
 /**
- * The number of records of one owner in a collection with a quota (ADR 254). Records from before
- * version 2.1.0 were not counted, so a count may be too low, but it is never too high.
+ * The number of records of one owner in a collection with a quota. Records from before version
+ * 2.1.0 were not counted, so a count may be too low, but it is never too high.
  */
 export class RecordCounts {
   readonly #table: SlotTable<CountRow>

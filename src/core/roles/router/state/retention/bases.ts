@@ -26,9 +26,9 @@ import { involvementsBefore, readInvolvements, writeInvolvements } from '../thre
 
 /*
  * The base of a session is what a copy would have derived from the deleted messages: the counts,
- * and the roster of a group. Each copy applies a message to its base when it deletes it (ADR 106).
- * The base of a large group is sent in pieces. Each has the form of a base, with some buckets as
- * its roster. See docs/internals/large-groups.md.
+ * and the roster of a group. Each copy applies a message to its base when it deletes it. The base
+ * of a large group is sent in pieces. Each has the form of a base, with some buckets as its roster.
+ * See docs/internals/large-groups.md.
  */
 
 const sentBase = struct({

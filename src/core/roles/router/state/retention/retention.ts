@@ -38,7 +38,7 @@ export interface SessionPolicyRow extends Row, Policy {
   sendersLatest: number
 }
 
-/** What a copy knows about its deleted messages. A new copy begins with it (ADR 106). */
+/** What a copy knows about its deleted messages. A new copy begins with it. */
 export interface BaseRow extends Row {
   /** The oldest msgid that is not deleted; 0 = none is deleted. */
   first: number

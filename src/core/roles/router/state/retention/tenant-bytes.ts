@@ -12,7 +12,7 @@ interface UsageRow extends Row {
 /**
  * The size of the data in each slot of a tenant: the messages of the conversations and rooms whose
  * home it is, and its records. Only the owner of a slot counts, so copies in other sets are not
- * counted again, and the count moves with the slot (ADR 404).
+ * counted again, and the count moves with the slot.
  */
 export class TenantBytes {
   readonly #usage: SlotTable<UsageRow>

@@ -53,7 +53,7 @@ export function hasMessages({ last, lastOrdinal, ordinal }: Timer, { state }: Se
   return ordinal < (last === 0 ? state.ordinal : lastOrdinal)
 }
 
-/** The timers of sessions in their home, and what has disappeared from each copy (ADR 135). */
+/** The timers of sessions in their home, and what has disappeared from each copy. */
 export class Timers {
   readonly #timers: SlotTable<Row & { timers: Timer[] }>
   readonly #stubs: SlotTable<Row & { runs: ErasedRun[] }>

@@ -44,8 +44,8 @@ export type MoveRule = Move['move']
 export type SlotRowKind = RowFormat &
   Move & {
     /**
-     * Whose row it is. The row of a name follows that name into a split slot (ADR 292). A row of
-     * the `slot` itself stays.
+     * Whose row it is. The row of a name follows that name into a split slot. A row of the `slot`
+     * itself stays.
      */
     readonly of: RowOwner | 'slot'
     /**
@@ -53,7 +53,7 @@ export type SlotRowKind = RowFormat &
      * one.
      */
     inheritedId?(slot: number): string
-    /** The counter that has the number of these rows. Slot moves keep it correct. */
+    /** Name of the counter that tracks how many rows of this kind exist. Slot moves update it. */
     readonly counter?: 'users'
     /**
      * Keeps an index of the group correct. It is called before a slot move writes or deletes a row.
@@ -118,7 +118,7 @@ const defaultCacheBytes = 64 * 1024 * 1024
  * slot moves use this catalog, so they cannot miss a kind.
  *
  * All tables share one budget of memory. Each has two generations of rows. When the younger
- * generations together reach half of the budget, all tables drop their older one (ADR 76).
+ * generations together reach half of the budget, all tables drop their older one.
  */
 export class RowCatalog {
   readonly work: RowWork

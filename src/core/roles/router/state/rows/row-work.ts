@@ -3,7 +3,7 @@ import type { LiveRow, Rows } from '#raft/replica/state-machine.ts'
 
 /**
  * Counts the work of a router on its rows, and says which part of it belongs to the request that is
- * being served (ADR 310). The count depends on the caches, so a command must never read it.
+ * being served. The count depends on the caches, so a command must never read it.
  */
 export class RowWork implements WorkMeter {
   /** All work since the start of the router. */

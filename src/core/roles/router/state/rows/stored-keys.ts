@@ -9,9 +9,9 @@ type ReadRows = (range: RowRange, done: (page: RowPage) => void) => void
 const skippingBytes = 32 * 1024
 
 /**
- * Where the rows of slots are in the store (ADR 292). A split rewrites no row: the row of a name
- * stays under the prefix of the name's original slot for ever. All other code uses keys that begin
- * with the present slot, and this class translates them.
+ * Where the rows of slots are in the store. A split rewrites no row: the row of a name stays under
+ * the prefix of the name's original slot for ever. All other code uses keys that begin with the
+ * present slot, and this class translates them.
  */
 export class StoredKeys {
   readonly #catalog: RowCatalog

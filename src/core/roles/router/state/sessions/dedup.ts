@@ -56,7 +56,7 @@ const scratch = new ByteWriter()
  * again.
  *
  * The state of a sender is in the row of its session while it is small and recent, so that most
- * messages change only that row. Otherwise it has a row in this table (ADR 77).
+ * messages change only that row. Otherwise it has a row in this table.
  */
 export class Dedup extends SlotTable<DedupRow> {
   readonly #sessions: Sessions

@@ -1,3 +1,13 @@
+/*
+ * Keeps a sender's messages in the order in which they were sent. A client has many messages in
+ * flight, and retries can reorder them. So its `SendWindow` numbers them within a *stream* (one run
+ * of the client), and names in `after` the unacknowledged predecessor of each. The router buffers
+ * nothing: append.ts refuses a message that comes too early, and the client retries it.
+ *
+ * Invariants: the stored position of a remembered stream only grows, and a message is stored only
+ * once that position has reached its `after`.
+ */
+
 import type { ByteReader, ByteWriter } from '#base/bytes.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { AppendOrder } from '#protocol/message-order.ts'
@@ -5,9 +15,9 @@ import type { AppendOrder } from '#protocol/message-order.ts'
 /** Number of streams of one device in one session that are remembered. Each tab has its own. */
 export const streamsMax = 8
 /**
- * A connection that writes to a session excludes the older ones of its device for this time, far
- * longer than a gateway retries their messages. It ends, because `connSeq` may come from a clock
- * that was set back.
+ * After a connection first writes to a session, older connections of its device are refused for
+ * this long, which far exceeds a gateway's retries. The refusal is not permanent, because `connSeq`
+ * may come from a clock that was set back.
  */
 export const fenceMs = 300_000
 
@@ -16,7 +26,7 @@ interface Stream {
   position: number
 }
 
-/** How far the ordered messages of one sender to one session are stored: see ADR 70. */
+/** How far the ordered messages of one sender to one session are stored. */
 export interface Streams {
   /** The last stored position of each stream. The stream that wrote last is at the end. */
   streams: Stream[]

@@ -8,8 +8,8 @@ import type { RowCatalog } from '../rows/row-kind.ts'
 import type { RowReader } from '../rows/row-table.ts'
 
 /**
- * Adds those of these splits that the log lacks, before the commands of their entry (ADR 292). The
- * work follows the number of slots: no row of a user or a session is read or written.
+ * Adds those of these splits that the log lacks, before the commands of their entry. The work
+ * follows the number of slots: no row of a user or a session is read or written.
  * @returns the space with all splits of the log.
  */
 export function applySplits(

@@ -21,9 +21,9 @@ export const divisionPrefix = `${groupPrefix}/${name}/`
 const noParts: readonly DivisionPart[] = []
 
 /**
- * Original slot → those of its split slots that still depend on their parents (ADR 292). A parent
- * names the groups of its part, and has its earlier events and its requests to rooms. Neither may
- * leave the set before the leader has divided these.
+ * Original slot → those of its split slots that still depend on their parents. A parent names the
+ * groups of its part, and has its earlier events and its requests to rooms. Neither may leave the
+ * set before the leader has divided these.
  */
 export class Divisions {
   readonly #table: GroupTable<Row & Division>

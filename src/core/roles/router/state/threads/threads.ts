@@ -62,8 +62,8 @@ const listOf = ({ from, header }: Message): string | number =>
 export const allMembers = ''
 
 /**
- * The threads and the mentions of conversations (ADR 193). Each copy derives them from its
- * timeline; only `marks` belongs to the slot of a user. A repeated message has no effect.
+ * The threads and the mentions of conversations. Each copy derives them from its timeline; only
+ * `marks` belongs to the slot of a user. A repeated message has no effect.
  */
 export class Threads {
   /** The replies to each root, ascending, without recalled ones. */

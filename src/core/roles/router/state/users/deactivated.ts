@@ -15,7 +15,7 @@ interface ShardRow extends Row {
   readonly uids: Set<string>
 }
 
-/** The deactivated users of all sets, so that the home of any conversation knows them (ADR 189). */
+/** The deactivated users of all sets, so that the home of any conversation knows them. */
 export class Deactivated extends GroupTable<ShardRow> {
   constructor(catalog: RowCatalog) {
     super(catalog, {

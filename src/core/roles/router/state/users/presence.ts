@@ -1,3 +1,16 @@
+/*
+ * The replicated record of where each user is connected, by which the leader addresses its pushes.
+ * A *route* is one connection: a device, a gateway instance and a connection id. Gateways register
+ * and unregister routes, but their requests may arrive late or twice. A device therefore numbers
+ * its connections with `connSeq`.
+ *
+ * Invariants:
+ * - A device has at most one route, and a live route is never replaced by a lower `connSeq`.
+ * - Unregistering removes only that exact connection, never its successor.
+ * - A route counts only while its gateway instance is alive (`Transfers`, `Leases`). Dead routes
+ *   are filtered on reading, so a gateway's crash needs no write for each of its users.
+ */
+
 import type { ByteReader, ByteWriter } from '#base/bytes.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { uint } from '#base/fields.ts'
@@ -48,7 +61,7 @@ export class Presence extends SlotTable<PresenceRow> {
     super(catalog, {
       name: presenceRows,
       version: 1,
-      // Connections end with the move.
+      // Routes do not move with their slot: the devices reconnect to a gateway of the new set.
       move: 'discarded',
       of: rowOwners.name,
       extraBytes: row => routeBytes * (row.routes.length + row.lastReplaced.length),

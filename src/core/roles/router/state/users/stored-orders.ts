@@ -104,9 +104,9 @@ export function positionIn(user: UserRef, key: string): ListPosition {
 }
 
 /**
- * An index by time for users with many conversations (ADR 164). It has their conversations of two
- * and the groups that they have left. It lacks their present groups, so that a message to a group
- * writes no row for each member. It matches the copies in this set, and does not move with a slot.
+ * An index by time for users with many conversations. It has their conversations of two and the
+ * groups that they have left. It lacks their present groups, so that a message to a group writes no
+ * row for each member. It matches the copies in this set, and does not move with a slot.
  */
 export class StoredOrders {
   readonly #tables: Tables

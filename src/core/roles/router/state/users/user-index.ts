@@ -53,7 +53,7 @@ export function sessionsOfPage(page: Buffer): string[] {
  * uid → sessions, in the order in which they were added. Paged, so that a new session of a user
  * with many sessions writes one small row. Groups have pages of their own: slot moves find them by
  * slot, and heartbeats need them without the others. `groups` skips those that the user has left.
- * Their names stay, because search, export and erasure must find their messages (ADR 164).
+ * Their names stay, because search, export and erasure must find their messages.
  */
 export class UserIndex {
   readonly #users: SlotTable<UserRow>
