@@ -243,7 +243,7 @@ export class Outbox {
     for (let queue = this.#ready.first; queue; queue = this.#ready.first) {
       while (!this.#isFull() && this.#isReady(queue)) {
         const item = queue.waiting.first!
-        if (this.#holdsBack(queue, item, nowMs)) break
+        if (this.#parkIfThrottled(queue, item, nowMs)) break
         queue.waiting.delete(item.waitingLink)
         this.#queued--
         if (item.clientMsgId === 0) {
@@ -375,7 +375,7 @@ export class Outbox {
   #repeatDue(nowMs: number, send: Send): boolean {
     for (const queue of this.#due) {
       for (let item = queue.window.nextDue(); item; item = queue.window.nextDue()) {
-        if (this.#holdsBack(queue, item, nowMs)) break
+        if (this.#parkIfThrottled(queue, item, nowMs)) break
         if (!this.#transmit(queue, item, nowMs, send)) return false
       }
       this.#due.delete(queue)
@@ -408,7 +408,7 @@ export class Outbox {
     else this.#wake(item, Math.min(repeatAtMs, item.deadlineAtMs))
   }
 
-  #holdsBack(queue: SessionQueue, { session }: Outgoing, nowMs: number): boolean {
+  #parkIfThrottled(queue: SessionQueue, { session }: Outgoing, nowMs: number): boolean {
     if (!this.#throttle.isClosed(nowMs) || !this.#throttle.covers(session)) return false
     this.#throttled.add(queue)
     return true

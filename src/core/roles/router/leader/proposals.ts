@@ -170,7 +170,7 @@ export class Proposals {
   submit(): void {
     if (this.#disabled.length > 0) this.#refuseDisabled()
     const { env, replica } = this.#options
-    if (this.#full.size === 0 && (replica.appending() || this.#gathers())) return
+    if (this.#full.size === 0 && (replica.appending() || this.#deferForBatching())) return
     if (this.#open !== undefined) this.#close(this.#open)
     this.hasWork = this.#disabled.length > 0
     if (this.#full.size > 0) this.#proposedAtMs = env.nowMs()
@@ -222,7 +222,7 @@ export class Proposals {
    * has as many commands as were recently pending at once: probably all callers are then waiting
    * for it, and no further command would arrive.
    */
-  #gathers(): boolean {
+  #deferForBatching(): boolean {
     if (this.#open === undefined || this.#isFull(this.#open)) return false
     const { env, limits, replica } = this.#options
     const nowMs = env.nowMs()

@@ -13,7 +13,7 @@ const reportMs = 200
 const silenceMs = 400
 const tablePullMs = 100
 /** Limit of unanswered reports. Above it all are dropped and retried. */
-const openMost = 1_024
+const unansweredMax = 1_024
 
 /**
  * Reports the progress of slot moves to the arbiters, and requests tables from them. Reports go to
@@ -61,7 +61,7 @@ export class ArbiterReports {
     const nowMs = this.#env.nowMs()
     const slots = all.filter(slot => nowMs - (this.#reportedMs.get(slot) ?? -reportMs) >= reportMs)
     if (slots.length === 0) return
-    if (nowMs - this.#silentSinceMs >= silenceMs) this.#turn(this.#next + 1)
+    if (nowMs - this.#silentSinceMs >= silenceMs) this.#switchArbiter(this.#next + 1)
     const to = this.#current()
     if (to === undefined) return
     for (const slot of slots) this.#reportedMs.set(slot, nowMs)
@@ -70,10 +70,10 @@ export class ArbiterReports {
     const report = { slot: slots[0]!, epoch, outcome, ...(slots.length > 1 && { slots }) }
     const sent = this.#env.send(to, packet('MOVE_REPORT', report, header))
     if (!sent) {
-      this.#turn(this.#next + 1)
+      this.#switchArbiter(this.#next + 1)
       return
     }
-    if (this.#open.size >= openMost) this.#open.clear()
+    if (this.#open.size >= unansweredMax) this.#open.clear()
     this.#open.set(sequence, slots)
     this.#silentSinceMs = Math.min(this.#silentSinceMs, nowMs)
   }
@@ -93,7 +93,7 @@ export class ArbiterReports {
     if (code !== 'NOT_LEADER' && code !== 'NO_LEADER') return false
     const leader = arbiterEndpoint(answer.payload.hint?.replicaId ?? 0)
     const at = this.#arbiters().indexOf(leader)
-    this.#turn(at < 0 ? this.#next + 1 : at)
+    this.#switchArbiter(at < 0 ? this.#next + 1 : at)
     if (at >= 0) for (const slot of slots) this.#reportedMs.delete(slot)
     return at >= 0
   }
@@ -104,7 +104,7 @@ export class ArbiterReports {
     if (nowMs - this.#pulledMs < tablePullMs) return
     this.#pulledMs = nowMs
     const to = this.#current()
-    this.#turn(this.#next + 1)
+    this.#switchArbiter(this.#next + 1)
     if (to !== undefined) this.#env.send(to, packet('TABLE_PULL', {}))
   }
 
@@ -113,7 +113,7 @@ export class ArbiterReports {
     return arbiters[this.#next % Math.max(1, arbiters.length)]
   }
 
-  #turn(next: number): void {
+  #switchArbiter(next: number): void {
     this.#next = next
     this.#silentSinceMs = Number.POSITIVE_INFINITY
   }

@@ -5,7 +5,7 @@
 const pauseFactor = 3
 const pauseMaxMs = 1_000
 /** Timeout of a slice, so that a worker which never calls `end` cannot block the others. */
-const pieceMaxMs = 1_000
+const sliceMaxMs = 1_000
 
 /**
  * Throttles the background work of moves, which is copying slots that are still served and deleting
@@ -30,7 +30,7 @@ export class BackgroundWork {
       this.#workers.clear()
       this.#used = 0
       this.#beganMs = nowMs
-      this.#untilMs = nowMs + pieceMaxMs
+      this.#untilMs = nowMs + sliceMaxMs
     } else if (this.#workers.has(worker)) return true
     else if (this.#workers.size === 0 || this.#used + share > 1) return false
     this.#workers.add(worker)

@@ -26,18 +26,18 @@ export class EmptySetDetector {
 
   tick(view: TableView): void {
     const { env, replica } = this.#parts
-    if (this.#busy || env.nowMs() < this.#restUntilMs || !this.#clean(view)) return
+    if (this.#busy || env.nowMs() < this.#restUntilMs || !this.#isEmpty(view)) return
     this.#restUntilMs = env.nowMs() + everyMs
     this.#busy = true
     // A deposed leader that does not know it yet may have missed slots that came and left.
     const refusal = replica.read(confirmed => {
       this.#busy = false
-      if (confirmed && this.#clean(view)) this.#report(view.epoch)
+      if (confirmed && this.#isEmpty(view)) this.#report(view.epoch)
     })
     if (refusal !== undefined) this.#busy = false
   }
 
-  #clean({ table }: TableView): boolean {
+  #isEmpty({ table }: TableView): boolean {
     const { machine, rows, setId } = this.#parts
     const set = table?.sets.find(({ id }) => id === setId)
     if (table === undefined || set?.state !== 'draining') return false

@@ -23,7 +23,7 @@ interface Outbox {
 export class OutboxScanner {
   readonly #parts: RouterParts
   readonly #outboxes = new Map<string, Outbox>()
-  #level = false
+  #isCaughtUp = false
 
   constructor(parts: RouterParts) {
     this.#parts = parts
@@ -34,7 +34,7 @@ export class OutboxScanner {
     const { machine, rows } = this.#parts
     const { channels } = machine
     let left = itemsPerTurn
-    this.#level = true
+    this.#isCaughtUp = true
     for (const targetSet of channels.targetSets(rows)) {
       const { acked, last, firstBlock } = channels.outbox(rows, targetSet)
       const outbox = this.#outboxes.get(targetSet) ?? { next: 0, newest: new Map() }
@@ -46,7 +46,7 @@ export class OutboxScanner {
         for (const item of items) outbox.newest.set(this.#homeOf(item), outbox.next++)
         left -= items.length
       }
-      if (outbox.next <= last) this.#level = false
+      if (outbox.next <= last) this.#isCaughtUp = false
     }
   }
 
@@ -63,7 +63,7 @@ export class OutboxScanner {
    * deletion is applied. The result is also false while the outboxes are not completely read.
    */
   drained(slots: Iterable<number>): boolean {
-    if (!this.#level) return false
+    if (!this.#isCaughtUp) return false
     const { machine, rows } = this.#parts
     const outboxes = [...this.#outboxes].map(([targetSet, { newest }]) => {
       return { newest, acked: machine.channels.outbox(rows, targetSet).acked }
@@ -78,6 +78,6 @@ export class OutboxScanner {
   /** Drops what was read, because no cleaner is left. */
   forget(): void {
     this.#outboxes.clear()
-    this.#level = false
+    this.#isCaughtUp = false
   }
 }

@@ -52,7 +52,7 @@ class Stage {
         own: (done: (result: unknown) => void) => this.logged.push(done)
       },
       background: new BackgroundWork(),
-      maySeal: () => true,
+      reserveSeal: () => true,
       turn: () => {},
       replan: () => {}
     }

@@ -204,20 +204,20 @@ export class SlotArrival {
   /** Prepares the tasks of the next pass. */
   #plan(): void {
     this.#copied = 0
-    const first = (): void => (this.lost ? this.#discardRows(task) : this.#sessions(task, ''))
+    const first = (): void => (this.lost ? this.#discardRows(task) : this.#copySessions(task, ''))
     const task: Task = { read: undefined, step: first }
-    const rows: Task = { read: undefined, step: () => this.#rows(rows, '') }
+    const rows: Task = { read: undefined, step: () => this.#copyRows(rows, '') }
     this.#tasks = this.#sealed && !this.lost ? [task, rows] : [task]
   }
 
-  #sessions(task: Task, after: string): void {
+  #copySessions(task: Task, after: string): void {
     this.#ask(task, 'sessions', after, [], answer => {
       const sessions = answer.sessions.map(({ session, msgid, state, senders }) => {
         const { slot } = this.#ports.routes.route(session)
         return { slot, session, latest: msgid, state, senders }
       })
       const messages = (of: readonly MovedSession[]): void =>
-        this.#runStep(task, () => this.#messages(task, of, answer.next))
+        this.#runStep(task, () => this.#copyMessages(task, of, answer.next))
       if (this.#copySets.length > 0 || !this.lost) messages(sessions)
       else this.#runStep(task, () => this.#findForks(task, sessions, messages))
     })
@@ -231,7 +231,7 @@ export class SlotArrival {
     const { env, setId } = this.#ports.parts
     const sets = this.lost ? env.table().table!.sets.map(({ id }) => id) : []
     this.#copySets = sets.filter(id => id !== setId && id !== this.#source)
-    this.#runStep(task, () => this.#sessions(task, ''))
+    this.#runStep(task, () => this.#copySessions(task, ''))
   }
 
   /**
@@ -315,7 +315,7 @@ export class SlotArrival {
   }
 
   /** Requests the missing messages of these sessions, page by page. */
-  #messages(task: Task, sessions: readonly MovedSession[], next: string): void {
+  #copyMessages(task: Task, sessions: readonly MovedSession[], next: string): void {
     if (this.#awaitsPiece) return
     const ranges: SessionRange[] = []
     for (const moved of sessions) {
@@ -329,7 +329,7 @@ export class SlotArrival {
       this.#importSessions(task, sessions, next)
       return
     }
-    if (!this.#mayCopy()) return
+    if (!this.#tryBeginCopy()) return
     this.#ask(task, 'messages', '', ranges, ({ messages, bases = [] }) => {
       const moved = messages.map(({ session, message }) => {
         const { slot } = this.#ports.routes.route(session)
@@ -345,7 +345,7 @@ export class SlotArrival {
       const nextStep = (): void => {
         for (const { session, msgid } of moved) this.#held.set(session, msgid)
         this.#copied += moved.length
-        this.#runStep(task, () => this.#messages(task, rest, next))
+        this.#runStep(task, () => this.#copyMessages(task, rest, next))
       }
       const { env } = this.#ports.parts
       this.#importBases(task, bases, () =>
@@ -383,10 +383,10 @@ export class SlotArrival {
   }
 
   /**
-   * Whether the next page may be copied now. Before the seal, copying is background work. After the
-   * seal, users wait, so there is no limit.
+   * Claims the right to copy the next page; false if it must wait. Before the seal, copying is
+   * throttled as background work. After the seal, users wait, so there is no limit.
    */
-  #mayCopy(): boolean {
+  #tryBeginCopy(): boolean {
     if (this.#sealed) return true
     const { parts, background } = this.#ports
     // A small slot has one page, unless its users have long conversations with other slots.
@@ -411,9 +411,9 @@ export class SlotArrival {
     }
     const nextStep = (): void =>
       this.#runStep(task, () => {
-        if (next !== '') this.#sessions(task, next)
-        else if (!this.#sealed) this.#journal(task, () => this.#endPass(task))
-        else if (this.lost) this.#break(task)
+        if (next !== '') this.#copySessions(task, next)
+        else if (!this.#sealed) this.#copyJournal(task, () => this.#endPass(task))
+        else if (this.lost) this.#breakSessions(task)
         else this.#endTask(task)
       })
     if (!this.#sealed || sessions.length === 0) nextStep()
@@ -430,7 +430,7 @@ export class SlotArrival {
     // effect, if its first message did not follow those in this set.
     this.#held.clear()
     if (next === '') this.#copySets.shift()
-    this.#runStep(task, () => this.#sessions(task, next))
+    this.#runStep(task, () => this.#copySessions(task, next))
   }
 
   /**
@@ -440,7 +440,7 @@ export class SlotArrival {
   #discardRows(task: Task, kinds = this.#ports.parts.machine.catalog.namesOf('discarded')): void {
     const [kind, ...rest] = kinds
     if (kind === undefined) {
-      this.#rows(task, '')
+      this.#copyRows(task, '')
       return
     }
     const write: Change = (writer, keys) => {
@@ -454,7 +454,7 @@ export class SlotArrival {
    * Continues all sessions of the slot with much higher msgids, including those of which only a
    * copy was here. It is unknown which further messages the lost replicas had acknowledged.
    */
-  #break(task: Task): void {
+  #breakSessions(task: Task): void {
     const write: Change = (writer, keys) => {
       const sessions = keys.map(key => {
         const session = slotRowName(key).id
@@ -488,15 +488,15 @@ export class SlotArrival {
     if (this.#imports === 0) this.#endTask(task)
   }
 
-  #rows(task: Task, after: string): void {
+  #copyRows(task: Task, after: string): void {
     this.#ask(task, 'rows', after, [], answer => {
       const { next } = answer
-      const rows = this.lost ? this.#recovered(answer) : answer.rows
+      const rows = this.lost ? this.#advanceEra(answer) : answer.rows
       const nextStep = (): void =>
         this.#runStep(task, () => {
-          if (next !== '') this.#rows(task, next)
-          else if (this.lost) this.#journal(task, () => this.#beginCopies(task))
-          else this.#journal(task, () => this.#endTask(task))
+          if (next !== '') this.#copyRows(task, next)
+          else if (this.lost) this.#copyJournal(task, () => this.#beginCopies(task))
+          else this.#copyJournal(task, () => this.#endTask(task))
         })
       if (rows.length === 0) nextStep()
       else {
@@ -507,16 +507,16 @@ export class SlotArrival {
   }
 
   /** Copies the blocks that the journal has gained since the last call. */
-  #journal(task: Task, done: () => void): void {
+  #copyJournal(task: Task, done: () => void): void {
     const { parts, background } = this.#ports
-    task.step = () => this.#journal(task, done)
+    task.step = () => this.#copyJournal(task, done)
     // Most journals are short, so only a long one waits for its turn as background work.
-    if (this.#journalAfter !== '' && !this.#mayCopy()) return
+    if (this.#journalAfter !== '' && !this.#tryBeginCopy()) return
     this.#ask(task, 'journal', this.#journalAfter, [], ({ rows, next }) => {
       const release = (): void => background.end(this, parts.env.nowMs())
       const nextStep = (): void => {
         this.#journalAfter = rows.at(-1)?.key ?? this.#journalAfter
-        this.#runStep(task, next === '' ? done : () => this.#journal(task, done))
+        this.#runStep(task, next === '' ? done : () => this.#copyJournal(task, done))
       }
       if (rows.length === 0) {
         release()
@@ -532,7 +532,7 @@ export class SlotArrival {
    * Adapts a page of the survivor's rows: removes the old era row, advances `#era` past it, and
    * adds the new era row to the last page.
    */
-  #recovered({ rows, next }: Answer): Answer['rows'] {
+  #advanceEra({ rows, next }: Answer): Answer['rows'] {
     const key = eraKey(this.head.slot)
     const former = rows.find(row => row.key === key)
     if (former !== undefined) this.#era = decodeEra(former.value) + 1

@@ -116,9 +116,9 @@ export class SlotCleaner {
       // After an aborted move, the epoch of the slot is that of the move. The copies that this move
       // has brought are deleted too.
       const isAborted = kind === importedCopyRows.name && moveOfImportedCopy(value) === this.#epoch
-      if (isAborted || kind === slotGroupRows.name) yield* this.#copy(id)
+      if (isAborted || kind === slotGroupRows.name) yield* this.#keysOfCopy(id)
       else if (kind === 'user-page') {
-        for (const session of sessionsOfPage(value)) yield* this.#copy(session)
+        for (const session of sessionsOfPage(value)) yield* this.#keysOfCopy(session)
       }
       yield key
     }
@@ -128,7 +128,7 @@ export class SlotCleaner {
    * The keys of a copy that a user of the slot has had, unless another member in this set needs it.
    * The row of the session is deleted first, so where it exists, its messages are complete.
    */
-  *#copy(session: string): Generator<string, void> {
+  *#keysOfCopy(session: string): Generator<string, void> {
     const { parts, routes } = this.#ports
     const { slot, localMembers } = routes.route(session)
     if (slot === this.slot) return

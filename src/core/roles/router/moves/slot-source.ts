@@ -106,13 +106,13 @@ export class SlotSource {
       if (seal !== undefined) seal.askedAtMs = nowMs
       if (seal !== undefined && part !== 'seal') seal.readAtMs = nowMs
     }
-    if (part === 'messages') this.#answer(from, request, this.#messages(from, request))
+    if (part === 'messages') this.#answer(from, request, this.#readMessages(from, request))
     else if (part === 'seal') this.#seal(from, request)
     else if (this.#reading >= readsMax) this.#refuse(from, request, 'OVERLOADED')
     else if (part === 'sizes' || part === 'plain') this.#scan(from, request)
-    else if (part === 'rows') this.#rows(from, request, 'copied')
-    else if (part === 'journal') this.#rows(from, request, 'appended')
-    else this.#sessions(from, request)
+    else if (part === 'rows') this.#answerRows(from, request, 'copied')
+    else if (part === 'journal') this.#answerRows(from, request, 'appended')
+    else this.#answerSessions(from, request)
   }
 
   /** When the new set last asked about a sealed slot. The first call starts the clock. */
@@ -278,7 +278,7 @@ export class SlotSource {
     scanSlots(parts, slotsOf(request), done)
   }
 
-  #messages(caller: EndpointId, { payload }: SlotRead): Partial<Answer> {
+  #readMessages(caller: EndpointId, { payload }: SlotRead): Partial<Answer> {
     const pageBytes = this.#pageBytes(caller)
     const pieceBytes = this.#pageBytes(caller, this.#ports.limits.pageBytes)
     const { env, machine, rows } = this.#ports.parts
@@ -344,7 +344,7 @@ export class SlotSource {
    * Answers with a page of sessions: first those of the slot, then those of which its users have
    * copies.
    */
-  #sessions(from: EndpointId, request: SlotRead): void {
+  #answerSessions(from: EndpointId, request: SlotRead): void {
     const { slot } = request.payload
     const prefix = slotPrefix(slot)
     const own = `${prefix}/session/`
@@ -400,7 +400,7 @@ export class SlotSource {
     return { session, msgid: latest, state: copyOf(state), senders: Buffer.from(senders, 'latin1') }
   }
 
-  #rows(from: EndpointId, request: SlotRead, move: 'copied' | 'appended'): void {
+  #answerRows(from: EndpointId, request: SlotRead, move: 'copied' | 'appended'): void {
     const prefix = slotPrefix(request.payload.slot)
     const { slot, after } = request.payload
     const rows: Answer['rows'] = move === 'copied' && after === '' ? this.#unloggedRows(slot) : []

@@ -102,7 +102,7 @@ export class ChannelReceiver {
       this.#ports.replies.error(from, request, 'OVERLOADED')
       return
     }
-    if (!this.#isOfPresentHistories(channel, request)) {
+    if (!this.#alignHistories(channel, request)) {
       this.#ports.replies.error(from, request, 'ROUTER_BEHIND')
       return
     }
@@ -126,7 +126,7 @@ export class ChannelReceiver {
    * rollback, this proposes a restart of the inbox.
    * @returns false if the sender must retry the batch.
    */
-  #isOfPresentHistories(channel: IncomingChannel, { payload }: ChannelPacket): boolean {
+  #alignHistories(channel: IncomingChannel, { payload }: ChannelPacket): boolean {
     const { parts, proposals } = this.#ports
     const { sourceSet, restart } = payload
     const epoch = channelEpoch(parts.env.table().table, sourceSet, parts.setId)

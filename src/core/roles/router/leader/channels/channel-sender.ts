@@ -110,7 +110,7 @@ export class ChannelSender {
       const batch = channel.nextBatch(nowMs)
       if (batch === undefined || this.#redirect(channel, batch)) return
       if (this.#targetGone(channel)) {
-        this.#settle(channel, batch, nowMs)
+        this.#acknowledgeForRemovedSet(channel, batch, nowMs)
         continue
       }
       const epoch = channelEpoch(env.table().table, sourceSet, targetSet)
@@ -139,7 +139,11 @@ export class ChannelSender {
    * Acknowledges the remaining items for a removed set, after they have been redirected. No other
    * process can acknowledge them.
    */
-  #settle(channel: OutgoingChannel, { firstPosition, items }: Batch, nowMs: number): void {
+  #acknowledgeForRemovedSet(
+    channel: OutgoingChannel,
+    { firstPosition, items }: Batch,
+    nowMs: number
+  ): void {
     if (channel.flights.length > 0) channel.rewind(nowMs)
     else channel.answered(undefined, firstPosition + items.length - 1, nowMs)
   }
@@ -203,7 +207,7 @@ export class ChannelSender {
     } else {
       this.#ports.parts.calls.avoid(call)
       channel.failed(nowMs)
-      this.#reportPosition(channel, result.position)
+      this.#fenceIfItemsLost(channel, result.position)
     }
   }
 
@@ -216,7 +220,7 @@ export class ChannelSender {
    * Handles an acknowledgement beyond the end of the outbox. That is normal if a newer leader has
    * sent those items. If a quorum confirms this leader, the set has lost entries, and is fenced.
    */
-  #reportPosition(channel: OutgoingChannel, position: number): void {
+  #fenceIfItemsLost(channel: OutgoingChannel, position: number): void {
     this.#ports.parts.replica.read(confirmed => {
       if (!confirmed || this.#isInOutbox(channel, position)) return
       this.#fence.onLostItems(channel.targetSet)

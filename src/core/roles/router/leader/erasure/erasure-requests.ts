@@ -54,7 +54,7 @@ export class ErasureRequests {
   take(from: EndpointId, request: Request): void {
     const { parts, admission } = this.#ports
     checkUid(request.payload.uid)
-    if (!this.#admitted(from, request, this.#slotOf(from, request))) return
+    if (!this.#admit(from, request, this.#slotOf(from, request))) return
     if (request.kind === 'USER_ROOMS') {
       // A leader that was replaced must not report that a slot has no messages.
       const refusal = parts.replica.read(confirmed => {
@@ -142,7 +142,7 @@ export class ErasureRequests {
     const onPage = (page: SenderPage | undefined): void => {
       if (page === undefined) this.#ports.proposer.refuse(from, request, 'ARCHIVE_UNAVAILABLE')
       else if (page.withdrawals.length === 0 && !page.hasGaps) answer(page.next)
-      else if (this.#admitted(from, request, slot)) {
+      else if (this.#admit(from, request, slot)) {
         const command = {
           ...page,
           slot,
@@ -176,7 +176,7 @@ export class ErasureRequests {
     const range = { after: prefix + after, before: `${prefix.slice(0, -1)}0`, maxBytes: 1_024 }
     this.#ports.parts.readRows(range, ({ rows, more }) => {
       const rooms = rows.map(([key]) => slotRowName(key).id)
-      if (this.#admitted(from, request, slot))
+      if (this.#admit(from, request, slot))
         this.#answerRooms(from, request, rooms, { more, scanned })
     })
   }
@@ -213,7 +213,7 @@ export class ErasureRequests {
     else this.#ports.proposer.propose(from, request, write, answer)
   }
 
-  #admitted(from: EndpointId, request: Request, slot: number): boolean {
+  #admit(from: EndpointId, request: Request, slot: number): boolean {
     const refusal = this.#ports.admission.refusal(request, slot)
     if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
     return refusal === undefined

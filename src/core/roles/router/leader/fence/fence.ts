@@ -298,7 +298,7 @@ export class Fence {
     if (this.state !== 'open' || this.#isProposingCheck) return
     const { proposals, parts } = this.#ports
     const wasUnchecked = parts.machine.history.isUnchecked(parts.rows)
-    const isUnchecked = (wasUnchecked || this.#hasGivenUp) && this.#silent().length > 0
+    const isUnchecked = (wasUnchecked || this.#hasGivenUp) && this.#silentWitnesses().length > 0
     if (!isUnchecked) this.#hasGivenUp = false
     const writer = isUnchecked === wasUnchecked ? undefined : proposals.open()
     if (writer === undefined) return
@@ -313,7 +313,7 @@ export class Fence {
   #proposeLift(): void {
     if (this.state !== 'fenced' || this.#isProposingCheck) return
     const { proposals, parts } = this.#ports
-    const isCleared = this.#accusers.size + this.#proofs.size + this.#silent().length === 0
+    const isCleared = this.#accusers.size + this.#proofs.size + this.#silentWitnesses().length === 0
     if (!isCleared || !parts.machine.history.mayLiftFence(parts.rows)) return
     if (!hasLevel(parts.env.table().table, featureLevels.lineage)) return
     const writer = proposals.open()
@@ -328,7 +328,7 @@ export class Fence {
   }
 
   /** The witnesses that have not answered in this term. */
-  #silent(): string[] {
+  #silentWitnesses(): string[] {
     const sets = this.#otherSets().filter(id => !this.#questions.get(id)?.hasAnswer)
     return this.#ofArbiters.hasAnswered ? sets : [...sets, 'arbiters']
   }
@@ -343,7 +343,7 @@ export class Fence {
     if (!this.#isLeading) this.state = 'open'
     else if (facts !== undefined || isAbandoned(this.#ports.parts)) this.state = 'fenced'
     else if (machine.resumption.ofGroup(rows).isRunning) this.state = 'resuming'
-    else this.state = this.#hasProof || this.#isWaiting() ? 'waiting' : 'open'
+    else this.state = this.#hasProof || this.#advanceWait() ? 'waiting' : 'open'
     this.#isUnchecked = this.#isLeading && (this.#hasGivenUp || machine.history.isUnchecked(rows))
   }
 
@@ -351,7 +351,7 @@ export class Fence {
    * Ends the initial wait once all witnesses have answered or it has timed out.
    * @returns true if the leader must keep waiting.
    */
-  #isWaiting(): boolean {
+  #advanceWait(): boolean {
     if (this.#waitsUntilMs === 0) return false
     const { env, setId } = this.#ports.parts
     // A replica with an empty folder learns its witnesses from the first table.
@@ -359,7 +359,7 @@ export class Fence {
       this.#waitsUntilMs = env.nowMs() + this.#ports.limits.witnessWaitMs
       return false
     }
-    const silent = this.#silent()
+    const silent = this.#silentWitnesses()
     if (silent.length > 0 && env.nowMs() < this.#waitsUntilMs) return true
     const hasWaited = this.state === 'waiting' && silent.length > 0
     if (hasWaited) env.log.warn('set_serves_unchecked', { setId, silent: silent.join(' ') })

@@ -200,7 +200,7 @@ export class Requests {
     checkGroupFields(payload)
     if (payload.header?.reminder && payload.session !== p2pSession(payload.uid, payload.uid))
       throw new RingsetError('BAD_PACKET', 'a reminder belongs in the notes of its user')
-    if (!this.#admitted(from, request, route.slot)) return
+    if (!this.#admit(from, request, route.slot)) return
     const noRoom = this.#with.admission.room()
     if (noRoom !== undefined) {
       replies.error(from, request, noRoom)
@@ -287,7 +287,7 @@ export class Requests {
     const isCurrent = known?.epoch === this.#with.parts.env.table().epoch
     const route = isCurrent ? known : this.#with.routes.route(request.payload.session)
     // Leadership or the slot may have changed in the meantime.
-    if (!this.#admitted(from, request, route.slot)) return
+    if (!this.#admit(from, request, route.slot)) return
     const payload = withMarkedRecall(this.#with.parts, route.slot, request.payload)
     const isExempt = isBackEnd(from)
     const { admission } = this.#with
@@ -296,7 +296,7 @@ export class Requests {
     const isBanned = payload.header?.reminder
       ? admission.hasBan(payload.uid)
       : admission.isBanned(from, payload.uid)
-    const refusal = isBanned ? 'BANNED' : isExempt ? undefined : this.#quotaRefusal(payload, route)
+    const refusal = isBanned ? 'BANNED' : isExempt ? undefined : this.#takeQuota(payload, route)
     if (refusal !== undefined) {
       this.#with.replies.error(from, request, refusal)
       return
@@ -344,7 +344,7 @@ export class Requests {
    * is no longer in the routers. It fetches the target from the archive, and proposes both.
    * @returns false if that cannot help, and the caller must report the failure.
    */
-  #amendsArchived(from: EndpointId, request: Packet): boolean {
+  #retryWithArchivedTarget(from: EndpointId, request: Packet): boolean {
     if (request.kind !== 'APPEND' || this.#fetched.delete(request)) return false
     if (!this.#targets.isNeededFor(request.payload)) return false
     this.#targets.fetch(request.payload, found => {
@@ -361,7 +361,7 @@ export class Requests {
    * sender's quota is in another set or the recipient's profile must be checked. The logic then
    * does both, and retries with `counted`.
    */
-  #quotaRefusal(message: PayloadOf<'APPEND'>, route: SessionRoute): ErrorCode | undefined {
+  #takeQuota(message: PayloadOf<'APPEND'>, route: SessionRoute): ErrorCode | undefined {
     const { limits, parts, quotas } = this.#with
     const { machine, rows } = parts
     const { uid, session } = message
@@ -379,7 +379,7 @@ export class Requests {
     const { slot, slotEpoch, payload } = request
     const { session } = payload
     const route = routes.route(session)
-    if (!this.#admitted(from, request, route.slot)) return
+    if (!this.#admit(from, request, route.slot)) return
     const refusal = blocksAtHome(parts, route, { session, uid: '' }).includes(true)
       ? 'USER_BLOCKED'
       : admission.room()
@@ -401,7 +401,7 @@ export class Requests {
     const { uid, session, newPeers } = request.payload
     this.#routeOf(session, uid)
     const sessions = newPeers?.map(other => p2pSession(uid, other)) ?? [session]
-    if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    if (!this.#admit(from, request, this.#slotOf(uid))) return
     const refusal = admission.isBanned(from, uid) ? 'BANNED' : quotas.take(uid, sessions)
     if (refusal === undefined) replies.ok(from, request, 'QUOTA_OK', {})
     else replies.error(from, request, refusal)
@@ -409,7 +409,7 @@ export class Requests {
 
   #onSettings(from: EndpointId, request: SettingsRequest): void {
     const { admission, parts, replies } = this.#with
-    if (!this.#admitted(from, request, this.#slotOf(checkedKey(request)))) return
+    if (!this.#admit(from, request, this.#slotOf(checkedKey(request)))) return
     const refusal = admission.isBanned(from, request.payload.uid) ? 'BANNED' : admission.room()
     if (refusal === undefined) this.#with.proposer.propose(from, request, commandOf(parts, request))
     else replies.error(from, request, refusal)
@@ -421,7 +421,7 @@ export class Requests {
     const { uid, session, version } = payload
     checkRetention(payload)
     const route = routes.route(session)
-    if (!this.#admitted(from, request, route.slot)) return
+    if (!this.#admit(from, request, route.slot)) return
     const { slot, slotEpoch } = request
     const isUser = !isBackEnd(from)
     if (admission.isBanned(from, uid)) throw new RingsetError('BANNED')
@@ -456,7 +456,7 @@ export class Requests {
     const { uid, session } = request.payload
     if (!isGroup(session)) throw new RingsetError('BAD_SESSION')
     checkChange(request.payload)
-    if (!this.#admitted(from, request, routes.homeSlot(session))) return
+    if (!this.#admit(from, request, routes.homeSlot(session))) return
     checkSettingLevels(this.#with.parts, request.payload.change.settings)
     const refusal = admission.isBanned(from, uid) ? 'BANNED' : admission.room()
     const isUser = !isBackEnd(from)
@@ -483,8 +483,8 @@ export class Requests {
     const { uid, route } = request.payload
     checkUid(uid)
     checkDeviceId(route.deviceId)
-    if (!this.#admitted(from, request, this.#slotOf(uid))) return
-    if (request.kind === 'REGISTER' && this.#foreign(route.transferId)) {
+    if (!this.#admit(from, request, this.#slotOf(uid))) return
+    if (request.kind === 'REGISTER' && this.#isGatewayOfOtherSet(route.transferId)) {
       // This is a late request from a gateway of the set that had the slot before.
       this.#refuse(from, request, request.slot, 'MOVED')
       return
@@ -508,7 +508,7 @@ export class Requests {
   #onUserChange(from: EndpointId, request: Packet<'USER_CHANGE'> | Packet<'END_SIGN_INS'>): void {
     const { uid } = request.payload
     checkUid(uid)
-    if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    if (!this.#admit(from, request, this.#slotOf(uid))) return
     const needsLevel = request.kind === 'END_SIGN_INS' && request.payload.beforeMs !== undefined
     if (needsLevel && !this.#hasAccessRules()) throw new RingsetError('FEATURE_DISABLED')
     const { slot, slotEpoch } = request
@@ -531,7 +531,7 @@ export class Requests {
   #onVisibility(from: EndpointId, request: Packet<'VISIBILITY'>): void {
     const { uid } = request.payload
     checkUid(uid)
-    if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    if (!this.#admit(from, request, this.#slotOf(uid))) return
     const { slot, slotEpoch, payload } = request
     if (this.#with.admission.isBanned(from, uid)) this.#refuse(from, request, slot, 'BANNED')
     else {
@@ -544,7 +544,7 @@ export class Requests {
   #onRead(from: EndpointId, request: Packet<'READ'>): void {
     const { uid, session } = request.payload
     const route = this.#routeOf(session, uid)
-    if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    if (!this.#admit(from, request, this.#slotOf(uid))) return
     const { slot, slotEpoch, payload } = request
     if (this.#with.admission.isBanned(from, uid)) this.#refuse(from, request, slot, 'BANNED')
     else if (isGroup(session)) {
@@ -570,7 +570,7 @@ export class Requests {
     const { admission, proposer } = this.#with
     const { slot, slotEpoch, payload } = request
     const homeSlot = this.#routeOf(payload.session, payload.uid).slot
-    if (!this.#admitted(from, request, this.#slotOf(payload.uid))) return
+    if (!this.#admit(from, request, this.#slotOf(payload.uid))) return
     if (admission.isBanned(from, payload.uid)) throw new RingsetError('BANNED')
     const command = { slot, slotEpoch, homeSlot, ...payload }
     proposer.propose(from, request, writer => writeCommand(writer, 'markThread', command))
@@ -581,7 +581,7 @@ export class Requests {
     if (name === '' || count < 1 || count > sequenceCountMax) {
       throw new RingsetError('BAD_PACKET', 'a sequence needs a name and a count in range')
     }
-    if (this.#admitted(from, request, this.#slotOf(name)))
+    if (this.#admit(from, request, this.#slotOf(name)))
       this.#with.sequences.onRequest(from, request)
   }
 
@@ -589,7 +589,8 @@ export class Requests {
   settle(caller: EndpointId, request: Packet, result: unknown): void {
     const { replies } = this.#with
     if (isCommandError(result)) {
-      if (result.error === 'MESSAGE_NOT_FOUND' && this.#amendsArchived(caller, request)) return
+      if (result.error === 'MESSAGE_NOT_FOUND' && this.#retryWithArchivedTarget(caller, request))
+        return
       this.#refuse(caller, request, request.slot, result.error)
       return
     }
@@ -623,7 +624,7 @@ export class Requests {
     } else replies.ok(caller, request, 'READ_OK', state)
   }
 
-  #foreign(transferId: string): boolean {
+  #isGatewayOfOtherSet(transferId: string): boolean {
     const { env, setId } = this.#with.parts
     const sets = env.table().table?.sets ?? []
     return sets.some(
@@ -650,7 +651,7 @@ export class Requests {
    * Refuses a request that must not be executed here; see the status matrix in
    * docs/internals/routing-table.md.
    */
-  #admitted(from: EndpointId, request: Packet, slot: number): boolean {
+  #admit(from: EndpointId, request: Packet, slot: number): boolean {
     const { admission, parts } = this.#with
     let code = admission.refusal(request, slot)
     if (!code && !isBackEnd(from) && isOutsideTenant(parts, request)) code = 'OUTSIDE_TENANT'

@@ -59,11 +59,11 @@ export class IncomingBatches {
 
   /** Begins without batches. @param arbiterReachable whether an arbiter could complete a move. */
   constructor(ports: ArrivalPorts, arbiterReachable: () => boolean) {
-    const maySeal = (batch: SlotBatch): boolean => {
+    const reserveSeal = (batch: SlotBatch): boolean => {
       if (this.#sealing.size < sealsMax && arbiterReachable()) this.#sealing.add(batch)
       return this.#sealing.has(batch)
     }
-    this.#ports = { ...ports, maySeal }
+    this.#ports = { ...ports, reserveSeal }
   }
 
   /** Follows the table and the log, and begins further batches. */

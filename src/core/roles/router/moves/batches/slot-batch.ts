@@ -38,10 +38,10 @@ export interface BatchOrigin {
 
 export interface BatchPorts extends ArrivalPorts {
   /**
-   * Whether a batch may be sealed now. Limits the number of sealed batches, because their users
-   * wait.
+   * Reserves one of the few places for sealed batches, whose users wait.
+   * @returns false if the batch must not be sealed yet.
    */
-  maySeal(batch: SlotBatch): boolean
+  reserveSeal(batch: SlotBatch): boolean
 }
 
 const passesMax = 8
@@ -133,7 +133,7 @@ export class SlotBatch {
     const arrivals = [...this.#arrivals.values()]
     const copied = arrivals.reduce((sum, arrival) => sum + arrival.copied, 0)
     const isCaughtUp = copied <= lagMessages || this.#passes + 1 >= passesMax
-    if (isCaughtUp && !this.#ports.maySeal(this)) {
+    if (isCaughtUp && !this.#ports.reserveSeal(this)) {
       this.#waited = arrivals.length > 0
       return
     }
