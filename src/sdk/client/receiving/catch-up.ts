@@ -221,8 +221,9 @@ export class CatchUp {
     const hasNewGaps = inbox.hasGaps && !this.#hadGapsAtPing
     if (!unfinished && isComplete) this.#finishStart()
     if (!unfinished || hasProgress) this.#pauses = 0
-    if (unfinished ? (more && hasProgress) || hasNewGaps : !isComplete || hasBacklog)
-      this.#ping(nowMs)
+    const canFetchMore = (more && hasProgress) || hasNewGaps
+    const hasMoreCursors = !isComplete || hasBacklog
+    if (unfinished ? canFetchMore : hasMoreCursors) this.#ping(nowMs)
     else if (unfinished) this.#pause(nowMs, 0)
     else {
       this.#movesAtPing = inbox.moves

@@ -90,8 +90,8 @@ class Call implements PendingEntry {
   workBytes = 0
   readonly deadlineAtMs: number
   readonly onDone: Done<LogicRequest>
-  /** The logic that has the current attempt; empty while no attempt is in flight. */
-  sentTo: EndpointId = ''
+  /** The logic that has the current attempt; undefined while no attempt is in flight. */
+  sentTo: EndpointId | undefined = undefined
   sentAtMs = 0
   /** It is in its first attempt, and counts in the load of its set. */
   isFirst = false
@@ -229,7 +229,7 @@ export class LogicCaller {
   #settle(call: Call): void {
     if (call.isFirst) call.set.load.left(call.payload.uid)
     call.isFirst = false
-    call.sentTo = ''
+    call.sentTo = undefined
   }
 
   /** Sends a packet to the logic of its user once. False: it was dropped. */
@@ -324,7 +324,7 @@ export class LogicCaller {
       this.#finish(call, new RingsetError('OVERLOADED', undefined, { retryAfterMs }))
       return
     }
-    if (call.sentTo !== '') {
+    if (call.sentTo !== undefined) {
       call.maybeDone = true
       call.code = 'TIMEOUT'
       call.failures++

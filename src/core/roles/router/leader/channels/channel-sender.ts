@@ -168,7 +168,9 @@ export class ChannelSender {
       // Redirect also if the target is on the route because it has become the session's home: the
       // member for whom the message was queued may have left it.
       const home = !isState(message) && env.table().owner(slot)?.setId === channel.targetSet
-      if (wanted && !(home && (targetSets.length > 0 || localMembers !== 0))) continue
+      const hasMemberElsewhere = targetSets.length > 0 || localMembers !== 0
+      const needsRedirect = !wanted || (home && hasMemberElsewhere)
+      if (!needsRedirect) continue
       const { msgid } = decodeMessage(message)
       const redirection = { slot, session, msgid, localMembers, targetSets }
       redirections.push({ position, redirection })

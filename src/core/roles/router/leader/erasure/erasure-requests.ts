@@ -39,6 +39,14 @@ interface Ports extends SharedPorts {
 const pageRooms = 8
 const pageBytes = 256 * 1024
 
+/** What an ERASE asks for: to begin an erasure, or to erase stored or archived messages. */
+type EraseMode = 'begin' | 'stored' | 'archived'
+
+function modeOf({ session, inArchive }: PayloadOf<'ERASE'>): EraseMode {
+  if (session === '') return 'begin'
+  return inArchive ? 'archived' : 'stored'
+}
+
 /** Answers ERASE and USER_ROOMS, on the leader. */
 export class ErasureRequests {
   readonly #ports: Ports
@@ -52,22 +60,33 @@ export class ErasureRequests {
 
   /** Takes ERASE or USER_ROOMS. Throws RingsetError for malformed input. */
   take(from: EndpointId, request: Request): void {
-    const { parts, admission } = this.#ports
     checkUid(request.payload.uid)
     if (!this.#admit(from, request, this.#slotOf(from, request))) return
-    if (request.kind === 'USER_ROOMS') {
-      // A leader that was replaced must not report that a slot has no messages.
-      const refusal = parts.replica.read(confirmed => {
-        const read = (scanned?: Scanned): void => this.#readRooms(from, request, scanned)
-        if (!confirmed) this.#ports.proposer.refuse(from, request, 'NO_LEADER')
-        else if (!request.payload.scansAhead) read()
-        else scanAhead(parts, request.payload.slot, [keepingRoomRows], read)
-      })
-      if (refusal !== undefined)
-        this.#ports.proposer.refuse(from, request, admission.leadership() ?? 'OVERLOADED')
-    } else if (request.payload.session === '') this.#begin(from, request)
-    else if (request.payload.inArchive) this.#eraseArchived(from, request)
-    else if (!this.#leaves(from, request)) this.#eraseMessages(from, request)
+    if (request.kind === 'USER_ROOMS') this.#onUserRooms(from, request)
+    else this.#onErase(from, request)
+  }
+
+  #onErase(from: EndpointId, request: Packet<'ERASE'>): void {
+    const mode = modeOf(request.payload)
+    if (mode === 'begin') this.#begin(from, request)
+    else if (mode === 'archived') this.#eraseArchived(from, request)
+    else {
+      const isLeaving = this.#proposeLeaveIfMember(from, request)
+      if (!isLeaving) this.#eraseMessages(from, request)
+    }
+  }
+
+  #onUserRooms(from: EndpointId, request: Packet<'USER_ROOMS'>): void {
+    const { parts, admission, proposer } = this.#ports
+    // Confirm the leadership first: a deposed leader must not report that a slot has no messages.
+    const refusal = parts.replica.read(confirmed => {
+      const read = (scanned?: Scanned): void => this.#readRooms(from, request, scanned)
+      if (!confirmed) proposer.refuse(from, request, 'NO_LEADER')
+      else if (!request.payload.scansAhead) read()
+      else scanAhead(parts, request.payload.slot, [keepingRoomRows], read)
+    })
+    if (refusal !== undefined)
+      proposer.refuse(from, request, admission.leadership() ?? 'OVERLOADED')
   }
 
   /**
@@ -77,7 +96,7 @@ export class ErasureRequests {
   #slotOf(from: EndpointId, request: Request): number {
     const { parts, routes } = this.#ports
     const isStep =
-      request.kind === 'ERASE' ? request.payload.session !== '' : request.payload.erases
+      request.kind === 'ERASE' ? modeOf(request.payload) !== 'begin' : request.payload.erases
     if (isStep && !isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
     if (request.kind === 'USER_ROOMS') return request.payload.slot
     const { uid, session } = request.payload
@@ -98,7 +117,7 @@ export class ErasureRequests {
    * Makes the user leave a group, which is the first step of the erasure there.
    * @returns false if the user is no member.
    */
-  #leaves(from: EndpointId, request: Packet<'ERASE'>): boolean {
+  #proposeLeaveIfMember(from: EndpointId, request: Packet<'ERASE'>): boolean {
     const { groups, parts, replies } = this.#ports
     const { machine, rows } = parts
     const { uid, session } = request.payload

@@ -41,6 +41,8 @@ import type { WarmUp } from './warm-up.ts'
 /** Bounds of the retry backoff for WITNESS. In the state `waiting` it stays at the minimum. */
 const firstPauseMs = 50
 const pauseMaxMs = 1_000
+/** How a proof names the arbiters as its witness. Other witnesses are named by their set id. */
+const arbitersWitness = ''
 
 /** The state of the question to another set. */
 interface Question {
@@ -211,7 +213,7 @@ export class Fence {
   onArbiterAnswer(from: EndpointId, answer: Packet<'WITNESS_OK'>): void {
     if (!isFrom(from, 'arbiter') || !this.#branchStart.isWitnessed) return
     this.#ofArbiters.onAnswer(from, answer)
-    this.#check('', answer.payload.marks)
+    this.#check(arbitersWitness, answer.payload.marks)
   }
 
   /** Fences the set, because another one has applied items that its outbox lacks. */
@@ -343,7 +345,8 @@ export class Fence {
     if (!this.#isLeading) this.state = 'open'
     else if (facts !== undefined || isAbandoned(this.#ports.parts)) this.state = 'fenced'
     else if (machine.resumption.ofGroup(rows).isRunning) this.state = 'resuming'
-    else this.state = this.#hasProof || this.#advanceWait() ? 'waiting' : 'open'
+    else if (this.#hasProof) this.state = 'waiting'
+    else this.state = this.#advanceWait() ? 'waiting' : 'open'
     this.#isUnchecked = this.#isLeading && (this.#hasGivenUp || machine.history.isUnchecked(rows))
   }
 

@@ -296,7 +296,9 @@ export class Requests {
     const isBanned = payload.header?.reminder
       ? admission.hasBan(payload.uid)
       : admission.isBanned(from, payload.uid)
-    const refusal = isBanned ? 'BANNED' : isExempt ? undefined : this.#takeQuota(payload, route)
+    let refusal: ErrorCode | undefined
+    if (isBanned) refusal = 'BANNED'
+    else if (!isExempt) refusal = this.#takeQuota(payload, route)
     if (refusal !== undefined) {
       this.#with.replies.error(from, request, refusal)
       return

@@ -60,6 +60,8 @@ interface Found {
 const partWorkBytes = 128 * 1024
 /** With more changed sessions than this, the device compares all of its sessions. */
 const changedSessionsMax = 1_000
+/** The `share` of a request that compares only the sessions whose cursors it reports. */
+const noShare = 0
 
 /** Answers SYNC, on the leader. */
 export class DeviceSync {
@@ -194,7 +196,7 @@ export class DeviceSync {
       if (left > 0) left--
       else yield one
     }
-    if (share === 0) return
+    if (share === noShare) return
     const { env, machine, rows } = this.#ports.parts
     for (const session of machine.users.sessions(rows, env.table().slotOf(uid), uid, left)) {
       const isListed = reported.has(session) || !isInShare(share, session)

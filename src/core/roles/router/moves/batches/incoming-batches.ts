@@ -136,7 +136,9 @@ export class IncomingBatches {
       const state = ownership.state(rows, slot)
       const step = firstStep(view, slot, state)
       const hasBegun = state === 'importing' && ownership.move(rows, slot) === move
-      if (step === undefined ? !hasBegun : step === 'import' && !isClean) continue
+      if (step === undefined && !hasBegun) continue
+      // An ordinary import waits until the rows of all slots that have left are deleted.
+      if (step === 'import' && !isClean) continue
       const { setId } = view.owner(slot)!
       const group = getOrInsert(groups, `${setId} ${move} ${step}`, () => {
         return { setId, move, step, lost: view.set(setId)?.state === 'lost', slots: [] }

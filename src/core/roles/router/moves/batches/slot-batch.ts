@@ -83,7 +83,8 @@ export class SlotBatch {
     this.#ports = ports
     // Skip the pre-copy if an earlier leader already had slots sealed: their users are waiting.
     const isSealed = slots.some(({ isSealed }) => isSealed)
-    this.#phase = origin.lost ? 'finishing' : isSealed ? 'sealing' : 'copying'
+    if (origin.lost) this.#phase = 'finishing'
+    else this.#phase = isSealed ? 'sealing' : 'copying'
     for (const { slot, isPlain, sizeBytes } of slots) {
       if (isPlain) this.#unread.add(slot)
       else this.#addArrival(slot, sizeBytes)

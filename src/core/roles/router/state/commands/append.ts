@@ -126,6 +126,8 @@ const blocksPeerFlag = 2
 const overQuotaFlag = 4
 const toDeactivatedFlag = 64
 const lifetimeFlag = 128
+/** The `connSeq` in the order of a back end's message. Gateways never send it. */
+const backEndConnSeq = 0
 
 export function writeAppend(
   writer: ByteWriter,
@@ -247,7 +249,7 @@ function sendersOf({
   const device = data.toString('latin1', fromStart, deviceEnd)
   const sender = clientMsgId < firstKeyId ? device : `${device.slice(0, uidEnd - fromStart)}\0`
   // A back end writes for both members, and has one order for them.
-  return [sender, order?.connSeq === 0 ? backEndSender(order.stream) : device]
+  return [sender, order?.connSeq === backEndConnSeq ? backEndSender(order.stream) : device]
 }
 
 function executeAppend(
