@@ -20,6 +20,7 @@
  */
 
 import type { ByteWriter } from '#base/bytes.ts'
+import { assert } from '#base/errors.ts'
 import { encodeMessage } from '#protocol/content/stored-message.ts'
 import { eraMessages } from '#protocol/eras.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
@@ -607,6 +608,7 @@ export class SlotArrival {
     write(writer)
     this.#imports++
     this.#ports.proposals.own(result => {
+      assert(this.#imports > 0, 'an import has one result')
       this.#imports--
       onResult()
       if (!isDone(result)) {

@@ -16,6 +16,7 @@
  *   its batch at any time, and the next leader may form other batches.
  */
 
+import { assert } from '#base/errors.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { batchShare } from '#protocol/work/batch-sizes.ts'
 import type { SetCall } from '../../leader/set-calls.ts'
@@ -189,6 +190,7 @@ export class SlotBatch {
    * makes its slot incomplete again.
    */
   #finish(): void {
+    assert(this.origin.lost || this.sealedAtMs !== undefined, 'a batch is imported after its seal')
     const step = { step: 'imported', slots: [...this.slots], move: this.origin.move } as const
     const isProposed = proposeStep(this.#ports, { ...step, epoch: 0 }, result => {
       if (!isDone(result)) {
