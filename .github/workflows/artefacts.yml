@@ -1,4 +1,4 @@
-# Builds all artefacts of a release, each with its CycloneDX list, and audits the lists (ADR 285).
+# Builds all artefacts of a release, each with its CycloneDX list, and audits the lists.
 name: Artefacts
 
 on:

@@ -1,4 +1,5 @@
-# A job that may write, or that has a secret, runs no code of the repository or of npm (ADR 285).
+# A job that may write, or that has a secret, runs no code of the repository or of npm.
+# A build runs the code of hundreds of packages, and any of them could replace a release.
 name: Release
 
 on:

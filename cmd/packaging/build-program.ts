@@ -52,8 +52,9 @@ const plainExports: Plugin = {
 
 /**
  * Joins the modules of the program, and those of its libraries, into files that are loaded on
- * demand (ADR 58). They have the CommonJS format, for which Node 20 can cache code (ADR 166).
- * Returns the folders of the libraries.
+ * demand. They have the CommonJS format, for which Node 20 can cache code. Bundling shortens each
+ * start, because Node takes longer to find hundreds of modules than to compile them. Returns the
+ * folders of the libraries.
  */
 export async function buildProgram(dir: string): Promise<string[]> {
   const { build } = await import('rolldown')

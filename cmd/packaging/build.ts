@@ -1,4 +1,7 @@
-/** `npm run build`: builds the program, the SDK and the web pages into `dist/` (ADR 63). */
+/**
+ * `npm run build`: builds the program, the SDK and the web pages into `dist/`. A cluster may be
+ * running from there and loads chunks on demand, so files are replaced one by one, by renaming.
+ */
 
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'

@@ -10,7 +10,8 @@ const checksumBytes = 4
 
 /**
  * Loads the CommonJS files of one folder, and keeps the code that V8 has compiled for the next
- * process (ADR 166). A missing, damaged or read-only cache only costs time.
+ * process. A missing, damaged or read-only cache only costs time. The cache holds executable code,
+ * so other users must not be able to write to it.
  */
 export class CachingLoader {
   readonly #folder: string

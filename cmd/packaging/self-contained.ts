@@ -1,6 +1,6 @@
 /**
- * Keeps the built program independent of the clone (ADR 251). The clone has all libraries, so a
- * module that the bundle lacks is missed only after an installation.
+ * Keeps the built program independent of the clone. The clone has all libraries, so a module that
+ * the bundle lacks is missed only after an installation.
  */
 import { isBuiltin } from 'node:module'
 import type { Plugin } from 'rolldown'

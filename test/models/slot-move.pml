@@ -5,8 +5,8 @@
  * acts on any table from its route epoch on, so it may be stale, and may go back after an election.
  * Its proposals wait in a queue, where they may be lost, or be applied long after the decision.
  *
- * With SLOTS=2, each change of the table and each step names any batch of the slots (ADR 350). A
- * batch has no state of its own: consecutive steps of a slot may be in different batches.
+ * With SLOTS=2, each change of the table and each step names any batch of the slots. A batch has no
+ * state of its own: consecutive steps of a slot may be in different batches.
  *
  * With SPLIT, a tenant may be added once (ADR 292). The model then follows the slot of one of its
  * names: the parent until a table or a log has the split, and the split slot afterwards.

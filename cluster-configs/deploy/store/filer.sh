@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs the filer of SeaweedFS, and restarts it if it does not receive the changes of another filer.
-# A filer that has missed the start of another one never subscribes to its changes (ADR 300).
+# A filer that has missed the start of another one never subscribes to its changes.
 # `filer.sh check` only prints the filers whose changes do not arrive.
 set -eu
 source=$(dirname "$0")

@@ -1,6 +1,7 @@
 /**
- * Writes what an artefact contains (ADR 284): `licenses.txt` has the notices, and `sbom.cdx.json`
- * is the list in the format CycloneDX 1.6. Equal contents give equal files.
+ * Writes what an artefact contains: `licenses.txt` has the notices, and `sbom.cdx.json` is the list
+ * in the format CycloneDX 1.6. Equal contents give equal files. The bundlers report the contents,
+ * because the lock file also lists code that is not shipped.
  */
 import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'

@@ -38,7 +38,10 @@ export interface FieldText {
   readonly text: string
 }
 
-/** A field has the form of a message, so that each hook examines it (ADR 156). */
+/**
+ * A field, such as a title or a name, has the form of a message. A hook that knows only messages
+ * therefore examines it too.
+ */
 export function messageOfField({ text, ...about }: FieldText): HookedMessage {
   const content = { type: messageTypes.text, body: Buffer.from(text) }
   return { kind: 'message', ...about, deviceId: '', clientMsgId: 0, target: 0, ...content }

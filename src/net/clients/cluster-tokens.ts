@@ -28,7 +28,7 @@ interface NewToken {
 
 /**
  * A token of this cluster. A restored cluster shares its secret with the original, but has older
- * passwords, bans and links. So its tokens name it, and the original refuses them (ADR 401).
+ * passwords, bans and links. So its tokens name it, and the original refuses them (ADR 411).
  * Throws BAD_UID.
  */
 export function signToken(cluster: TokenCluster, token: NewToken): string {

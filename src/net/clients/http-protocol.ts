@@ -65,9 +65,9 @@ class BoundedRequest extends IncomingMessage {
 }
 
 /**
- * HTTP/1.1 for untrusted clients, and the only user of the server of `node:http` (ADR 301). Its
- * parser reads slices, and each connection has one request in progress and a deadline at all times.
- * The caller accepts, counts and decrypts the connections.
+ * HTTP/1.1 for untrusted clients, and the only user of the server of `node:http`. Its parser reads
+ * slices, and each connection has one request in progress and a deadline at all times. The caller
+ * accepts, counts and decrypts the connections.
  */
 export class HttpProtocol {
   readonly #options: HttpProtocolOptions

@@ -70,7 +70,7 @@ class Turns {
 /**
  * Limits the time that the bytes of each client address take in the parsers of HTTP and HTTP/2, and
  * in the handlers up to their first wait. No user is known at that point, and Node parses all that
- * has arrived in one turn: thousands of requests, chunks or frames from each connection (ADR 263).
+ * has arrived in one turn: thousands of requests, chunks or frames from each connection.
  */
 export class SocketPacer {
   readonly #limiter: Limiter

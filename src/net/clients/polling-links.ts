@@ -1,5 +1,5 @@
 /*
- * Carries requests of long polling to the gateway that has their connection (ADR 341). One link
+ * Carries requests of long polling to the gateway that has their connection (ADR 299). One link
  * between two gateways has all their requests. A frame is the length of its data (32 bits), the id
  * of its request (32 bits), a code (16 bits), and the data.
  */

@@ -14,7 +14,10 @@ import type { SendContext } from './peer-process.ts'
 /** The links of one key at a node, and the share of all accepted links that keys may have. */
 const keyLinksMax = { ofKey: 512, share: 1 / 2 } as const
 
-/** The links of the instances that have an API key instead of a certificate (ADR 334). */
+/**
+ * The links of the instances that have an API key instead of a certificate. They can only serve
+ * handlers, whereas a `backend` certificate reads all messages and cannot be revoked alone.
+ */
 export class KeyLinks {
   /** With this context, a link carries the outline of the routing table instead of the table. */
   readonly context: SendContext

@@ -150,7 +150,7 @@ export class RelayPort {
       log.info('relay_unlinked', { relay, reason })
       this.#links.delete(link)
       session.destroy()
-      // The listener refers to the socket, so a failed session would never be collected (ADR 303).
+      // The listener refers to the socket, so a failed session would never be collected.
       session.removeAllListeners('stream')
       // The session would wait for the other side.
       socket.destroy()

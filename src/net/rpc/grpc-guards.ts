@@ -23,7 +23,7 @@ export const keepaliveOptions = {
  *
  * A session of Node cannot be relied on for this. It stops reading after some errors of HTTP/2 and
  * during a write, so it misses a reset. Even its `destroy` waits for that write, which never ends
- * if the client does not read, or has reset a TLS connection at the wrong moment (ADR 303).
+ * if the client does not read, or has reset a TLS connection at the wrong moment.
  */
 export function closingWhenDead(socket: Socket): Socket {
   let { bytesRead } = socket
@@ -54,7 +54,7 @@ const handlerNames = ['_channelzHandler', '_streamHandler']
  *
  * Node reports a stream one tick after its headers, and the client may have reset it by then. The
  * library answers an unknown method or content type without a check, which throws and ends the
- * process. It has no option or event before that point, so this replaces private methods (ADR 303).
+ * process. It has no option or event before that point, so this replaces private methods.
  * @param admits gets the decoded size of the headers of each call, before the library converts
  * them. A few bytes can refer to a large header many times. False drops the call.
  */

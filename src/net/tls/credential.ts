@@ -25,7 +25,7 @@ export interface Identity {
 /** The other end of a link. `instance`: it has shown an API key, whose hash is the `name`. */
 export type Principal = Identity | { readonly role: 'instance'; readonly name: string }
 
-/** What an instance of handlers has instead of a certificate (ADR 334). */
+/** What an instance of handlers has instead of a certificate. */
 export interface KeyCredential {
   readonly apiKey: string
   readonly authorities: readonly X509Certificate[]

@@ -56,8 +56,8 @@ interface Connection {
 
 /**
  * A port that requires TLS 1.3, and a client certificate or an API key. It accepts connections with
- * a plain TCP server, so that the limits apply before the handshake (ADR 34). No byte of an
- * unauthenticated client reaches the protocol of the port.
+ * a plain TCP server, so that the limits apply before the handshake. No byte of an unauthenticated
+ * client reaches the protocol of the port.
  */
 export class TlsListener {
   readonly #options: TlsListenerOptions

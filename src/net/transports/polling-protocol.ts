@@ -6,7 +6,7 @@
 export const pollingContentType = 'application/octet-stream'
 /**
  * A GET has its request in this header, in hexadecimal. Proxies such as Squid keep their connection
- * only for requests without a body, and they log URLs (ADR 340).
+ * only for requests without a body, and they log URLs.
  */
 export const pollingHeader = 'ringset-polling'
 /** The URL of a GET has this parameter, which distinguishes it from the upgrade to WebSocket. */

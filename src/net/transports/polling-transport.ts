@@ -25,7 +25,7 @@ const abortedPollMs = 3_000
 const requestCostBytes = 1_024
 /**
  * A client that only listens gets one response in this time, after a burst. A response costs much
- * more than the messages in it, and a WebSocket acknowledges a busy group as often (ADR 340).
+ * more than the messages in it, and a WebSocket acknowledges a busy group as often.
  */
 const pushIntervalMs = 500
 const pushBurst = 4

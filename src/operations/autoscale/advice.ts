@@ -54,7 +54,7 @@ export interface Advice {
   readonly isStuck?: true
 }
 
-/** Shares of a watermark. The distance between them prevents oscillation (ADR 188). */
+/** Shares of a watermark. The distance between them prevents oscillation. */
 const afterMove = 0.8
 const afterRemoval = 0.6
 

@@ -43,8 +43,8 @@ export interface RestoredMachine {
 }
 
 /**
- * Replaces the data of the stopped nodes of one machine by a backup (ADR 273). May be repeated: it
- * does nothing once it is complete, so it can run before each start of a container. Throws
+ * Replaces the data of the stopped nodes of one machine by a backup. May be repeated: it does
+ * nothing once it is complete, so it can run before each start of a container. Throws
  * ALREADY_RUNNING, NODE_UNKNOWN, and like `restoreBackup`.
  */
 export async function restoreMachine(request: MachineRestore): Promise<RestoredMachine> {

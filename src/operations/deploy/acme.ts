@@ -29,7 +29,10 @@ function newKey(): string {
   return String(privateKey.export({ type: 'pkcs8', format: 'pem' }))
 }
 
-/** The account that all machines share (ADR 182). Creates its key at the first call. */
+/**
+ * The account that all machines share. The answer to an HTTP challenge depends only on its token
+ * and the account, so any machine's proxy can give it. Creates its key at the first call.
+ */
 export async function acmeAccount(directory: string, { acme, formerUrl }: Setup, name: string) {
   const path = pathsOf(directory).acmeKey
   if (!existsSync(path)) write(path, newKey())

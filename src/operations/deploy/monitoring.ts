@@ -12,7 +12,8 @@ import { render } from './templates.ts'
 
 /*
  * The nodes and node_exporter listen on loopback. The nginx of each machine passes their metrics to
- * a Prometheus that has a client certificate (ADR 390).
+ * a Prometheus that has a client certificate. These certificates have their own authority, so a
+ * stolen one gives no access to the cluster.
  */
 
 /**

@@ -1,6 +1,7 @@
 /**
  * How a machine divides its roles: one process, a further one for each set, or one for the router
- * and one for the gateway of each set. See ADR 174.
+ * and one for the gateway of each set. One event loop uses one core, but on few cores more
+ * processes only add packets and syncs.
  */
 export const processLayouts = ['machine', 'set', 'gateway'] as const
 export type ProcessLayout = (typeof processLayouts)[number]

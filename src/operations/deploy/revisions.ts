@@ -9,7 +9,8 @@ import { pathsOf, write } from './deploy-folder.ts'
 /*
  * The file `revisions` has a line for each state that the folder has had: a hash of its sources.
  * Each machine keeps that file and the sources. A folder may change a machine only if the
- * machine's revisions are the first ones of its own (ADR 215).
+ * machine's revisions are the first ones of its own. This stops an outdated copy of the folder,
+ * which a counter would accept after enough edits.
  */
 
 /** All other files of a folder are derived from these, or are only of use on this computer. */

@@ -26,7 +26,10 @@ import { persist, type Site, withNodes } from './site.ts'
 import { eraseStore, replicate } from './store.ts'
 import { mustBeFit, mustKeepDomain, surveyOwn } from './survey.ts'
 
-/** A plan and its progress. It is in change.json from the first step to the last (ADR 183). */
+/**
+ * A plan and its progress. It is in change.json from the first step to the last. It cannot be
+ * computed again, because its steps change the configuration from which it follows.
+ */
 export interface Change extends Plan {
   /** The command that continues it. */
   readonly command: string

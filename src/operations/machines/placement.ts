@@ -65,7 +65,7 @@ export interface Placement {
 
 /**
  * Each group gets three replicas on different machines, or keeps five. Replicas leave a machine
- * that stays only to spread them over sites (ADR 272). Throws USAGE.
+ * that stays only to spread them over sites. Throws USAGE.
  * @param absent replicas of the configuration that their groups have removed.
  */
 export function placeNodes(

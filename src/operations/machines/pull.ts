@@ -30,7 +30,8 @@ interface Copy {
 /**
  * Rebuilds the folder of a deployment from its machines, and changes none of them. Without
  * `acceptedId`, all machines must have the same copy, with the keys and the code of the folder that
- * exists (ADR 270). Throws COPY_UNCONFIRMED, MACHINE_FAILED and USAGE.
+ * exists. The longest list of revisions proves nothing, because root on one machine can write any
+ * list. Throws COPY_UNCONFIRMED, MACHINE_FAILED and USAGE.
  * @returns `formerFolder`: where the folder that existed is now.
  */
 export async function pullDeployment(

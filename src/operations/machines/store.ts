@@ -55,8 +55,8 @@ async function mustServe({ shell }: Site, host: string): Promise<void> {
 }
 
 /**
- * Restarts a filer that does not receive the changes of another one (ADR 300). Each is restarted
- * only once, because it may also be behind after an outage.
+ * Restarts a filer that does not receive the changes of another one. Each is restarted only once,
+ * because it may also be behind after an outage.
  */
 async function awaitSubscriptions(site: Site, hosts: readonly string[]): Promise<void> {
   const restarted = new Set<string>()
@@ -80,7 +80,7 @@ async function awaitSubscriptions(site: Site, hosts: readonly string[]): Promise
 
 /**
  * An S3 server remembers for 15 minutes that the bucket was missing, and may receive only the
- * changes of its own filer. So each filer writes the entry of the bucket again (ADR 286).
+ * changes of its own filer. So each filer writes the entry of the bucket again.
  */
 async function writeBucket(site: Site, host: string, isFirst: boolean): Promise<void> {
   const create = () => weed(site, host, [`s3.bucket.create -name ${bucket}`])

@@ -112,7 +112,7 @@ const idStepMax = 1_000_000_000
  *
  * The copies of a process that are restored from a snapshot of its memory have one device, and the
  * same random numbers. A router would take a message with an equal id for a retry, so the ids rise
- * in steps that come from the nanoseconds of the clock (ADR 250).
+ * in steps that come from the nanoseconds of the clock.
  */
 export class AppendIdentity {
   #deviceId = freshDeviceId()

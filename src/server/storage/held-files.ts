@@ -11,9 +11,9 @@ const quietIntervalMs = 1_000
 const changingIntervalMs = 200
 
 /**
- * Keeps the tables and logs of a LevelDB open until it has deleted them (ADR 218). LevelDB deletes
- * files while it holds the mutex that each read and write needs, and the file system takes
- * milliseconds to free one. An open file is freed when it is closed, here in the thread pool.
+ * Keeps the tables and logs of a LevelDB open until it has deleted them. LevelDB deletes files
+ * while it holds the mutex that each read and write needs, and the file system takes milliseconds
+ * to free one. An open file is freed when it is closed, here in the thread pool.
  */
 export class HeldFiles {
   readonly #directory: string

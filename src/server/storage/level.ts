@@ -4,7 +4,8 @@ import { type DatabaseOptions, type Iterator, Level as LevelBinding } from 'leve
 
 /**
  * The version of `classic-level` in package.json. `level` accepts any 3.x, but the storage calls
- * private methods of the binding, and reads the files of its LevelDB (ADR 262).
+ * private methods of the binding, and reads the files of its LevelDB. Before you change it, check
+ * the private calls in write-batch.ts and the file formats in reads/, and run test/contract.
  */
 export const bindingVersion = '3.0.0'
 

@@ -3,7 +3,7 @@ import { createToken } from '@ringset/sdk/backend/create-token.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import pMap from 'p-map'
 
-/** The code that the scripted users of drills, checks, `roll` and benchmarks share (ADR 281). */
+/** The code that the scripted users of drills, checks, `roll` and benchmarks share. */
 
 const signInsAtOnce = 100
 /** A rate that is behind its schedule reads its sockets after this number of operations. */

@@ -82,7 +82,7 @@ export class FairQueue<T> {
     else previous.next = next
     if (next === undefined) flow.last = previous
     else next.previous = previous
-    // An item in the old generation would keep all later ones from the garbage collector (ADR 78).
+    // An item in the old generation would keep all later ones from the garbage collector.
     queued.flow = queued.previous = queued.next = undefined
     flow.cost -= cost
     this.#cost -= cost

@@ -63,7 +63,7 @@ export function plainResult(
 
 /**
  * Decides which requests an instance runs: each one at most once while its result is kept
- * (ADR 290). It does no I/O, so the SDK, HTTP endpoints and the simulation share it.
+ * (ADR 288). It does no I/O, so the SDK, HTTP endpoints and the simulation share it.
  */
 export class HandlerRuns {
   readonly #ports: RunPorts

@@ -61,7 +61,8 @@ const plainItem = struct({ atMs: uint(), era: uint(), fact: eventFact }, 'journa
 
 /**
  * An event in the journal. `branch` is that of the log entry that added the event; none before
- * version 2.2.0 (ADR 322).
+ * version 2.2.0. The branch keeps event ids unique when a set starts from older data and uses its
+ * positions again.
  */
 export type JournalItem = ValueOf<typeof plainItem> & { branch?: number | undefined }
 

@@ -71,7 +71,7 @@ export type SettingsPatch = { [K in keyof GroupSettings]?: GroupSettings[K] | un
 
 const allowedTo = oneOf(['members', 'admins'])
 
-/** The first settings. All others are written with their names (ADR 163). */
+/** The first settings. All others are written with their names. */
 const positional = {
   title,
   description,

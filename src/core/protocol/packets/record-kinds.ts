@@ -163,8 +163,8 @@ export const recordKinds = {
   ),
   /**
    * Stores messages with their own times, and writes records of the session's routing key, in one
-   * step (ADR 200). Nothing happens unless the messages follow `latest` and the records have their
-   * versions. `refused`: stored as a placeholder, or for a reply, outside its thread.
+   * step. Nothing happens unless the messages follow `latest` and the records have their versions.
+   * `refused`: stored as a placeholder, or for a reply, outside its thread.
    */
   ...request(
     'IMPORT',

@@ -34,7 +34,7 @@ export function expiryIn({ header, body }: Message): Expiry | undefined {
 /**
  * The body of a message of the kind `disappearance`: the content messages from `first` to `last`
  * have disappeared, with their edits. All notices of one timer have the same `first`, so the newest
- * one includes the others (ADR 135).
+ * one includes the others.
  * - `stepFirst`: earlier notices cover the messages before this one.
  * - `emptyFrom`: from this msgid to `last` there is no event or break, so readers may skip them.
  */

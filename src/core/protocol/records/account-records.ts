@@ -21,7 +21,10 @@ const factorSecrets = z.looseObject({
   totp: z.object({ secret: z.string(), usedStep: z.number() }).optional(),
   /** Hashes of the unused recovery codes. */
   recovery: z.array(z.string()),
-  /** Time steps whose codes are void, because a refusal has confirmed them (ADR 277). */
+  /**
+   * Time steps whose codes are void. A refusal for a wrong clock tells the caller that a code is
+   * right at another time, so that code must never be accepted.
+   */
   voidSteps: z.array(z.number()).optional(),
   wrongCodes: z.number(),
   pausedUntilMs: z.number()
@@ -118,7 +121,7 @@ const ticket = ticketFacts.extend({
 
 export type StoredTicket = z.output<typeof ticket>
 
-/** The place of a renewal secret among those of its sign-in (ADR 145). */
+/** The place of a renewal secret among those of its sign-in. */
 export const generationSchema = z.object({ step: z.number(), id: z.string(), atMs: z.number() })
 
 export type Generation = z.output<typeof generationSchema>

@@ -37,7 +37,7 @@ export interface Declaration<T> extends CollectionFormat<T> {
    */
   readonly erasure: 'owner' | 'service' | 'kept'
   /**
-   * The most records that one owner may have (ADR 254). If the owner is a user, the default is
+   * The most records that one owner may have. If the owner is a user, the default is
    * `recordLimits.ofUser`. Other owners are shared by users, and have no quota by default.
    */
   readonly quota?: number

@@ -6,7 +6,7 @@ const kept = { erasure: 'kept', export: 'operational' } as const
 const importedConversation = z.object({
   session: z.string(),
   isComplete: z.boolean(),
-  /** The number of earlier sessions (ADR 205). */
+  /** The number of earlier sessions that have received history of the same conversation. */
   part: z.number().optional(),
   /** Those sessions. */
   earlier: z.array(z.string()).optional(),
@@ -16,7 +16,7 @@ const importedConversation = z.object({
 })
 export type ImportedConversation = z.infer<typeof importedConversation>
 
-/** The collections that make an import repeatable (ADR 200). */
+/** The collections that make an import repeatable. */
 export const importRecords = {
   /** The uid for an id of the source. It outlives an erasure, which an import must not undo. */
   user: collection({

@@ -9,8 +9,8 @@ import { normalized } from './normal-form.ts'
 import { stringAtKey, stringsInList } from './pack-tokens.ts'
 
 /*
- * What a search matches (ADR 201). Archives store the results of `messageKeys`, and the directory
- * those of `nameWords`, so a change of these rules needs a migration that computes them again.
+ * What a search matches. Archives store the results of `messageKeys`, and the directory those of
+ * `nameWords`, so a change of these rules needs a migration that computes them again.
  */
 
 /** Scripts that do not separate all words by spaces. */

@@ -1,4 +1,4 @@
-/** Limits of the slots that move together (ADR 350). */
+/** Limits of the slots that move together. */
 export const batchLimits = {
   /** The size of the rows of all slots in a batch. Users wait while these are copied. */
   sizeBytes: 64 * 1024,

@@ -5,7 +5,7 @@ const pauseRequests = 64
 
 /**
  * Lets a visit of all slots skip those without the rows that it looks for. A router that answers
- * NAMES or USER_ROOMS for one slot can also scan its next slots (ADR 350).
+ * NAMES or USER_ROOMS for one slot can also scan its next slots.
  */
 export class EmptySlots {
   /** Slot → whether it was empty. */

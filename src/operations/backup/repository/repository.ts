@@ -7,16 +7,17 @@ import { z } from 'zod'
 import type { ObjectStore } from './object-store.ts'
 
 /*
- * The objects of a repository (ADR 187):
+ * The objects of a repository:
  *
  *   backups/NAME/started       while the backup is written
  *   backups/NAME/I.PART        file I of its folder, in the order of the index
- *   backups/NAME/position      of the cluster, which orders its backups (ADR 217)
+ *   backups/NAME/position      of the cluster, which orders its backups even if a clock is wrong
  *   backups/NAME/index         written last: the backup is complete
  *   files/CLUSTER/KEYS/ID.PART a file of a message, for all backups with the same recipients
  *
  * NAME is the time and the cluster id. Each object ends with the SHA-256 of its name and content,
- * so it can be checked without a private key. Only parts are encrypted.
+ * so it can be checked without a private key. Only parts are encrypted. Backups are not signed, so
+ * write access to the repository is enough to forge one.
  */
 
 const partBytes = 8 * 1024 * 1024

@@ -19,9 +19,9 @@ interface Announcement {
 }
 
 /**
- * Lets only the oldest connections of all tabs keep a request waiting (ADR 342). Tabs have their
- * own connections if they have different users, or no Web Locks. Returns undefined if the browser
- * has no such limit for this URL, or no way to reach the other tabs.
+ * Lets only the oldest connections of all tabs keep a request waiting. Tabs have their own
+ * connections if they have different users, or no Web Locks. Returns undefined if the browser has
+ * no such limit for this URL, or no way to reach the other tabs.
  */
 export function placeAmongTabs(url: string): PollingPlace | undefined {
   const { origin } = new URL(url)

@@ -79,7 +79,7 @@ function decoded({ reason, data }: PayloadOf<'REQUEST_OK'>): unknown {
 }
 
 /**
- * Decides whether a request is retried (ADR 290). After an attempt that may have arrived, a request
+ * Decides whether a request is retried (ADR 288). After an attempt that may have arrived, a request
  * without a key only asks for the result of that attempt. The gateway limits the retries of a key.
  */
 export class Retries {

@@ -42,7 +42,7 @@ const pauseGrowth = 4
 
 /**
  * Selects between WebSocket and long polling for the connections of one client, and returns to
- * WebSocket when that works again (ADR 299, ADR 342).
+ * WebSocket when that works again (ADR 299).
  */
 export class PollingFallback {
   readonly #sockets: ClientTransports

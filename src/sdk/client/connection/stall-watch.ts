@@ -25,8 +25,8 @@ export interface StallPorts {
 }
 
 /**
- * Distinguishes a frozen gateway from a slow network (ADR 186). A connection is left early only if
- * it ignores a message and LINK_PING, while a new connection gets an answer quickly.
+ * Distinguishes a frozen gateway from a slow network. A connection is left early only if it ignores
+ * a message and LINK_PING, while a new connection gets an answer quickly.
  */
 export class StallWatch {
   readonly #address: string

@@ -84,7 +84,7 @@ const newEntry = (session: string): KnownConversation => new KnownConversation(s
  * An entry that may differ from the cluster's state is marked as outdated: when the set cannot
  * report the changes since the last heartbeat, and when a message does not continue it. The list is
  * then read from its beginning, and again after errors,
- * until no entry is outdated (ADR 64).
+ * until no entry is outdated.
  */
 export class Conversations {
   readonly preferences: Preferences

@@ -26,7 +26,7 @@ const emptyStatuses = [204, 205, 304]
 
 /**
  * The way from a client in Node to its cluster: through the agent of the application, through the
- * proxy that the environment names, or directly (ADR 343).
+ * proxy that the environment names, or directly.
  */
 export class Outbound {
   readonly ca: string | undefined

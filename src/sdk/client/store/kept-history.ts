@@ -41,9 +41,9 @@ const covers = ({ root, from, to }: Span, message: Message): boolean =>
   from <= message.msgid && message.msgid <= to && (root === 0 || rootOf(message) === root)
 
 /**
- * The stored messages of one conversation, and the ranges in which they are complete (ADR 361).
- * Each range ends at `to`. Amendments are applied to their targets and are not stored, so an
- * earlier version of a text does not remain.
+ * The stored messages of one conversation, and the ranges in which they are complete. Each range
+ * ends at `to`. Amendments are applied to their targets and are not stored, so an earlier version
+ * of a text does not remain.
  */
 export class KeptHistory {
   /** The messages include the effects of all messages up to this one. */

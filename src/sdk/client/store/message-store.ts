@@ -84,7 +84,7 @@ const isMember = ({ group }: Listed): boolean =>
   group === undefined || (group.state === 'member' && !group.dissolved)
 
 /**
- * The conversations and messages that a device shows without a network (ADR 361, ADR 375). All of
+ * The conversations and messages that a device shows without a network (ADR 412). All of
  * them are in memory, and are written in the same transaction as the cursors. If the device may
  * have missed a change of a conversation, its messages are deleted, because one may be recalled.
  */

@@ -1,4 +1,8 @@
-"""The thread in which a client does all its I/O (ADR 250)."""
+"""The thread in which a client does all its I/O.
+
+Python servers create clients before they fork, and call them from many threads and event loops.
+Each process therefore starts its own thread, with its own connections and message ids.
+"""
 
 import asyncio
 import os

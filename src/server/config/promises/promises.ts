@@ -13,8 +13,8 @@ import {
 } from './losses.ts'
 
 /*
- * What a deployment promises (ADR 271). `deploy init` and the plans of changes judge this list by
- * a configuration. Each node judges it by what it observes, and reports the verdicts to `status`,
+ * What a deployment promises. `deploy init` and the plans of changes judge this list by a
+ * configuration. Each node judges it by what it observes, and reports the verdicts to `status`,
  * `doctor`, the console and Prometheus.
  */
 

@@ -1,4 +1,4 @@
-/** Estimates when a disk will be full, if it continues to fill as it did: see ADR 392. */
+/** Estimates when a disk will be full, if it continues to fill as it did. */
 
 /** The use of a disk at the moment of a day at which it was lowest. */
 export interface DiskSample {

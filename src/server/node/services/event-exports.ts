@@ -149,7 +149,10 @@ export class EventExports {
     return sink.check?.(largestEventBytes(this.#parts.config.limits.bodyBytes))
   }
 
-  /** A webhook of the console reaches only the addresses that users may reach (ADR 192). */
+  /**
+   * A webhook of the console reaches only the addresses that users may reach. A role in the console
+   * must not give access to the private network of the machines.
+   */
   async #openWebhook(config: SinkConfig): Promise<Sink> {
     const { WebhookSink } = await import('#services/adapters/events/webhook-sink.ts')
     if (config.record === undefined) return new WebhookSink(config)

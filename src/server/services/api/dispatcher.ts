@@ -99,7 +99,7 @@ export interface DispatcherOptions {
 
 /**
  * Checks, executes and records the calls of keys and tokens, of the command line and of the
- * console. No method can be reached otherwise (ADR 158).
+ * console. No method can be reached otherwise.
  */
 export class Dispatcher {
   readonly #ports: ApiPorts

@@ -269,7 +269,7 @@ export class GrpcTransport {
  *
  * The native part of a session keeps the server reachable while its settings are unacknowledged.
  * The socket keeps the error of a failed session, whose stack trace refers to that native part. The
- * garbage collector cannot free a cycle through native code (ADR 303).
+ * garbage collector cannot free a cycle through native code.
  */
 function dispose(grpc: Server): void {
   grpc.forceShutdown()

@@ -1,4 +1,4 @@
-/** The checks that keep the administrators from ending their own access (ADR 253). */
+/** The checks that keep the administrators from ending their own access. */
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { operatorRecords } from '@ringset/core/protocol/records/operator-records.ts'
 import type { Caller } from './callers.ts'

@@ -306,7 +306,8 @@ export class ClusterControl {
 
   /**
    * If this object has changed the routing table, waits until each node that responds has the
-   * change (ADR 167). Returns the nodes that have not got it in time.
+   * change. Otherwise the next command of a script could see the state from before the change.
+   * Returns the nodes that have not got it in time.
    */
   async awaitChanges(): Promise<string[]> {
     if (!this.#hasChangedTable) return []

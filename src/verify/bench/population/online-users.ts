@@ -285,7 +285,7 @@ export class OnlineUsers {
 
   #expire(): void {
     const nowMs = performance.now()
-    // Pauses of the garbage collector would count as latency (ADR 78).
+    // Pauses of the garbage collector would count as latency.
     if (this.#undelivered.size <= copiedMax) this.#undelivered = new Map(this.#undelivered)
     for (const { deadlineAtMs, onDone } of this.#undelivered.values()) {
       if (nowMs < deadlineAtMs) break

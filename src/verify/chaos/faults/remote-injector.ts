@@ -18,7 +18,7 @@ interface Order {
 
 /**
  * Lets processes on other machines crash or pause. Each order includes its end, so the cluster also
- * recovers if the drill dies (ADR 179). The methods are those of `FaultInjector`.
+ * recovers if the drill dies. The methods are those of `FaultInjector`.
  */
 export class RemoteInjector {
   readonly failStops = []

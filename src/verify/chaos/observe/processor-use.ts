@@ -111,8 +111,8 @@ function useBetween(first: Reading, last: Reading): ProcessorUse | null {
 }
 
 /**
- * What the use during a late recovery says about its cause (ADR 353). `busy`: the machine explains
- * the delay. `calm`: it does not. Undefined: the use decides nothing.
+ * What the use during a late recovery says about its cause. `busy`: the machine explains the delay.
+ * `calm`: it does not. Undefined: the use decides nothing.
  * @param excess the time of the recovery, divided by its limit.
  */
 export function machineDuring(

@@ -20,7 +20,7 @@ const namedRows = 3
 /**
  * Compares all rows of all members of a group, as of the last entry that its leader has applied.
  * An earlier index is not comparable: each replica writes the messages of later entries at its own
- * time (ADR 8).
+ * time.
  * @returns false if a member has not stored that entry yet.
  * @throws SimFailure that names the first rows that differ.
  */

@@ -376,7 +376,7 @@ export class OpenConversation {
 
   /**
    * A read cursor includes all earlier messages. So it follows the view only while no unread
-   * message lies above it (ADR 376).
+   * message lies above it.
    * @param oldest the first item of which a part is visible
    * @param newest the last item that is visible to its end
    * @param isSeen whether the user looks at the page

@@ -1,4 +1,7 @@
-/** Lists, tables, headings and quotes, by markdown-it. The page loads it on demand (ADR 101). */
+/**
+ * Lists, tables, headings and quotes, by markdown-it. The page loads it on demand. It must be fast
+ * also for hostile texts: `marked` 18 needed over a second for 8,000 characters.
+ */
 import MarkdownIt from 'markdown-it'
 import { codeAt, linesOf } from './code-blocks.ts'
 import { type Block, blockStarts, Parser } from './markdown.ts'

@@ -1,7 +1,7 @@
 /**
  * The Markdown of messages: styles, links, mentions and blocks of code. Unlike CommonMark it keeps
  * line breaks and indentation, and has no HTML or images. In doubt, a sign remains text. The time
- * grows with the length of the text. markdown-blocks.ts adds the other blocks (ADR 101).
+ * grows with the length of the text. markdown-blocks.ts adds the other blocks.
  */
 import { codeAt, linesOf } from './code-blocks.ts'
 import { addressAt, addressStart, disguisedHost, wordAt } from './links.ts'

@@ -43,7 +43,7 @@ export interface SignInPorts {
 /**
  * The one queue in which sign-ins wait for the `SignInWindow`. A client that understands QUEUED
  * keeps its place while the set works, because a refusal costs almost as much as a success
- * (ADR 245, ADR 248).
+ * (ADR 248).
  */
 export class SignInQueue {
   readonly #env: RoleEnv

@@ -12,7 +12,7 @@ const entryBytes = 512
 
 /**
  * Repeats the pushes of groups without a read: a connection gets the last message of its newest
- * page again. A client that lacks earlier messages too sees the gap, and sends PING (ADR 83).
+ * page again. A client that lacks earlier messages too sees the gap, and sends PING.
  */
 export class GroupRepeats implements FanOutSource {
   readonly #env: RoleEnv

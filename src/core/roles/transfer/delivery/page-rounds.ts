@@ -32,7 +32,7 @@ interface RoundPorts {
   onPushed(connection: Connection, page: Page): void
 }
 
-/** Pushes the pages of large groups in rounds, between which other traffic passes (ADR 83). */
+/** Pushes the pages of large groups in rounds, between which other traffic passes. */
 export class PageRounds {
   readonly #ports: RoundPorts
   readonly #sessions = new Map<string, SessionRounds>()

@@ -34,7 +34,10 @@ type Suspect = Omit<SentRequest, 'sentAtMs'>
 const userIdOf = ({ uid, name }: Suspect): string => `${name} ${uid}`
 const requestIdOf = ({ uid, name, key }: Suspect): string => JSON.stringify([name, uid, key])
 
-/** Keeps one request or one user from ending all instances of a service (ADR 330). */
+/**
+ * Keeps one request or one user from ending all instances of a service. The gateway must do this,
+ * because old SDKs and HTTP clients retry too.
+ */
 export class CrashGuard {
   readonly #env: RoleEnv
   readonly #settings: HandlerSettings

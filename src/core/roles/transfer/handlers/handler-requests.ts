@@ -299,8 +299,8 @@ export class HandlerRequests implements Ticking {
   }
 
   /**
-   * Sends the request to the best instance that has room (ADR 331). If it can be a retry, it first
-   * goes as a look-up to each other instance that may know it.
+   * Sends the request to the best instance that has room. If it can be a retry, it first goes as a
+   * look-up to each other instance that may know it.
    */
   #place(pending: Pending): void {
     const nowMs = this.#env.nowMs()

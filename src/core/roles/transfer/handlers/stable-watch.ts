@@ -16,7 +16,7 @@ const storedPerTenant = 512
 
 /**
  * Chooses the version for the users whom no rule selects, and tells the arbiters when the routing
- * table lacks it (ADR 332). All maps have the ids of pools as keys.
+ * table lacks it. All maps have the ids of pools as keys.
  */
 export class StableWatch {
   readonly #env: RoleEnv

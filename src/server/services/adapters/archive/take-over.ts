@@ -8,7 +8,11 @@ import { abandonSome, deleteSome } from './message-rows.ts'
 import { foreignFrom, type Owner, readOwner, timelineOf } from './owner.ts'
 
 /*
- * A takeover has three steps, and no exporter can write between the first and the last (ADR 129).
+ * A takeover has three steps, and no exporter can write between the first and the last:
+ *
+ * 1. Fence: the restored cluster becomes the owner of the archive.
+ * 2. Sweep: rows that the former owner has added since the backup are deleted or set aside.
+ * 3. Finish: the positions are deleted, so that the routers refill the archive (ADR 128).
  */
 
 /** Conversations of one step of `sweep`. */

@@ -36,8 +36,9 @@ interface Output {
 }
 
 /**
- * Passes the finished requests of one node to the sinks that ask for them (ADR 291). The records
- * wait in memory, in a bounded queue for each sink, so a request never waits for a sink.
+ * Passes the finished requests of one node to the sinks that ask for them. The records wait in
+ * memory, in a bounded queue for each sink, so a request never waits for a sink. The replicated
+ * journal would turn each read into a write, and could not log a request to a set that is down.
  */
 export class RequestLog {
   readonly #ports: RequestLogPorts

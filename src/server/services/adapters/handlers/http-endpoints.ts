@@ -33,7 +33,10 @@ interface Served {
   isStopping: boolean
 }
 
-/** Makes each HTTP endpoint of the configuration an instance of one gateway (ADR 335). */
+/**
+ * Makes each HTTP endpoint of the configuration an instance of one gateway. Limits, canary rules
+ * and figures thus have one implementation.
+ */
 export class HttpEndpoints {
   readonly #config: ClusterConfig
   readonly #trustedHosts: ReadonlySet<string>

@@ -24,7 +24,7 @@ const reachTimeoutMs = 2_000
 /** The statuses with which a proxy reports that the service behind it is down. */
 const proxyFailures = [502, 503, 504]
 
-/** Runs requests by signed POSTs to one HTTP endpoint (ADR 335). It follows no redirect. */
+/** Runs requests by signed POSTs to one HTTP endpoint. It follows no redirect. */
 export class HttpHandler {
   readonly health = new HealthCheck(() =>
     this.#probe().catch(error => {

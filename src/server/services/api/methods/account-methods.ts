@@ -32,7 +32,7 @@ function requireAccounts({ config: { entry } }: Call): void {
   throw new RingsetError('BAD_REQUEST', text)
 }
 
-/** The holder of a link becomes the user, and gets the role of that user (ADR 159). */
+/** The holder of a link becomes the user, and gets the role of that user. */
 export function linkGuard(call: Call, uid: string): AccountGuard | undefined {
   requireAccounts(call)
   requireIsolation(call)

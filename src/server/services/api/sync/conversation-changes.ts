@@ -28,7 +28,7 @@ interface Remembered {
  * therefore replaces what it has, and never computes a count or the result of an amendment.
  *
  * Nothing of this is stored. The position of the client has a place in the log of its set, and the
- * set knows which conversations have changed since then (ADR 360).
+ * set knows which conversations have changed since then.
  */
 export class ConversationChanges {
   /** The client has all changes up to this place when it has the present answer. */

@@ -29,7 +29,7 @@ interface StatesParts {
 
 /**
  * The events that a device gets with `include`. Each has a present state and not a change, so only
- * the newest one of a subject waits, and a client may get one twice (ADR 360).
+ * the newest one of a subject waits, and a client may get one twice.
  */
 export class DeviceStates {
   readonly conversations: ConversationChanges | undefined

@@ -18,7 +18,7 @@ export interface Position {
   readonly states?: StatesPosition | undefined
 }
 
-/** Which events of `include` a client has received (ADR 360). */
+/** Which events of `include` a client has received. */
 export interface StatesPosition {
   /** The number of the answers of its device that had such events. */
   readonly answers: number
@@ -31,7 +31,7 @@ export interface StatesPosition {
 /** The most that a `StatesPosition` adds to a position. */
 export const statesBytesMax = 80
 
-/** The state to which the cursors of a position must be added (ADR 247). */
+/** The state to which the cursors of a position must be added. */
 export interface Basis {
   readonly clusterId: number
   readonly revision: Revision

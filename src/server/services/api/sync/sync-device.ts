@@ -352,7 +352,7 @@ export class SyncDevice {
 
   /**
    * Reads the messages of a session that the inbox has skipped. They are archived, deleted, or from
-   * a time in which the user was not a member (ADR 208).
+   * a time in which the user was not a member.
    */
   async #readSkipped(session: string): Promise<Step[]> {
     const { context, uid } = this.#parts

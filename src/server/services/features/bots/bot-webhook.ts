@@ -47,7 +47,7 @@ interface Backlog {
 
 /**
  * Calls the webhook of one bot while this process has the lease. It reads messages as a device of
- * the bot does, so the routers decide what the bot may see (ADR 197).
+ * the bot does, so the routers decide what the bot may see.
  */
 export class BotWebhook {
   readonly #context: ServiceContext

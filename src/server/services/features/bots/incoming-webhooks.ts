@@ -27,9 +27,7 @@ export const webhookLimits = {
 
 const idOf = (secretHash: string): string => secretHash.slice(0, 12)
 
-/**
- * Secret addresses that post to one group. Each has its own member, a bot without a key (ADR 198).
- */
+/** Secret addresses that post to one group. Each has its own member, a bot without a key. */
 export class IncomingWebhooks {
   readonly #context: ServiceContext
   readonly #parser: ParserThread
@@ -177,7 +175,7 @@ export class IncomingWebhooks {
     return role ? uid : undefined
   }
 
-  /** In the slot of the group, so that the two stay in one set (ADR 207). */
+  /** In the slot of the group, so that the two stay in one set. */
   #newUid(admin: string, group: string): string {
     const { directory } = this.#context
     const view = this.#context.table()
@@ -190,7 +188,7 @@ export class IncomingWebhooks {
 
   /**
    * The member with whose permissions the webhook posts: its creator, or the admin who has taken it
-   * over. Undefined while it is suspended. It stores what has changed (ADR 207).
+   * over. Undefined while it is suspended. It stores what has changed.
    */
   async #managerOf({ owner: group, key, value, version }: Item<StoredWebhook>) {
     const { uid, createdBy, managedBy = createdBy, isBanned: wasBanned = false } = value

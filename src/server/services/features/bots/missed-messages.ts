@@ -25,7 +25,7 @@ export function withoutOutdated(messages: readonly Message[], nowMs: number): re
 
 /**
  * The next of the messages between `cursor` and `first`, which SYNC has skipped. A break stands for
- * those that retention has deleted (ADR 208).
+ * those that retention has deleted.
  * @param sinceMs earlier messages are not wanted.
  */
 export async function readMissed(

@@ -71,8 +71,9 @@ function wholeCharacters(before: StoredStream, piece: Piece): { text: string; ha
 }
 
 /**
- * Streamed messages (ADR 199). The text so far is in records at the home of the conversation, and
- * signals carry the pieces to connected readers. No process has state of its own.
+ * Streamed messages. The text so far is in records at the home of the conversation, and signals
+ * carry the pieces to connected readers. No process has state of its own. Pieces are not edits,
+ * because edits are permanent, limited in number, and reach every sink.
  */
 export class Streams {
   readonly #context: ServiceContext

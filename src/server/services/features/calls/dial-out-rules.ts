@@ -2,8 +2,8 @@ import { callLimits, type EndReason } from '@ringset/core/protocol/calls/call-ty
 import type { StoredCall, Telephone } from '@ringset/core/protocol/records/call-records.ts'
 
 /*
- * The rules of a dial-out: a conference of telephones that the cluster has dialed (ADR 396). They
- * are a pure state machine, like those of call-rules.ts. A leg is named by its index.
+ * The rules of a dial-out: a conference of telephones that the cluster has dialed. They are a pure
+ * state machine, like those of call-rules.ts. A leg is named by its index.
  */
 
 export type DialOut = StoredCall & { dialOut: NonNullable<StoredCall['dialOut']> }
@@ -43,7 +43,7 @@ export const isDialOut = (call: StoredCall): call is DialOut => call.dialOut !==
 
 /**
  * No request may use a link of the call from this time on. The media server then hangs up before
- * the limit, also if no node runs (ADR 397).
+ * the limit, also if no node runs.
  */
 export const lastUseMs = ({ dialOut }: DialOut): number =>
   dialOut.limitAtMs - dialOut.linkTimeoutMs - expirySlackMs

@@ -35,7 +35,10 @@ export interface Ownership {
 
 const termsOwner = '#file-store'
 
-/** A store that reads its marker for each write and each deletion (ADR 132). */
+/**
+ * A store that reads its marker for each write and each deletion. The marker names the cluster that
+ * owns the store, so a replaced cluster cannot delete the files of its successor.
+ */
 export class OwnedStore implements FileStore {
   readonly raw: RawStore
   /** False for the folder in the data folder, which a trial may change too. */

@@ -78,7 +78,7 @@ export class S3Store implements RawStore {
     throw new RingsetError('FILE_STORE_FAILED', 'the store has ignored the range of a request')
   }
 
-  /** A store can confirm the ETag without the machines that have the bytes (ADR 286). */
+  /** A store can confirm the ETag without the machines that have the bytes. */
   async readMarker(): Promise<string | undefined> {
     const ask = (method: string) => this.#request(markerName, { method }).catch(unlessAbsent)
     const known = this.#marker

@@ -95,7 +95,7 @@ export async function importMessages(
   return { losses: [...batch.losses, ...unsent] }
 }
 
-/** Predicts the msgids, because replies and reactions contain those of their targets (ADR 200). */
+/** Predicts the msgids, because replies and reactions contain those of their targets. */
 class Batch {
   readonly losses: Loss[] = []
   readonly #context: ServiceContext

@@ -15,7 +15,8 @@ const pageMessages = 500
 
 /**
  * A session that receives history. A conversation of the source gets a further part when its last
- * one cannot take more without an effect on what people have (ADR 205).
+ * one cannot take more without an effect on what people have. Msgids never change, so history would
+ * follow the live messages, and retention by count would delete those first.
  */
 export class ImportPart {
   /** Names its records. */

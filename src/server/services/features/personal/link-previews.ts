@@ -9,7 +9,10 @@ import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { ParserThread } from '../../foundation/parsing/parser-thread.ts'
 import { PageFetcher, previewLimits, type Requester } from './page-fetcher.ts'
 
-/** Adds the preview of a link to a message that is stored, as an edit of its sender (ADR 204). */
+/**
+ * Adds the preview of a link to a message that is stored, as an edit of its sender. A link in a
+ * draft may be secret or valid only once, so only a stored message may cause a request.
+ */
 export class LinkPreviews {
   readonly #context: ServiceContext
   readonly #pages: PageFetcher

@@ -9,7 +9,7 @@ export type ChangeSettings = (uid: string, title: string, values: SettingValues)
 
 const firstGroup = 'general'
 
-/** The settings that give the team a name. Its first name also shares presence (ADR 276). */
+/** The settings that give the team a name. Its first name also shares presence. */
 export function namingOf({ config }: ServiceContext, name: string): SettingValues {
   const { teamName, presence } = config.directory
   const sharesPresence = teamName === undefined && presence === 'auto'

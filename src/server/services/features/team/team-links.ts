@@ -22,7 +22,10 @@ interface Joining {
   readonly attempt?: string | undefined
 }
 
-/** Links with which a limited number of people create their own accounts (ADR 191). */
+/**
+ * Links with which a limited number of people create their own accounts. A use is counted before
+ * its invitation is created, so the limit is exact without a transaction.
+ */
 export class TeamLinks {
   readonly #context: ServiceContext
   readonly #links: Collection<StoredTeamLink>

@@ -49,9 +49,10 @@ interface Logout {
 const logoutEvent = 'http://schemas.openid.net/event/backchannel-logout'
 
 /**
- * The authorization code flow with PKCE, without state in the entry point (ADR 116). A browser
- * keeps a random secret. State, nonce and code verifier are derived from it with a cluster secret,
- * so only that browser can finish the flow, and only through an entry point.
+ * The authorization code flow with PKCE, without state in the entry point. A browser keeps a random
+ * secret. State, nonce and code verifier are derived from it with a cluster secret, so only that
+ * browser can finish the flow, and only through an entry point. Storing each flow would let
+ * anonymous clients cause Raft writes.
  */
 export class OidcProvider {
   readonly #settings: Settings

@@ -28,9 +28,9 @@ const retryMs = 1_000
 const textMax = 400
 
 /**
- * Who has changed what. While the set of the log is down, another one takes the entries (ADR 177).
- * An action does not wait long for its entry: it may be the one that repairs the sets. So each
- * entry is also in the log of its node.
+ * Who has changed what. While the set of the log is down, another one takes the entries. An action
+ * does not wait long for its entry: it may be the one that repairs the sets. So each entry is also
+ * in the log of its node.
  */
 export class AuditLog {
   readonly #records: Records

@@ -69,7 +69,7 @@ export class Forwarder {
     throw new RingsetError('SET_UNAVAILABLE', "no gateway of the user's set is reachable")
   }
 
-  /** Lets a gateway of this node forward requests of long polling (ADR 341). */
+  /** Lets a gateway of this node forward requests of long polling. */
   pollingPeers(ownId: string): PollingPeers {
     return {
       ownTag: gatewayTag(ownId),

@@ -29,7 +29,7 @@ export interface ProfileStoreOptions {
 /**
  * Profiles, and what is derived from them: the claims of handles and the index for the search. The
  * three have different owners, so they cannot be written at once. Only the profile counts: a claim
- * or an entry that it does not confirm has no effect (ADR 117).
+ * or an entry that it does not confirm has no effect.
  */
 export class ProfileStore {
   readonly index: PeopleIndex

@@ -40,8 +40,9 @@ interface Job {
 type ArgumentsOf<F> = F extends (input: Buffer, ...args: infer A) => unknown ? A : never
 
 /**
- * Runs the parsers of foreign content in one worker thread, one job at a time (ADR 203). The thread
- * starts with the first job, and ends when it is idle or has exceeded a limit.
+ * Runs the parsers of foreign content in one worker thread, one job at a time. The thread starts
+ * with the first job, and ends when it is idle or has exceeded a limit. A parser can need far more
+ * time or memory than its input suggests, and the event loop also runs Raft.
  */
 export class ParserThread<P extends ParserTable = typeof parsers> {
   readonly #limits: typeof parsingLimits

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { httpCodes } from './http-errors.ts'
 
-/** See ADR 277. */
+/** A random key with which only the same caller can retry a single-use step of a sign-in. */
 export const attemptKey = z
   .string()
   .min(22)

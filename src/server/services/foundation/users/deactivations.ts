@@ -25,7 +25,7 @@ interface Outcome {
 
 /**
  * One record says whether a user is deactivated. The ban, the label of the profile, the lists of
- * the sets and the owners of groups follow from it (ADR 189).
+ * the sets and the owners of groups follow from it.
  */
 export class Deactivations {
   readonly #context: ServiceContext

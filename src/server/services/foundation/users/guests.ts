@@ -38,7 +38,7 @@ export interface GuestAccess extends Pick<GuestView, 'untilMs' | 'invitedBy'> {
 /**
  * One record says that a user is a guest, and until when. The set of the user enforces both from
  * the entry that writes it. The label of the profile, the deactivation at the expiry and the marks
- * of groups follow from it by a task, which is also the timer of the expiry (ADR 371).
+ * of groups follow from it by a task, which is also the timer of the expiry.
  */
 export class Guests {
   readonly #context: ServiceContext

@@ -2,7 +2,10 @@ import { isTooBusy, type ReportCheck, type RunFacts } from '../report-checks.ts'
 
 export type Verdict = 'pass' | 'fail' | 'inconclusive'
 
-/** The results of a drill (ADR 265). */
+/**
+ * The results of a drill. Safety and time have separate verdicts, so that a delay on a busy machine
+ * is not reported as a loss.
+ */
 export interface Verdicts {
   /** The worse verdict of `safety` and `time`. `interrupted`: no check had failed until then. */
   readonly verdict: Verdict | 'interrupted'

@@ -1,6 +1,6 @@
 /*
  * Copies only the parts of a picture that a decoder needs. A location can be in Exif, XMP, IPTC,
- * comments, the notes of a manufacturer, and further pictures or a video after the end (ADR 157).
+ * comments, the notes of a manufacturer, and further pictures or a video after the end.
  */
 
 type Bytes = Uint8Array<ArrayBuffer>

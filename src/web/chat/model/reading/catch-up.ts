@@ -62,8 +62,8 @@ export function stopsOf(
 }
 
 /**
- * Leads through all unread places in rounds (ADR 376). A place that the user leaves unread comes
- * again only in the next round, so it cannot keep the user from the others.
+ * Leads through all unread places in rounds. A place that the user leaves unread comes again only
+ * in the next round, so it cannot keep the user from the others.
  */
 export class CatchUp {
   readonly stops = computed(() => this.#readStops())

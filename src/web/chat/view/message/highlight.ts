@@ -2,7 +2,7 @@ import { trustedScriptUrl } from '../../installed/script-url.ts'
 import type { Code, Piece } from './highlight-worker.ts'
 import workerUrl from './highlight-worker.ts?worker&url'
 
-/** Some texts take a grammar very long, so it runs in a worker that can be ended (ADR 234). */
+/** Some texts take a grammar very long, so it runs in a worker that can be ended. */
 const highlightMs = 2_000
 const startMs = 60_000
 

@@ -102,7 +102,7 @@ function wayToNotify(open: OpenConversation, unreached: Unreached) {
 
 /**
  * A message from before a join is no mention of the new member, who may not even read it. So it is
- * sent again, and mentions only the added people (ADR 278).
+ * sent again, and mentions only the added people.
  */
 async function addAndNotify(
   { client }: Chat,

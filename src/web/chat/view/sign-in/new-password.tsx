@@ -59,7 +59,7 @@ export function leaveIfInvalid(error: unknown): never {
 
 /**
  * Uses a personal link, and signs in. If the link is used up, an earlier attempt whose answer was
- * lost may have saved this password (ADR 277).
+ * lost may have saved this password.
  */
 export async function acceptLink(
   { account, form }: Pick<MethodProps, 'account' | 'form'>,

@@ -40,7 +40,10 @@ export interface Step {
   readonly request: DeviceRequest & { readonly headers: { readonly origin?: string | undefined } }
 }
 
-/** The second factors of built-in accounts (ADR 151). */
+/**
+ * The second factors of built-in accounts. While one is due, a correct password gives only a
+ * short-lived ticket. A weaker token would have to be refused by every port.
+ */
 export class Factors {
   readonly tickets: Tickets
   readonly #context: EntryContext

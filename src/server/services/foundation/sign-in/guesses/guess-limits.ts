@@ -15,7 +15,7 @@ export interface Attempt {
 /** Requests with this kind of path get every second turn of a verifier, and users share them. */
 export const reservedPath = (user: string): QueuePath => ['known', user]
 
-/** The budgets of refused sign-ins (ADR 150). All methods fail with RATE_LIMITED. */
+/** The budgets of refused sign-ins. All methods fail with RATE_LIMITED. */
 export class GuessLimits {
   readonly #ofAddress: Limiter
   readonly #ofName: Limiter

@@ -26,9 +26,9 @@ export function prefixesOf(address: string): QueuePath {
 }
 
 /**
- * Hierarchical round robin (ADR 150): at each level of the paths, the group whose last turn is the
- * oldest comes next. Unlike in `FairQueue`, a group keeps its position while it has no request. A
- * full queue drops a request of the largest group.
+ * Hierarchical round robin: at each level of the paths, the group whose last turn is the oldest
+ * comes next. Unlike in `FairQueue`, a group keeps its position while it has no request. A full
+ * queue drops a request of the largest group.
  */
 export class PrefixQueue {
   readonly #waiting = new Set<Waiting>()
