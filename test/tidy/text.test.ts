@@ -138,3 +138,25 @@ describe('what is written', () => {
     expect(withLayers(page)).toBe(page)
   })
 })
+
+describe('the decision records', () => {
+  const names = pages.flatMap(page => /^docs.adr.(\d{4}-.+)$/.exec(page)?.[1] ?? [])
+  const numbers = new Set(names.map(name => Number.parseInt(name, 10)))
+
+  it('are at most 80, each with its own number and a line in the index', () => {
+    expect(names.length).toBeLessThanOrEqual(80)
+    expect(numbers.size).toBe(names.length)
+    const index = readText('docs/adr/README.md')
+    expect(names.filter(name => !index.includes(`(${name})`))).toEqual([])
+  })
+
+  it('exist wherever they are mentioned', () => {
+    // In a comment, the number may be on the next line.
+    const missing = files.flatMap(file =>
+      [...readText(file).matchAll(/\bADRs?[\s*/#]+(\d+)/g)]
+        .filter(match => !numbers.has(Number(match[1])))
+        .map(match => `${file}: ADR ${match[1]}`)
+    )
+    expect(missing).toEqual([])
+  })
+})
