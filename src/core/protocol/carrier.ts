@@ -59,9 +59,9 @@ export class TableCarrier {
   }
 
   /**
-   * The attachment of the next packet, if any: the own table, or its difference from the one that
-   * the other end has shown. A requested table is always complete, because a difference may have
-   * been useless. `view` is the keeper's.
+   * The attachment of the next packet, if any: this process's table, or a delta from the peer's
+   * epoch. A requested table is always complete, because the peer may have failed to apply a delta.
+   * @param view must be the keeper's current table, since the keeper computes the delta.
    */
   attachment(view: TableView): Buffer | undefined {
     if (!this.shouldAttach(view.epoch)) return undefined

@@ -64,9 +64,11 @@ export function bestSuccessor(state: RaftState): Progress | undefined {
 const hungChecksMax = 16
 
 /**
- * A leader whose disk hangs cannot acknowledge anything, but its heartbeats prevent elections. It
- * hands over when, for the whole check-quorum interval, the other disks had entries that its own
- * had not. They must have stored one within an interval: an equally slow successor would not help.
+ * Hands over leadership if the leader's disk hangs. Such a leader cannot answer requests, but its
+ * heartbeats prevent elections. This runs once per check-quorum interval.
+ * The disk is stuck if it lacked committed entries at the last check and has stored none since. An
+ * equally slow successor would not help, so the followers must also have committed a new entry
+ * within one interval, unless the disk has been stuck for more than `hungChecksMax` checks.
  */
 export function leaveHungDisk(state: RaftState): void {
   const { stableIndex, commit, lastIndex } = state.log

@@ -103,7 +103,7 @@ export function sendToAll(state: RaftState): void {
 /**
  * Sends one append that begins at `member.next`.
  * @param withEntries whether to include as many entries as one message and the window allow.
- * @returns false if nothing was sent: the follower needs a snapshot, or is unreachable.
+ * @returns false if nothing was sent, because the log is compacted and a snapshot is needed.
  */
 function sendAppend(state: RaftState, member: Progress, withEntries = true): boolean {
   const { log, config } = state

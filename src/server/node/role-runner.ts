@@ -26,7 +26,7 @@ import type { TurnEnd } from '@ringset/net/packet-stream.ts'
 export interface TurnLinks {
   /** Delivers packets between roles of this process. Returns false when there were none. */
   deliverLocal(): boolean
-  /** Checks timeouts. Called after each whole tick of the roles. */
+  /** Checks timeouts. Called after each tick of all roles, but not after a Raft-only tick. */
   tick(): void
 }
 

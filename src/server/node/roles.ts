@@ -89,7 +89,7 @@ import { arbiterGroup, routerGroup } from './sole-groups.ts'
 
 type MqttServices = Pick<MqttOptions, 'records' | 'budgets'>
 
-/** Size of the log that is kept for slow followers, regardless of the number of entries. */
+/** Limits of the applied log that is kept for slow followers. The tighter one applies. */
 const trailingBytes = 64 * 1024 * 1024
 const trailingEntries = 10_000
 /** Limit of unauthenticated client connections. */
@@ -369,7 +369,7 @@ class RoleBuilder implements NodeRoles {
       announceMs: config.arbiter.announceMs,
       downAfterMs: config.arbiter.downAfterMs,
       // A node that has a table belongs to an existing cluster and must not found another one
-      // (E-2).
+      // (E-2 in docs/internals/routing-table.md: the epoch never decreases).
       bootstrap: keeper.view().epoch > 0 ? undefined : bootstrapPlan(config),
       replica: (send, machine, onLeadership) => {
         replica = this.#replica(

@@ -89,7 +89,7 @@ export interface JudgeOptions {
    * Default 2,000,000: a few seconds.
    */
   readonly stepsPerKey?: number
-  /** Maximum steps for all keys. Default 20,000,000. */
+  /** Maximum steps for all keys. Default 20,000,000, or 8 per history line if that is more. */
   readonly stepsTotal?: number
 }
 
@@ -124,7 +124,7 @@ export function judge(lines: Iterable<HistoryLine>, options: JudgeOptions = {}):
 type Request = number | HistoryRead | StateRead | RegisterRequest | UnregisterRequest | undefined
 
 const ignoredNamesMax = 100
-/** A search needs two steps for an operation that fits immediately. */
+/** The default search budget per line. An operation needs two steps without backtracking. */
 const stepsPerLine = 8
 const operations: ReadonlySet<string> = new Set(operationNames)
 

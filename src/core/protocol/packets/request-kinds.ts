@@ -70,7 +70,10 @@ const users = list(
     bannedSinceMs: uint(),
     notBeforeMs: uint(),
     changes: uint(),
-    /** Both only if the request names one user. `routeSignIns`: of each route. */
+    /**
+     * The ids of the ended sign-ins, and the sign-in id of each entry in `routes`. Both lists are
+     * present only if the request names one user.
+     */
     endedSignIns: added(optional(list(uint(), signInLimits.ended)), undefined),
     routeSignIns: added(optional(list(uint(), 1_000)), undefined),
     guest: guestStatus,
@@ -99,7 +102,7 @@ const append = struct(
     header: messageHeader,
     body,
     order: appendOrder,
-    /** Set by a logic after QUOTA. */
+    /** Set by a logic once QUOTA has counted this new conversation against the sender's limit. */
     counted
   },
   undefined,
@@ -126,7 +129,11 @@ const historyRange = struct({
   received: added(optional(bool()), undefined),
   staged: stagedBase
 })
-/** See PING. `skip`: the number of sessions that earlier parts have examined. */
+/**
+ * Asks what a device has missed since its cursors. The fields shared with the client's PING are
+ * documented there. A long sync takes several requests (*parts*), and `skip` is the number of
+ * sessions that earlier parts have examined.
+ */
 const syncRequest = struct({
   uid,
   share: uintTo(shareMax),

@@ -16,7 +16,10 @@ import { id48, list, oneOf, optional, struct, text, u8, uint } from '#base/field
 import { isClosed } from './access/access-rules.ts'
 import type { ClusterMode, Resumption, RoutingTable } from './table.ts'
 
-/** The limit of a cluster's ancestors. Event ids run out of eras before it is reached. */
+/**
+ * The maximum number of ancestors. Each restore starts a new *era*, a higher range of ids. Event
+ * ids have room for only about 900 eras, so they run out before this limit is reached.
+ */
 export const ancestorsMax = 1_024
 
 export const lineageField = struct({
@@ -74,7 +77,10 @@ export const modeTexts = {
   replaced: 'another cluster has taken over from this one'
 } as const
 
-/** Throws NOT_IN_PRODUCTION or NO_TABLE unless the cluster may change other systems. */
+/**
+ * Throws NO_TABLE, or NOT_IN_PRODUCTION unless the mode is `production`. Unlike `isProduction`, it
+ * does not check whether the cluster is closed.
+ */
 export function mustBeProduction(table: Pick<RoutingTable, 'lineage'> | undefined): void {
   if (table === undefined) throw new RingsetError('NO_TABLE')
   const mode = modeOf(table)

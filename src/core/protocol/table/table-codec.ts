@@ -250,7 +250,10 @@ function stableVersionsFieldOf(pool: StringPool) {
   return optional(list(entry, tableLimits.stableVersions)) as Field<RoutingTable['stableVersions']>
 }
 
-/** The moves that the lists before this section cannot hold. A back end does not need them. */
+/**
+ * The moves beyond the first `tableLimits.moves`. An older back end can safely skip this section,
+ * because requests are routed by a slot's owner, not by its move.
+ */
 function furtherMovesOf(pool: StringPool) {
   const move = struct({ slot: uint(), to: pool.text(tableLimits.idBytes), epoch: uint() })
   return list(move, tableLimits.slotTotal)

@@ -3,8 +3,8 @@
  *
  * Tables arrive from the network, and the code that routes by them checks nothing again. So
  * table-codec.ts calls `tableFault` whenever it encodes or decodes one. In a valid table, every
- * slot has exactly one owner, slots, pins and moves refer only to existing sets, and the sorted
- * lists have no duplicates.
+ * slot has exactly one owner, and slots, pins and moves refer only to existing sets. The fields
+ * `origin`, `recovery`, `resumptions`, `closure` and `cutoffs` are checked only by their codecs.
  *
  * Each `…Fault` function describes the first violation that it finds, or returns undefined. The
  * arbiters use the `valid…` functions to refuse a bad change before it gets into a table.

@@ -168,7 +168,7 @@ export interface Cutoff {
 /** A zone that an operator has taken out of use. Its nodes get work only if no other can do it. */
 export interface DrainedZone {
   readonly zone: string
-  /** The ids of the zone's nodes, ascending. The table has the zone of no other node. */
+  /** The ids of the zone's nodes, ascending. The table records a node's zone nowhere else. */
   readonly nodes: readonly string[]
 }
 
@@ -281,8 +281,9 @@ export interface SlotRange {
 }
 
 /**
- * Keeps the slot of a uid, or all slots of a tenant, in a set, regardless of the ring. `prefix`
- * exists only in the format: the users of a prefix without a tenant are spread over all slots.
+ * Keeps the slot of a uid, or all slots of a tenant, in one set, overriding the consistent-hash
+ * ring. The match `prefix` can be encoded but pins nothing: unless a prefix belongs to a tenant,
+ * its users are spread over all slots.
  */
 export interface Pin {
   readonly match: 'uid' | 'prefix' | 'tenant'
@@ -295,8 +296,8 @@ export interface GreyRule {
   /** As announced by the logic services. Compared exactly. */
   readonly version: string
   /**
-   * 0 to 100 in hundredths: percentage of all users, selected by a hash of the uid that is
-   * independent of the slots.
+   * The percentage of all users, from 0 to 100 in steps of 0.01. They are selected by a hash of the
+   * uid that is independent of the slots.
    */
   readonly percent: number
   /** Uids, ascending. */
@@ -313,9 +314,9 @@ export interface SetEntry {
    * `routers` then contains only the replica whose data is read until the last slot has moved away.
    */
   readonly state: 'active' | 'draining' | 'lost'
-  /** Share of slots relative to the other sets: 0.01 to 100 in hundredths. Default: 1. */
+  /** Share of slots relative to the other sets: 0.01 to 100 in steps of 0.01. Default: 1. */
   readonly weight: number
-  /** Each list sorted by id. */
+  /** The set's gateways, which the code calls *transfers*. All three lists are sorted by id. */
   readonly transfers: readonly TransferEntry[]
   readonly logics: readonly ProcessEntry[]
   readonly routers: readonly RouterEntry[]

@@ -50,8 +50,8 @@ export class CatchUps {
   }
 
   /**
-   * The lowest index of the log that one of these followers still needs; Infinity when there is
-   * none.
+   * The match index of the follower that is furthest behind, which still needs the entries after
+   * it. Infinity if no follower is catching up.
    */
   neededFrom(): number {
     let lowest = Number.POSITIVE_INFINITY

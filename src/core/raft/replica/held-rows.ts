@@ -216,8 +216,9 @@ export class HeldRows implements Rows {
   }
 
   /**
-   * Encodes the next slice of the changed rows. A row that changes afterwards is put again.
-   * @returns false if none were left.
+   * Encodes the next slice of the changed rows ahead of the write. If a row changes afterwards,
+   * `put` replaces its encoded value, so no stale bytes are written.
+   * @returns false if no slice is left, or if there are few enough rows to encode at once.
    */
   #encodeSome(): boolean {
     const changed = this.#changed
@@ -287,8 +288,8 @@ function encoded(value: Buffer | LiveRow | undefined): Buffer | undefined {
 }
 
 /**
- * The prefix with which all keys between two keys begin, in the order of UTF-8 as in that of
- * UTF-16.
+ * The longest common prefix of two keys. Every key between them has it too, whether keys are sorted
+ * by UTF-8 bytes (the database) or by UTF-16 code units (JavaScript).
  */
 function commonPrefix(first: string, second: string): string {
   let length = 0

@@ -361,8 +361,8 @@ class Replica implements ReplicaApi {
   }
 
   #salvage(): void {
-    // Write pending entries first. Data from a leader replaces the damaged copy that the store
-    // would otherwise restore.
+    // After damage, the store sets its old data aside, and `salvage` restores it as a last resort.
+    // Write pending entries first: data received from a leader supersedes that damaged copy.
     if (!this.#receiver.finishing) this.#drainReady()
     const applied = this.#store.salvage()
     this.#options.log.warn('group_abandoned', { applied: applied ?? this.#applied })

@@ -45,8 +45,8 @@ const announcedProcess = struct({
 export type AnnouncedProcess = ValueOf<typeof announcedProcess>
 
 /**
- * The position of a replica in the table; `none` removes it. Node and address are used only for a
- * new one. With an empty `setId` it is an arbiter.
+ * A membership change: the replica's new role in its Raft group, or `none` to remove it. Node and
+ * address are used only for a new replica. An empty `setId` means the arbiter group.
  */
 const placedReplica = struct({
   setId: text(idBytes),
@@ -77,7 +77,10 @@ const setChange = struct({
 })
 export type SetChange = ValueOf<typeof setChange>
 
-/** Commands in the arbiters' log. A released layout never changes; new commands go to the end. */
+/**
+ * Commands in the arbiters' log. A released layout never changes. A command's type byte is its
+ * entry in `numbers`, or else its position among the commands without one, so new ones go last.
+ */
 const layouts = {
   /** The complete first table, encoded, with epoch 1. Has no effect if a table exists. */
   bootstrap: struct({ table: blob(tableLimits.encodedBytes) }),

@@ -113,8 +113,8 @@ export class ArbiterMachine implements StateMachine {
 
   /**
    * Returns the table, or throws if this release cannot encode its feature level exactly as other
-   * replicas do. Levels that are too old to serve pass, because an upgraded cluster's log may begin
-   * with them.
+   * replicas do. It accepts levels back to release 1.1.0, even those too old to serve, because an
+   * upgraded cluster's log may begin with them.
    */
   #checked(table: RoutingTable): RoutingTable {
     if (table.level >= tableLevels['1.1.0'] && table.level <= this.#knownLevel) return table

@@ -504,7 +504,8 @@ export class Arbiter implements Role {
     if (this.#waiting.size >= changesWaiting && !this.#waiting.has(subject)) {
       return refused('OVERLOADED', soonMs)
     }
-    // Only the newest change of a process counts; its earlier request times out.
+    // A change replaces the queued one with the same subject. A replaced announcement times out,
+    // while a request from `OperatorChanges` has already been refused with CANCELLED.
     this.#waiting.set(subject, change)
     return undefined
   }

@@ -29,8 +29,8 @@ const shortestRoundMs = 50
 /** Number of rounds for which an answer is valid, unless the observer gives a newer one. */
 const roundsAnswerCounts = 3
 /**
- * If no observer answers for this many times `downAfterMs` more, the leader's own evidence is
- * enough.
+ * The leader decides alone if it has no valid answer and the suspicion has lasted this many times
+ * `downAfterMs`.
  */
 const noAnswerFactor = 2
 

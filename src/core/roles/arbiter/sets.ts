@@ -195,7 +195,7 @@ function lost(
   return { table: { ...table, sets, moves, ...recovery }, note: null }
 }
 
-/** Why a set cannot be removed. */
+/** Why a set can be neither drained nor declared lost; undefined if it can. */
 function heldBack(table: RoutingTable, set: SetEntry): SetRefusal | undefined {
   if (sharedSets(table).every(({ id }) => id === set.id)) return 'lastSet'
   return isPinned(table, set.id) ? 'pinnedSet' : undefined

@@ -168,7 +168,8 @@ export class Logic implements Role {
         throw new RingsetError('MOVED')
       }
       default:
-        // SYNC may have thousands of cursors. The router ignores those of other users' sessions.
+        // The sessions in a SYNC are not validated here, because there may be thousands. The router
+        // ignores cursors for the sessions of other users.
         return request.payload.uid
     }
   }

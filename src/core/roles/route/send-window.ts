@@ -22,8 +22,9 @@ import { type MessageOrder, windowMax } from '#protocol/message-order.ts'
 /** Size of the window after a failure. It then grows by one with each stored message. */
 const restartWindow = 8
 /**
- * Limit of the window up to a message with an idempotency key. Half of the keys that a router
- * remembers, so that the next run of a sender can retry all open messages.
+ * Replaces `windowMax` when the new message has an idempotency key. It is half the number of keys
+ * that a router remembers, so that a restarted sender can retry all open messages without creating
+ * duplicates.
  */
 const keyedWindow = 128
 

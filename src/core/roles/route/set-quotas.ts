@@ -40,7 +40,8 @@ export interface RetryBudgetOptions {
 }
 
 /**
- * Separate limits per set: an unavailable set uses up only its own share and its own retries (I-5).
+ * Separate limits per set, so that an unavailable set cannot use up the queue space and retries
+ * that requests to other sets need (I-5 in docs/architecture.md).
  */
 export class SetQuotas {
   readonly #options: RetryBudgetOptions

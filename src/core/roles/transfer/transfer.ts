@@ -451,7 +451,7 @@ export class Transfer implements TransferRole {
     connection.isGuest = result.payload.guest !== undefined
     this.#connections.open(connection)
     this.#links.authenticated(connId, uid)
-    // The set may have had no leader for a long time.
+    // The token may have expired while the sign-in waited, for example for a leader election.
     if (this.#tokens.isExpired(connection) || refusal !== undefined) {
       this.#end(connection, refusal ?? 'TOKEN_EXPIRED')
       return

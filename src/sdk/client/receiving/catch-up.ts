@@ -31,7 +31,10 @@ const probeTimeoutMs = 500
 const probeAfterMs = 5_500
 const minPauseMs = 200
 const maxPauseMs = 10_000
-/** Shares are not halved beyond this one. */
+/**
+ * Where halving stops. Shares are numbered as in a binary heap: `n` has the halves `2n` and `2n +
+ * 1`, so this one covers about a millionth of the sessions.
+ */
 const smallestShare = 2 ** 20
 /**
  * After this many messages a PING is sent early. A set reports at most 1,000 changed sessions, and

@@ -126,7 +126,10 @@ export class Inbox {
   readonly #gaps = new Set<SessionState>()
   readonly #unreportedSessions = new LinkedSet<SessionState>()
   readonly #changedSessions = new LinkedSet<SessionState>()
-  /** Sessions whose cursors the next PINGs contain, until a PONG has no head for them. */
+  /**
+   * Sessions whose cursors go into each PING, until a PONG has no *head* for them. A head is a
+   * session's latest msgid, and makes the device report its cursor again.
+   */
   readonly #unconfirmedSessions = new Set<SessionState>()
   #moves = 0
   #aheadCount = 0
@@ -439,8 +442,8 @@ export class Inbox {
   }
 
   /**
-   * @param message the one after the cursor. It stays in `ahead` while it is pending, to detect
-   * duplicates.
+   * Passes the message after the cursor to the listener. It stays in `ahead` while it is pending,
+   * to detect duplicates.
    */
   #offer(state: SessionState, next: Message): void {
     // A summary may begin before the cursor.

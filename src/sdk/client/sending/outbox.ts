@@ -31,8 +31,8 @@ export type SendResult = PayloadOf<'ACK'> | RingsetError
 
 export interface OutboxOptions {
   /**
-   * Limit of all unacknowledged messages. A session may have as many as remain for the others, so
-   * that a set that is down does not stop the sessions of other sets.
+   * Limit of all unacknowledged messages. A session may use half of what the other sessions leave
+   * free, so that a set that is down does not stop the sessions of other sets.
    */
   readonly total: number
   /** No further message is sent while the unacknowledged bodies have at least this size. */
@@ -294,7 +294,7 @@ export class Outbox {
       this.#giveUp(item, new RingsetError(code, text))
       return true
     }
-    // It is sent again as soon as its predecessor is ahead of it, or has ended.
+    // Retry without backoff, as soon as its predecessor has been resent or has ended.
     if (code === 'OUT_OF_ORDER' && item.after > 0) {
       this.#makeDue(item)
       return true

@@ -7,7 +7,10 @@ export function tenantOfSlot({ tenants }: Placed, slot: number): Tenant | undefi
   return tenants.find(({ first, count }) => first <= slot && slot < first + count)
 }
 
-/** The placement that keeps a slot out of a set; undefined if the set may own it. */
+/**
+ * The placement that forbids a set to own a slot; undefined if there is none. A *placement*
+ * confines a tenant's slots to some sets. An exclusive one also keeps all other slots out of them.
+ */
 export function placementAgainst(
   table: Placed,
   slot: number,

@@ -35,7 +35,10 @@ export interface NotificationOptions {
   readonly showsText: boolean
   readonly delayMs: number
   readonly pauseMs: number
-  /** What the senders deliver besides Web Push. Notifications for other services become events. */
+  /**
+   * The push services that `senders` support besides Web Push. Notifications for any other service
+   * go to the event journal instead.
+   */
   readonly services?: readonly string[]
   /** The endpoints that send to push services. */
   readonly senders: readonly EndpointId[]
@@ -157,8 +160,9 @@ export class Admission {
   }
 
   /**
-   * The slot that a request means, if it may go to the home of a session or to the slot of a user.
-   * The caller may know other splits than this router.
+   * Decides whether a group read is addressed to the group's `home` slot or to the user's `own`
+   * slot, whose set has a copy. `request.slot` may equal neither if the caller knows other tenant
+   * splits. A slot and those split off it are equal modulo `slotCount`.
    */
   homeOrOwn(request: Packet, home: number, own: number): number {
     if (request.slot === home) return home
@@ -193,8 +197,9 @@ export class Admission {
   }
 
   /**
-   * Notes that a request is from a logic client. One of an earlier version skips the splits of its
-   * table, and names the original slot. It is served while the name's slot is in the same set.
+   * Marks a request as coming from a logic client. Old versions ignore tenant splits, and address
+   * the slot that the key had before any split. `#misrouted` corrects such a request as long as
+   * this set owns the key's current slot.
    */
   noteLogicClient(request: PacketHeader): void {
     if (this.#parts.env.table().table?.splits !== undefined) this.#ofLogicClients.add(request)

@@ -284,7 +284,8 @@ export class SlotArrival {
     }
     const { env, machine, rows } = this.#ports.parts
     const row = machine.sessions.get(rows, this.head.slot, fork.session)
-    // A large group accepts no message until its roster is restated, after the move.
+    // A large group accepts no message until its member list has been written to its timeline again
+    // (see `Restatements`), which ends only after the move.
     const isDropped = machine.groups.restatements.next(rows, row) !== undefined
     env.log.warn(isDropped ? 'diverged_messages_dropped' : 'diverged_messages_kept', { ...fork })
     // A previous leader may have stored some of them.
@@ -435,8 +436,8 @@ export class SlotArrival {
   }
 
   /**
-   * Deletes rows from an earlier stay of the slot in this set. Those that are not copied, such as
-   * connections, are out of date, but only the lost set has a record of that.
+   * Deletes rows left over from when this set last owned the slot, of the kinds that a move never
+   * copies, such as connections. They are out of date, and no import would overwrite them.
    */
   #discardRows(task: Task, kinds = this.#ports.parts.machine.catalog.namesOf('discarded')): void {
     const [kind, ...rest] = kinds
@@ -507,7 +508,7 @@ export class SlotArrival {
     })
   }
 
-  /** Copies the blocks that the journal has gained since the last call. */
+  /** Copies the blocks appended to the slot's event journal since the last call. */
   #copyJournal(task: Task, done: () => void): void {
     const { parts, background } = this.#ports
     task.step = () => this.#copyJournal(task, done)

@@ -193,8 +193,8 @@ export class SlotCleaner {
   }
 
   /**
-   * Schedules a search for the messages that a copy has got between the listing of its keys and
-   * their deletion.
+   * Queues for deletion the messages that a copy received after its keys were listed. They follow
+   * the last deleted msgid.
    */
   #addLateMessages(dropped: readonly string[]): void {
     const { machine, rows } = this.#ports.parts

@@ -127,7 +127,10 @@ export class SlotMover {
     this.#comparesAtMs = 0
   }
 
-  /** Takes the steps that have become possible in this turn. True when there may be proposals. */
+  /**
+   * Takes the steps that have become possible in this turn.
+   * @returns always true, because any step may have proposed commands.
+   */
   resume(): boolean {
     this.tick()
     return true

@@ -154,7 +154,7 @@ export class SlotSource {
     }
     for (const slot of slotsOf(request)) {
       const refusal = this.#slotRefusal(from, request, slot)
-      // A slot that waits for its division must not delay the others.
+      // A slot that waits for its *division*, the cleanup after a split, must not delay the others.
       if (refusal === 'OVERLOADED' && payload.part === 'sizes') continue
       if (refusal !== undefined) return refusal
     }

@@ -39,7 +39,10 @@ interface Pull {
   readonly session: string
   readonly homeSet: string
   call: SetCall | undefined
-  /** What was waiting when the request was sent: see `Gap.renewal` and `renew`. */
+  /**
+   * `Gap.renewal` and the pending `renew` calls at the time the request was sent. The answer may be
+   * too old for a renewal that was requested later.
+   */
   readonly gapRenewal: number | undefined
   readonly renewal: Renewal | undefined
   /** When the pull is retried after a failure. */
@@ -136,8 +139,9 @@ export class GapPuller {
   }
 
   /**
-   * Whether there is nothing to request: this set is the session's home, or no member in this set
-   * needs the copy. A gap is recorded in the log, and is closed there.
+   * Whether there is nothing to request: this set is the session's home, or the copy has neither a
+   * gap nor a member in this set. A gap is pulled even without members, because it is replicated
+   * state, which only an applied command such as `fill` can close.
    */
   #needsNoPull({ slot, session }: Copy): boolean {
     const { env, setId } = this.#parts
@@ -242,7 +246,10 @@ export class GapPuller {
     this.#proposals.own(() => {})
   }
 
-  /** Logs the newest msgid of the home, if the gap of a group waits for it. */
+  /**
+   * Logs the home's newest msgid if a group's gap cannot close without it: either the end of the
+   * gap is unknown (`Gap.renewal` is above 0), or the home has lost the group (`latest` is 0).
+   */
   #confirm({ session, gapRenewal: renewal }: Pull, slot: number, latest: number): void {
     if (renewal === undefined || !isGroup(session) || (renewal === 0 && latest > 0)) return
     const writer = this.#proposals.open()

@@ -37,8 +37,8 @@ interface Receipt {
   /** When the receipt was sent to the devices of the viewer, by the wall clock; 0 if it was not. */
   shownAtMs: number
   /**
-   * This set does not store the receipt, but waits for it: the set of the other member stores it,
-   * and sends it through the channel.
+   * The receipt came from the other member's set, which should store it and send it through the
+   * channel. This set waits one extra `storeAfterMs` for that, and then stores it itself.
    */
   waits: boolean
 }
@@ -171,13 +171,14 @@ export class Receipts {
     return isShown ? Math.max(0, receipt.shownAtMs - connectMarginMs) : 0
   }
 
-  /** The position of the other member that is not stored yet; 0 = none. */
+  /** The msgid of the other member's receipt that is not stored yet; 0 = none. */
   deliveredTo(viewer: string, session: string): number {
     return this.#byViewer.get(viewer)?.get(session)?.msgid ?? 0
   }
 
   /**
-   * Stores all receipts that the user may have seen, so that no later answer has less.
+   * Stores all receipts that the viewer may have seen, so that a conversation list read afterwards
+   * does not show delivered messages as undelivered.
    * @returns false if there are none; otherwise `done` is called afterwards.
    */
   settle(viewer: string, done: () => void): boolean {

@@ -63,7 +63,7 @@ export class Fence {
   /**
    * A leader that is not `open` refuses requests and does no background work.
    * - `waiting`: it is the first one after a start, and a witness has not answered yet. Or it has
-   *   a proof that is not committed, and may only be deposed.
+   *   an uncommitted proof, which may just mean that a newer leader has replaced it.
    * - `fenced`: the log has a proof, or belongs to an abandoned history.
    * - `resuming`: an operator has chosen this history, and `SetResumption` has not ended.
    */

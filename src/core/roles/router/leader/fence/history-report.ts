@@ -3,7 +3,9 @@ import { isBehind, type RouterParts } from '../admission.ts'
 import { isAbandoned } from './fence.ts'
 
 /**
- * What an operator needs to choose between the histories of a set: see `RouterHistory` in
+ * Summarizes this replica's history: its message counts and slots. After a rollback or a fork, an
+ * operator compares these reports to choose the history with which the set continues (a
+ * *resumption*). The lists are empty while the set is healthy. See `RouterHistory` in
  * control.proto.
  */
 export function historyReport(parts: RouterParts) {

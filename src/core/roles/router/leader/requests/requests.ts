@@ -559,8 +559,8 @@ export class Requests {
         const { localMembers, targetSets, slot: homeSlot } = route
         const position = positionOf(session, uid)
         const routing = { localMembers, targetSets, homeSlot, position }
-        // The cursor is not sent to a blocked user, who would otherwise see what this user has
-        // read.
+        // While the reader blocks the other member, msgid 0 leaves the read cursor unchanged. The
+        // blocked user would otherwise see what has been read.
         const isFrozen = blocks(this.#with.parts, uid, route.members[1 - position]!)
         const msgid = isFrozen ? 0 : payload.msgid
         writeCommand(writer, 'read', { slot, slotEpoch, ...routing, session, msgid })

@@ -113,8 +113,9 @@ export class DeviceSync {
   }
 
   /**
-   * Gives a new device the cursors of the sessions that have changed recently, and a time for all
-   * others. False if it has to compare all sessions.
+   * Starts a new device whose user has too many sessions to send a cursor for each. It gets cursors
+   * only for recently changed sessions. In all others, it skips the messages up to `startMs`.
+   * @returns false if the device has to compare all sessions instead.
    */
   *#startByTime(found: Found, request: Request): Generator<void, boolean> {
     const { machine, rows } = this.#ports.parts
@@ -309,8 +310,8 @@ function canStartByTime({ fromNewest, startMs, share, cursors, skip }: Request):
 }
 
 /**
- * Whether the stored receipt is behind a cursor. A receipt in the leader's memory may be lost, so
- * the device repeats it until it is stored.
+ * Whether the user's stored receipt is behind the other member's newest message. A receipt in the
+ * leader's memory may be lost, so the device keeps reporting its cursor until it is stored.
  */
 function lacksReceipt({ state }: SessionRow, { members }: SessionRoute, uid: string): boolean {
   const member = members.indexOf(uid)

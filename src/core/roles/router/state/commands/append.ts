@@ -326,7 +326,8 @@ function executeAppend(
 }
 
 /**
- * The minimum size of a header with a permit. Shorter headers need not be decoded to look for one.
+ * The minimum size of a header with a *permit*, a single-use record that allows one message
+ * (`Permits`). Shorter headers need not be decoded to look for one.
  */
 const permitHeaderBytes = 20
 
@@ -481,7 +482,8 @@ function duplicateResult(
  * Appends a break if the session is still in an earlier era than its slot. It must be called before
  * a msgid is assigned: in a recovered or restored slot, the session may have lost messages, even if
  * it has none, and their msgids must not be assigned again.
- * @returns false if the break has begun the restatement of a large group: see `isBeingRestated`.
+ * @returns false if the message must wait, because a large group's member list is still being
+ * appended after the break: see `isBeingRestated`.
  */
 export function beginEra(
   state: RouterState,

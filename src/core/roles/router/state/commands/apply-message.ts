@@ -89,8 +89,8 @@ function changeEarlier(
 }
 
 /**
- * Applies a message to the threads of a conversation of two. Such a copy may skip the second step,
- * so its threads belong to the first.
+ * Applies a message to the threads of a one-to-one conversation. This is part of `storeMessage`,
+ * because a slot move may skip `publishMessage` for a copy of such a conversation.
  */
 function changePairThreads(
   { groups }: RouterState,

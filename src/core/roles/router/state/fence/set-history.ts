@@ -59,7 +59,8 @@ const suspectStart = struct({ index: uint(), messages: uint(), hasAssigned: bool
  * - `messages`, `uncopied`: see `SetMark`.
  * - `startMessages`, `startUncopied`: their values at the last start of the whole set.
  * - `isUnchecked`: the set has served after a start, and not all witnesses have answered since.
- * - `relistedEra`: of the last recovery for which `Relisting` has ended.
+ * - `relistedEra`: the era of the last recovery after which this set has announced its sessions
+ *   again, to repair the members' conversation lists (`Relisting`).
  */
 const historyFields = struct({
   branch: id48(),

@@ -131,7 +131,7 @@ export class Presence extends SlotTable<PresenceRow> {
   }
 
   /**
-   * Deletes a route if all four of its ids match.
+   * Deletes a route if both its device and its connection match.
    * @returns false if this exact connection is not registered.
    */
   unregister(rows: RowReader, slot: number, uid: string, route: Route): boolean {
