@@ -15,11 +15,11 @@ export interface ClientLinks {
   send(connId: number, packet: Packet): boolean
   /**
    * Before this call the driver accepts only small frames and few bytes. Each call charges one
-   * CONNECT to `account`, which then pays for the traffic of the connection.
+   * CONNECT to `caller`, which then pays for the traffic of the connection.
    */
-  authenticated(connId: number, account: string): void
-  /** A message has caused this much work in the sets. The driver may read the account slower. */
-  charge(account: string, workBytes: number): void
+  authenticated(connId: number, caller: string): void
+  /** A message has caused this much work in the sets. The driver may slow the caller down. */
+  charge(caller: string, workBytes: number): void
   /**
    * Sends ERROR if a code is given, flushes the queue within a timeout, and closes the connection.
    * `onClientClosed` follows.

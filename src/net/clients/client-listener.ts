@@ -261,15 +261,15 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     return fits && link.stream.sendEncoded(this.#repeatedFrame)
   }
 
-  charge(account: string, workBytes: number): void {
-    this.#pacer.chargeWork(account, workBytes)
+  charge(caller: string, workBytes: number): void {
+    this.#pacer.chargeWork(caller, workBytes)
   }
 
-  authenticated(connId: number, account: string): void {
+  authenticated(connId: number, caller: string): void {
     const link = this.#links.get(connId)
     if (link === undefined || link.state === 'closing') return
     if (link.polling && link.origin && link.uid === undefined) link.origin.pollers++
-    link.uid = account
+    link.uid = caller
     this.#pacer.charge(link, 'CONNECT', 0)
     if (link.state !== 'greeting') return
     link.state = 'authenticated'

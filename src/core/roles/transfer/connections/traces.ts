@@ -98,8 +98,8 @@ export class Traces {
         if (this.#traces.size > 0) this.#sent(connId, packet, isSent)
         return isSent
       },
-      authenticated: (connId, account) => links.authenticated(connId, account),
-      charge: (account, workBytes) => links.charge(account, workBytes),
+      authenticated: (connId, caller) => links.authenticated(connId, caller),
+      charge: (caller, workBytes) => links.charge(caller, workBytes),
       close: (connId, code, text, retryAfterMs) => {
         const connection = this.#connections.get(connId)
         if (connection !== undefined && code !== undefined) this.closed(connection, code)

@@ -14,7 +14,7 @@ const expiredPerCall = 2_048
 
 interface Counted {
   /** The key in `#counts`. */
-  readonly account: string
+  readonly counter: string
   readonly atMs: number
 }
 
@@ -53,26 +53,26 @@ export class Quotas {
       .map(session => `${uid}\n${session}`)
       .filter(key => !this.#counted.has(key))
     if (keys.length === 0) return undefined
-    const account = `${uid}\n${ofGroup}`
-    const count = (this.#counts.get(account) ?? 0) + keys.length
+    const counter = `${uid}\n${ofGroup}`
+    const count = (this.#counts.get(counter) ?? 0) + keys.length
     if (count > limit) {
       this.#env.metrics.count('router_quota_refusals_total')
       this.#env.metrics.limited(ofGroup ? 'newGroups' : 'newConversations', uid, 'refused')
       return ofGroup ? 'TOO_MANY_NEW_GROUPS' : 'TOO_MANY_NEW_CONVERSATIONS'
     }
-    this.#counts.set(account, count)
-    for (const key of keys) this.#counted.set(key, { account, atMs })
+    this.#counts.set(counter, count)
+    for (const key of keys) this.#counted.set(key, { counter, atMs })
     return undefined
   }
 
   #expire(nowMs: number): void {
     let left = expiredPerCall
-    for (const [key, { account, atMs }] of this.#counted) {
+    for (const [key, { counter, atMs }] of this.#counted) {
       if (left-- === 0 || (nowMs - atMs < hourMs && this.#counted.size < countedMax)) return
       this.#counted.delete(key)
-      const count = this.#counts.get(account)! - 1
-      if (count === 0) this.#counts.delete(account)
-      else this.#counts.set(account, count)
+      const count = this.#counts.get(counter)! - 1
+      if (count === 0) this.#counts.delete(counter)
+      else this.#counts.set(counter, count)
     }
   }
 }
