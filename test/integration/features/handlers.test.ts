@@ -152,5 +152,8 @@ it('an HTTP endpoint gets signed requests, and its answers become results and er
   expect(await ask('proxy', users[1])).toBe('HANDLER_FAILED')
   answers.proxy = answers.ok!
   expect(await ask('proxy', users[1])).toBe('user1')
-  expect(attentionOf(await sample()).warnings.join()).toContain('e1 fails its health check')
+  // The gateway learns the result of a check with the next offer.
+  await expect
+    .poll(async () => attentionOf(await sample()).warnings.join(), soon)
+    .toContain('e1 fails its health check')
 })

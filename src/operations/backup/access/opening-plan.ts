@@ -20,6 +20,7 @@ import type { Revocation } from '@ringset/core/protocol/records/revocations.ts'
 import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
 import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
 import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { Comparison, Ending } from './comparison.ts'
 import { closedGroups, endedInGroups, endedInRooms, missedRecalls } from './ended-conversations.ts'
 import {
@@ -130,10 +131,10 @@ function gapOf({ present, newer, untilMs }: Comparison): OpeningPlan['gap'] {
   // Nothing proves that the remains of a lost set are complete.
   if (!isClosed(present.table)) return { sinceMs }
   // Another attempt to restore has a late clock, but lacks the same revocations.
-  const best = newer.find(
-    ({ isComplete, table }) =>
-      isComplete && modeOf(table) !== 'trial' && table.closure === undefined
-  )
+  const continuesHistory = (table: RoutingTable): boolean =>
+    table.closure === undefined &&
+    (table.clusterId === present.table.origin?.clusterId || modeOf(table) !== 'trial')
+  const best = newer.find(({ isComplete, table }) => isComplete && continuesHistory(table))
   if (best === undefined) return { sinceMs }
   const isCovered = best === newer[0] && best.isLatest && untilMs === Number.POSITIVE_INFINITY
   return isCovered ? undefined : { sinceMs: Math.max(Math.min(best.atMs, untilMs), sinceMs ?? 0) }
