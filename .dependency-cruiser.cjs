@@ -1,11 +1,13 @@
 const { readdirSync } = require('node:fs')
 
 const foldersIn = parent =>
-  readdirSync(`${__dirname}/src/${parent}`).map(name => `${parent}/${name}`)
+  readdirSync(`${__dirname}/src/${parent}`, { withFileTypes: true })
+    .filter(entry => entry.isDirectory())
+    .map(({ name }) => `${parent}/${name}`)
 const foundation = foldersIn('server/services/foundation')
-const features = foldersIn('server/services/features')
-/** Of the services, a feature imports only the foundation. */
-const forFeatures = [
+/** The services for users that every program has. Of the services, they import the foundation. */
+const userServices = ['files', 'saved', 'team'].map(name => `server/services/${name}`)
+const forUserServices = [
   'core/base',
   'core/protocol/table',
   'core/protocol',
@@ -41,7 +43,7 @@ const layers = {
   'core/roles/logic': ['core/base', 'core/protocol/table', 'core/protocol', 'core/roles/route'],
   'core/roles/router': ['core/base', 'core/protocol/table', 'core/protocol', 'core/raft'],
   'core/roles/arbiter': ['core/base', 'core/protocol/table', 'core/protocol', 'core/raft'],
-  ...Object.fromEntries(features.map(feature => [feature, forFeatures])),
+  ...Object.fromEntries(userServices.map(folder => [folder, forUserServices])),
   'server/services/foundation/context': [
     'core/base',
     'core/protocol/table',
@@ -135,15 +137,7 @@ const layers = {
     'server/config',
     ...forRoutes
   ],
-  'server/services/adapters/sms': [
-    'core/base',
-    'core/protocol',
-    'net',
-    'server/config',
-    'server/services/foundation/records'
-  ],
   'server/services/api': [
-    'server/services/adapters/sms',
     'core/base',
     'core/protocol/table',
     'core/protocol',
@@ -152,7 +146,7 @@ const layers = {
     'sdk/client',
     'sdk/backend',
     ...foundation,
-    ...features
+    ...userServices
   ],
   'server/services/adapters/archive': [
     'core/base',
@@ -161,7 +155,7 @@ const layers = {
     'server/config',
     'core/roles/router'
   ],
-  'server/services/foundation/parsing': ['core/base', 'net', 'server/services/foundation/slack'],
+  'server/services/foundation/parsing': ['core/base', 'net', 'server/config'],
   'server/services/adapters/events': [
     'core/roles/router',
     'core/base',
@@ -172,8 +166,6 @@ const layers = {
     'server/services/adapters/archive',
     'server/services/foundation/events'
   ],
-  'server/services/foundation/slack': ['core/base'],
-  'operations/import': ['core/base', 'core/protocol', 'net', 'server/services/foundation/slack'],
   'server/services/adapters/hooks': ['core/base', 'core/protocol', 'net', 'server/config'],
   'server/services/adapters/handlers': [
     'core/base',
@@ -182,19 +174,21 @@ const layers = {
     'server/config',
     'sdk/backend'
   ],
-  'server/services/adapters/mqtt': [
+  'server/services/relay': ['core/base', 'core/protocol', 'net', 'server/config'],
+  'server/node/observe': ['core/base'],
+  'server/host': [
     'core/base',
     'core/protocol/table',
     'core/protocol',
+    'core/roles/router',
     'net',
-    'sdk/client',
-    'server/services/foundation/devices',
-    'server/services/foundation/budgets',
-    'server/services/foundation/records'
+    'server/config',
+    'server/services/api',
+    'server/services/adapters/events',
+    ...foundation
   ],
-  'server/services/relay': ['core/base', 'core/protocol', 'net', 'server/config'],
-  'server/node/observe': ['core/base'],
   'server/node': [
+    'server/host',
     'core/base',
     'core/protocol/table',
     'core/protocol',
@@ -210,17 +204,15 @@ const layers = {
     'server/config',
     'server/services/control',
     'server/services/pki',
-    'server/services/adapters/sms',
     'server/services/api',
     'server/services/adapters/archive',
     'server/services/adapters/handlers',
     'server/services/adapters/hooks',
-    'server/services/adapters/mqtt',
     'server/services/relay',
     'server/services/entry',
     'server/services/adapters/events',
     ...foundation,
-    ...features
+    ...userServices
   ],
   'server/services/control': [
     'core/base',
@@ -308,10 +300,37 @@ const layers = {
     'net',
     'server/services/control',
     'operations/operators',
-    'server/services/features/files',
+    'server/services/files',
     'operations/deploy',
     'operations/launch',
     'operations/roll',
+    'operations/backup',
+    'operations/doctor'
+  ],
+  'operations/cli': [
+    'core/base',
+    'core/protocol/table',
+    'core/protocol',
+    'net',
+    'sdk/client',
+    'server/config',
+    'server/services/control',
+    'operations/operators',
+    'operations/launch',
+    'operations/backup',
+    'operations/doctor'
+  ],
+  // test/tidy/features.test.ts checks the imports between features.
+  features: [
+    ...forUserServices,
+    'core/limits',
+    'core/roles/router',
+    'sdk/client',
+    'server/host',
+    'server/services/api',
+    'server/services/adapters/events',
+    'server/services/control',
+    'operations/cli',
     'operations/backup',
     'operations/doctor'
   ],
@@ -442,18 +461,20 @@ const homes = {
   msgpackr: ['server/storage', 'core/protocol'],
   '@grpc/grpc-js': ['server/services/api', 'server/services/control'],
   '@bufbuild/protobuf': ['server/services/api', 'server/services/control', 'net'],
-  'mqtt-packet': ['server/services/adapters/mqtt'],
+  'mqtt-packet': ['features/mqtt'],
+  '@nats-io': ['features/nats-sink'],
   '@simplewebauthn/server': ['server/services/foundation/accounts'],
   '@zxcvbn-ts/language-common': ['server/services/foundation/accounts'],
-  yauzl: ['operations/import'],
+  yauzl: ['features/import'],
   otpauth: ['server/services/foundation/accounts'],
   'any-ascii': ['server/services/foundation/directory'],
   uqr: ['web/chat'],
   'openid-client': ['server/services/foundation/accounts'],
-  htmlparser2: ['server/services/foundation/parsing'],
-  '@exodus/bytes': ['net', 'server/services/foundation/parsing'],
-  'web-push': ['server/services/features/push'],
+  htmlparser2: ['features/link-previews'],
+  '@exodus/bytes': ['net', 'features/link-previews'],
+  'web-push': ['features/push'],
   zod: [
+    'features',
     'operations/console/api',
     'operations/deploy',
     'operations/machines',
@@ -464,24 +485,23 @@ const homes = {
     'server/services/foundation/accounts',
     'operations/backup',
     'server/services/foundation/directory',
-    'server/services/adapters/mqtt',
     'server/services/entry',
     'server/services/foundation/routes',
     'server/services/foundation/sign-in',
     'verify/check',
     'verify/chaos',
-    ...features
+    ...userServices
   ],
   fastify: [
     'operations/console',
-    'server/services/features/files',
+    'server/services/files',
     'server/services/entry',
     'server/services/foundation/routes'
   ],
-  '@fastify': ['operations/console', 'server/services/features/files', 'server/services/entry'],
+  '@fastify': ['operations/console', 'server/services/files', 'server/services/entry'],
   aws4fetch: ['net'],
   nodemailer: ['server/services/foundation/accounts'],
-  'file-type': ['server/services/features/files'],
+  'file-type': ['server/services/files'],
   yaml: [
     'server/config',
     'operations/deploy',
@@ -496,7 +516,7 @@ const homes = {
   hashring: ['core/protocol/table'],
   'chrono-node': ['web/chat'],
   'linkify-it': ['web/chat'],
-  'emoji-picker-element-data': ['web/chat', 'server/services/foundation/slack'],
+  'emoji-picker-element-data': ['web/chat', 'features/slack-format'],
   uplot: ['web/console'],
   preact: ['web/chat', 'web/console'],
   '@preact/signals': ['web/chat', 'web/console'],
@@ -527,7 +547,7 @@ function filesOf(folders) {
   })
   return `^src/(${patterns.join('|')})`
 }
-const tests = '\\.test\\.ts$'
+const tests = '\\.(test|fixture)\\.ts$'
 
 module.exports = {
   forbidden: [
@@ -545,14 +565,20 @@ module.exports = {
       from: { path: filesOf([folder]), pathNot: tests },
       to: { path: '^(src|cmd|test)/', pathNot: filesOf([folder, ...allowed]) }
     })),
-    // These two rules hold whatever the table of layers allows.
+    // These three rules hold whatever the table of layers allows.
     {
-      name: 'features-import-only-the-foundation',
+      name: 'only-the-program-imports-features',
       severity: 'error',
-      from: { path: '^src/server/services/features/([^/]+)/', pathNot: tests },
+      from: { path: '^src/(?!features/)', pathNot: tests },
+      to: { path: '^src/features/' }
+    },
+    {
+      name: 'features-of-a-node-load-no-tools',
+      severity: 'error',
+      from: { path: '^src/features/node-features\\.ts$' },
       to: {
-        path: '^src/server/services/(?!foundation/)',
-        pathNot: '^src/server/services/features/$1/'
+        path: '^src/(operations/|features/[^/]+/tools)|^node_modules/commander/',
+        reachable: true
       }
     },
     {

@@ -12,7 +12,8 @@ type Options = TestProjectInlineConfiguration['test']
 const testTimeout = 30_000
 /** The default of `expect.poll` is one second, which a busy machine can exceed. */
 const expect = { poll: { timeout: 20_000 } }
-const setupFiles = ['test/support/property-seed.ts']
+const features = 'test/support/registered-features.ts'
+const setupFiles = [features, 'test/support/property-seed.ts']
 /**
  * Files share their process and its modules, which takes a third less time. A test must therefore
  * undo what it changes in modules and globals, and cannot use `vi.mock`.
@@ -25,6 +26,7 @@ const shared = {
 /** These tests look for sentences in the output of commands, which must not be wrapped. */
 const ofProcesses = {
   isolate: false,
+  setupFiles: [features],
   testTimeout: 180_000,
   hookTimeout: 120_000,
   env: { COLUMNS: '1000' }
@@ -57,9 +59,16 @@ const slowIntegration = [
   'three-machines'
 ].map(name => `test/integration/${name}.test.ts`)
 
+/** A feature keeps its integration tests in its folder. */
+const featureIntegration = 'src/features/**/*.integration.test.ts'
+
 /** `npm test` and `npm run test:unit` set RINGSET_QUICK, which leaves these files out. */
 const slowFiles = ['**/*.slow.test.ts']
-const exclude = [...defaultExclude, ...(process.env.RINGSET_QUICK ? slowFiles : [])]
+const exclude = [
+  ...defaultExclude,
+  featureIntegration,
+  ...(process.env.RINGSET_QUICK ? slowFiles : [])
+]
 
 /**
  * These tests only compute, so they may run at any speed. `.ci/run` gives them the CPU time in
@@ -130,6 +139,7 @@ export default defineConfig({
       project('integration', {
         ...ofProcesses,
         maxWorkers: isLongRun ? 1 : 2,
+        include: ['test/integration/**/*.test.ts', featureIntegration],
         exclude: [...timedDrills, ...(isLongRun ? [] : slowIntegration)],
         sequence: { groupOrder: 1 }
       }),

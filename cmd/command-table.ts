@@ -1,16 +1,12 @@
-import type { Command } from 'commander'
+import { toolFeatures } from '@ringset/features/tool-features.ts'
+import type { CommandEntry } from '@ringset/operations/cli/tool-feature.ts'
 
-export interface CommandEntry {
+interface ListedCommand extends CommandEntry {
   /** Begins a group of the help text. The following entries without a heading belong to it. */
   readonly heading?: string
-  readonly name: string
-  readonly summary: string
-  /** Adds arguments, options, examples and action. Loaded only for the command that runs. */
-  load(): Promise<(command: Command) => void>
 }
 
-/** Every command, in the order of the help text. */
-export const commandTable: readonly CommandEntry[] = [
+const coreCommands: readonly ListedCommand[] = [
   {
     heading: 'Start and observe',
     name: 'up',
@@ -30,7 +26,7 @@ export const commandTable: readonly CommandEntry[] = [
   {
     name: 'status',
     summary: 'show the state of the cluster',
-    load: async () => (await import('./commands/cluster/status.ts')).configureStatus
+    load: async () => (await import('./commands/cluster/status.ts')).loadStatus()
   },
   {
     name: 'top',
@@ -194,7 +190,7 @@ export const commandTable: readonly CommandEntry[] = [
   {
     name: 'request',
     summary: 'call a handler as a user',
-    load: async () => (await import('./commands/integrations/request.ts')).configureRequest
+    load: async () => (await import('./commands/users/request.ts')).configureRequest
   },
   {
     name: 'profile',
@@ -205,11 +201,6 @@ export const commandTable: readonly CommandEntry[] = [
     name: 'privacy',
     summary: 'block users, or limit who may contact a user',
     load: async () => (await import('./commands/users/conversation.ts')).configurePrivacy
-  },
-  {
-    name: 'push',
-    summary: 'list, test or remove the push subscriptions of a user',
-    load: async () => (await import('./commands/users/push.ts')).configurePush
   },
   {
     heading: 'Messages',
@@ -258,11 +249,6 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/users/group.ts')).configureGroup
   },
   {
-    name: 'call',
-    summary: 'list or end calls, or publish a live stream',
-    load: async () => (await import('./commands/calls/call.ts')).configureCall
-  },
-  {
     name: 'room',
     summary: 'listen or send to a room, show it or change its settings',
     load: async () => (await import('./commands/users/room.ts')).configureRoom
@@ -272,21 +258,6 @@ export const commandTable: readonly CommandEntry[] = [
     name: 'key',
     summary: 'create, list or revoke keys of the server API',
     load: async () => (await import('./commands/cluster/key.ts')).configureKey
-  },
-  {
-    name: 'bot',
-    summary: 'create, list, change or delete bots',
-    load: async () => (await import('./commands/integrations/bot.ts')).configureBot
-  },
-  {
-    name: 'webhook',
-    summary: 'manage the incoming webhooks of a group',
-    load: async () => (await import('./commands/integrations/webhook.ts')).configureWebhook
-  },
-  {
-    name: 'import',
-    summary: 'import people and history from Slack',
-    load: async () => (await import('./commands/integrations/import.ts')).configureImport
   },
   {
     name: 'events',
@@ -336,3 +307,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./completion.ts')).configureCompletion
   }
 ]
+
+const featureCommands = toolFeatures.flatMap(({ commands = [] }) => commands)
+
+/** Every command, in the order of the help text. */
+export const commandTable: readonly ListedCommand[] = coreCommands.flatMap(command => [
+  command,
+  ...featureCommands.filter(({ after }) => after === command.name)
+])

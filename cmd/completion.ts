@@ -1,5 +1,5 @@
+import { withExample } from '@ringset/operations/cli/options.ts'
 import type { Argument, Command, Option } from 'commander'
-import { withExample } from './options.ts'
 
 /**
  * The scripts know no commands. They pass the words up to the cursor to `ringset __complete`, which
@@ -105,7 +105,7 @@ async function valuesOf(command: Command, argument: Argument): Promise<readonly 
   }
   if (command.parent?.name() !== 'config' || argument.name() !== 'field') return []
   if (command.name() !== 'explain')
-    return (await import('@ringset/server/config/settings.ts')).settableFields
+    return (await import('@ringset/server/config/settings.ts')).settableFields()
   const { fieldDocs } = await import('@ringset/server/config/explain.ts')
   return [...new Set(fieldDocs().map(({ field }) => field.replaceAll(/\[[^\]]*\]/g, '')))]
 }

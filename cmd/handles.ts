@@ -30,8 +30,8 @@ export async function resolveHandles(command: Command): Promise<void> {
     }
   }
   if (!names.some(isHandle)) return await replaceAll(undefined)
-  const { targetOf } = await import('./options.ts')
-  const { withApi } = await import('./target.ts')
+  const { targetOf } = await import('@ringset/operations/cli/options.ts')
+  const { withApi } = await import('@ringset/operations/cli/target.ts')
   await withApi(targetOf(command), replaceAll)
 }
 

@@ -1,6 +1,6 @@
+import { program } from '@ringset/operations/cli/invocation.ts'
 import { Command, Help } from 'commander'
 import { commandTable } from './command-table.ts'
-import { program } from './invocation.ts'
 
 /** What `ringset --help` lists, by heading. `ringset help --all` lists the whole table. */
 const commonCommands: Readonly<Record<string, readonly string[]>> = {

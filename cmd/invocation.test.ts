@@ -1,6 +1,5 @@
+import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import { afterEach, expect, it, vi } from 'vitest'
-import { commandTable } from './command-table.ts'
-import { commandNames, withProgram } from './invocation.ts'
 
 afterEach(() => {
   vi.unstubAllEnvs()
@@ -15,8 +14,4 @@ it('remedies name a command that works in the terminal of the reader', () => {
   expect(withProgram(remedy)).toBe(
     'to start one: npx ringset up, npx ringset node start. A ringset process, /x/ringset up, `npx ringset status`'
   )
-})
-
-it('knows all commands', () => {
-  expect(commandNames).toEqual(commandTable.map(({ name }) => name))
 })

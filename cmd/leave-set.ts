@@ -1,3 +1,6 @@
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import type { JsonOptions } from '@ringset/operations/cli/options.ts'
+import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import {
   nodesOf,
   type RetiredSet,
@@ -12,9 +15,6 @@ import type {
 } from '@ringset/operations/operators/set-operator.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import { secondsSince } from '@ringset/operations/operators/transfer-operator.ts'
-import { exitCodes } from './failure.ts'
-import type { JsonOptions } from './options.ts'
-import { note, print, printJson } from './output/terminal.ts'
 
 /** Context of a command that changes sets. */
 export interface SetScene {

@@ -1,11 +1,11 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { version } from '@ringset/core/base/version.ts'
+import { program as programName, registerCommandNames } from '@ringset/operations/cli/invocation.ts'
+import { columnsOf } from '@ringset/operations/cli/wrap.ts'
 import { Command, Help } from 'commander'
 import { commandTable } from './command-table.ts'
 import { resolveHandles } from './handles.ts'
 import { commonHelp, fullHelp } from './help.ts'
-import { program as programName } from './invocation.ts'
-import { columnsOf } from './output/wrap.ts'
 
 /**
  * The tree of commands.
@@ -13,6 +13,8 @@ import { columnsOf } from './output/wrap.ts'
  * have a name and a summary.
  */
 export async function createProgram(isWanted: (name: string) => boolean): Promise<Command> {
+  registerCommandNames(commandTable.map(({ name }) => name))
+  if (commandTable.some(({ name }) => isWanted(name))) await registerFeatureSettings()
   const program = new Command('ringset')
     .description('A self-hosted instant-messaging cluster.')
     .version(version)
@@ -45,6 +47,13 @@ export async function createProgram(isWanted: (name: string) => boolean): Promis
       else await showHelp(names)
     })
   return program
+}
+
+/** On demand, because the list of commands and the version need no schemas. */
+async function registerFeatureSettings(): Promise<void> {
+  const { nodeFeatures } = await import('@ringset/features/node-features.ts')
+  const { registerSettings } = await import('@ringset/server/config/feature-settings.ts')
+  registerSettings(nodeFeatures)
 }
 
 /** Throws USAGE for an unknown command. */

@@ -1,6 +1,8 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { JsonOptions } from '@ringset/operations/cli/options.ts'
+import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import {
   isBeyond,
@@ -9,8 +11,6 @@ import {
 } from '@ringset/operations/operators/set-recovery.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import { leaveCluster, nodesToStop, type SetScene } from './leave-set.ts'
-import type { JsonOptions } from './options.ts'
-import { note, print, printJson, tableLines } from './output/terminal.ts'
 
 export interface RecoverOptions extends JsonOptions {
   readonly from?: number

@@ -1,4 +1,7 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { weakenedByRemoval } from '@ringset/operations/doctor/promise-checks.ts'
 import {
   arbiterGroup,
@@ -8,9 +11,6 @@ import {
   ReplicaOperator
 } from '@ringset/operations/operators/replica-operator.ts'
 import type { Command } from 'commander'
-import { type ClusterOptions, wholeNumber, withCluster } from './options.ts'
-import { note, print, printJson } from './output/terminal.ts'
-import { withControl } from './target.ts'
 
 type ForcedOptions = ClusterOptions & { readonly force?: true; readonly acceptRisk?: true }
 

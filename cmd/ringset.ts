@@ -1,6 +1,6 @@
-import { requireDecoded } from './decoded-input.ts'
-import { reportFailure } from './failure.ts'
-import { outliveTerminal } from './output/terminal.ts'
+import { requireDecoded } from '@ringset/operations/cli/decoded-input.ts'
+import { reportFailure } from '@ringset/operations/cli/failure.ts'
+import { outliveTerminal } from '@ringset/operations/cli/terminal.ts'
 import { createProgram } from './program.ts'
 
 /** A command that serves must not resolve before it stops. */

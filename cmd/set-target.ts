@@ -1,4 +1,5 @@
 import { hostPort } from '@ringset/core/base/host-port.ts'
+import type { DataOptions } from '@ringset/operations/cli/options.ts'
 import { openCluster } from '@ringset/operations/launch/launch.ts'
 import { withRollLock } from '@ringset/operations/launch/launch-lock.ts'
 import type { SetTarget } from '@ringset/operations/launch/set-change.ts'
@@ -7,7 +8,6 @@ import { loadConfig } from '@ringset/server/config/config.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { readCredential } from '@ringset/server/config/secrets.ts'
 import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import type { DataOptions } from './options.ts'
 
 export interface SetTargetOptions extends DataOptions {
   readonly config?: string

@@ -1,4 +1,15 @@
 import { counted, grouped } from '@ringset/core/base/counted.ts'
+import { cutLine } from '@ringset/operations/cli/live-view.ts'
+import {
+  type Cells,
+  clean,
+  noteText,
+  paint,
+  print,
+  printText,
+  tableLines
+} from '@ringset/operations/cli/terminal.ts'
+import { columnsOf, widthOf, wrap } from '@ringset/operations/cli/wrap.ts'
 import type { ChaosProgress } from '@ringset/verify/chaos/chaos-options.ts'
 import { useText } from '@ringset/verify/chaos/observe/processor-use.ts'
 import { isFailure } from '@ringset/verify/chaos/report/checks/verdicts.ts'
@@ -14,9 +25,6 @@ import {
 } from '@ringset/verify/chaos/report/report-words.ts'
 import { pathCells, pathColumns } from '@ringset/verify/chaos/report/sites.ts'
 import type { SuiteReport } from '@ringset/verify/chaos/suite.ts'
-import { cutLine } from './live-view.ts'
-import { type Cells, clean, noteText, paint, print, printText, tableLines } from './terminal.ts'
-import { columnsOf, widthOf, wrap } from './wrap.ts'
 
 /** The documented fields of the JSON output: the report without its time series. */
 export function contractOf(report: ChaosReport): object {

@@ -1,8 +1,8 @@
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { bytesText, clean, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { bytesOf, type PlannedMove, usualMs } from '@ringset/operations/operators/move-sizes.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import type { MoveProgress } from '@ringset/operations/operators/slot-operator.ts'
-import { bytesText, clean, tableLines } from './terminal.ts'
 
 export const nothingToMove = 'nothing to move: every slot is in its target set'
 

@@ -1,9 +1,9 @@
 import { counted, grouped } from '@ringset/core/base/counted.ts'
+import { LiveView } from '@ringset/operations/cli/live-view.ts'
+import { clean, durationText, note, paint } from '@ringset/operations/cli/terminal.ts'
 import type { RolledNode, RollProgress } from '@ringset/operations/roll/roll.ts'
 import type { Probe, Proof } from '@ringset/verify/traffic/probe.ts'
 import { drainProgressText } from './drain-progress.ts'
-import { LiveView } from './live-view.ts'
-import { clean, durationText, note, paint } from './terminal.ts'
 
 /**
  * Shows the progress of a rolling restart: a line for each completed node and, on a terminal, the

@@ -1,7 +1,7 @@
 import { grouped } from '@ringset/core/base/counted.ts'
+import { clean, paint, print } from '@ringset/operations/cli/terminal.ts'
 import type { Mark } from '@ringset/verify/sim/marks.ts'
 import { type SimOptions, type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'
-import { clean, paint, print } from './terminal.ts'
 
 /** A seed that broke a rule, and the command that reproduces it. */
 export interface SimFailureReport {

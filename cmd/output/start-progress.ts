@@ -1,6 +1,6 @@
+import { LiveView } from '@ringset/operations/cli/live-view.ts'
+import { note } from '@ringset/operations/cli/terminal.ts'
 import type { Readiness } from '@ringset/operations/launch/readiness.ts'
-import { LiveView } from './live-view.ts'
-import { note } from './terminal.ts'
 
 const barWidth = 30
 

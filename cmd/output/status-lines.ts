@@ -1,4 +1,14 @@
 import { grouped } from '@ringset/core/base/counted.ts'
+import { withProgram } from '@ringset/operations/cli/invocation.ts'
+import {
+  bytesText,
+  type Colour,
+  clean,
+  durationText,
+  paint,
+  tableLines
+} from '@ringset/operations/cli/terminal.ts'
+import { columnsOf, wrapLines } from '@ringset/operations/cli/wrap.ts'
 import type { Attention } from '@ringset/operations/doctor/cluster-checks.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import {
@@ -14,11 +24,8 @@ import type {
   RelayView,
   SinkView
 } from '@ringset/server/services/control/service-views.ts'
-import { withProgram } from '../invocation.ts'
 import { busiestFigureLines, runningText } from './handlers/handler-lines.ts'
 import type { Picture, SetRates } from './rates.ts'
-import { bytesText, type Colour, clean, durationText, paint, tableLines } from './terminal.ts'
-import { columnsOf, wrapLines } from './wrap.ts'
 
 /** Below this width, the view with rates omits the columns that change rarely. */
 const wideColumns = 120

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { chmod, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Plugin } from 'rolldown'
@@ -91,10 +91,16 @@ export async function buildProgram(dir: string): Promise<string[]> {
     })
     return JSON.stringify(output[0].fileName)
   }
-  const PARSER_WORKER_FILE = await bundle({
-    parsers: 'src/server/services/foundation/parsing/parsers.ts'
-  })
-  const MAIN_FILE = await bundle({ main: 'cmd/ringset.ts' }, { PARSER_WORKER_FILE })
+  const parsers: string[] = []
+  for (const feature of readdirSync(join(root, 'src/features'))) {
+    const source = `src/features/${feature}/parsers.ts`
+    if (existsSync(join(root, source)))
+      parsers.push(`"${feature}": ${await bundle({ parsers: source })}`)
+  }
+  const MAIN_FILE = await bundle(
+    { main: 'cmd/ringset.ts' },
+    { PARSER_FILES: `{${parsers.join()}}` }
+  )
   const file = join(dir, 'ringset.js')
   await build({
     ...shared,

@@ -7,12 +7,16 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
 import { join } from 'node:path'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { consoleSecret } from '@ringset/net/clients/token.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
+import { registerSettings } from '@ringset/server/config/feature-settings.ts'
 import { readSecrets } from '@ringset/server/config/secrets.ts'
 import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
 import { createServer, type ViteDevServer } from 'vite'
 import { fontFile, viteOptions } from './build-page.ts'
+
+registerSettings(nodeFeatures)
 
 const root = join(import.meta.dirname, '../..')
 const data = join(root, '.ringset-dev')

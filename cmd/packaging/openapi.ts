@@ -1,4 +1,5 @@
 /** Derives the OpenAPI description of the server API from api.proto and its comments. */
+
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import {
@@ -11,12 +12,16 @@ import {
   ScalarType
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { max_items, required, scope, values } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { isStruct, isValue } from '@ringset/net/rpc/plain.ts'
 import { hasEffects, pathOf } from '@ringset/server/services/api/dispatcher.ts'
 import { eventsPath } from '@ringset/server/services/api/http-transport.ts'
+import { loadMethods } from '@ringset/server/services/api/methods/methods.ts'
 import { statusCodes } from '@ringset/server/services/api/problem.ts'
-import { ownFieldOf, principalsOf } from '@ringset/server/services/api/user-rules.ts'
+
+const implemented = await loadMethods(nodeFeatures)
+const ownFieldOf = (method: DescMethod) => implemented.find(method)?.users?.ownField ?? ''
 
 const root = join(import.meta.dirname, '../..')
 
@@ -107,7 +112,7 @@ function reachable(messages: readonly DescMessage[]): Set<DescMessage> {
 
 function operationOf(method: DescMethod, comment: string): object {
   const needed = getOption(method, scope)
-  const principals = principalsOf(method)
+  const principals = implemented.find(method)?.users?.principals ?? []
   const field = ownFieldOf(method)
   const notes = [
     needed && `Needs the scope \`${needed}\`.`,

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { finalizeUpgrade } from '@ringset/operations/roll/upgrade.ts'
 import { parseConfig } from '@ringset/server/config/config.ts'
@@ -31,7 +32,9 @@ it('the level rises with the last upgraded node, which then cannot be downgraded
   const config = parseConfig({ ...settings, nodes, arbiter: { finalizesUpgrades: true } })
   const running: RunningNode[] = []
   const run = async (nodeId: string, knownLevel: number): Promise<RunningNode> => {
-    running.push(await runNode({ config, nodeId, dataDirectory, knownLevel }))
+    running.push(
+      await runNode({ config, features: nodeFeatures, nodeId, dataDirectory, knownLevel })
+    )
     return running.at(-1)!
   }
   const later = highestLevel + 1

@@ -3,12 +3,14 @@ import { join } from 'node:path'
 import { type ClientScheme, frameSchemes } from '@ringset/core/base/host-port.ts'
 import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
 import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { Certificate } from '@ringset/net/certificate.ts'
 import type { ClientLimits } from '@ringset/net/clients/client-limits.ts'
 import { createToken, hashOfApiKey } from '@ringset/net/clients/token.ts'
 import { constant } from '@ringset/net/reloaded.ts'
 import { dialOptions, forwardProtocol } from '@ringset/net/tls/tls-dial.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
+import { loadMethods } from '@ringset/server/services/api/methods/methods.ts'
 import { startControlServer } from '@ringset/server/services/control/control-server.ts'
 import type { ControlSource } from '@ringset/server/services/control/control-source.ts'
 import { generate } from 'mqtt-packet'
@@ -52,7 +54,7 @@ export const exemptSources: Readonly<Record<string, string>> = {
   'src/net/transports/web-socket-acceptor.ts': 'has no port; the gateway passes connections to it',
   'cmd/packaging/dev.ts': 'serves the sources to a developer, on loopback',
   'src/verify/chaos/cluster/sample-endpoints.ts': 'sample handlers of a drill, on loopback',
-  'src/operations/doctor/turn-probe.ts': 'a UDP client that ends within five seconds',
+  'src/features/calls/tools/turn-probe.ts': 'a UDP client that ends within five seconds',
   'src/operations/launch/free-ports.ts': 'only tests whether a port is free',
   'src/operations/launch/used-ports.ts': 'only tests whether a port is free',
   'src/sdk/client/node/file-lock.ts': 'a Unix socket that reads nothing and closes at once',
@@ -315,11 +317,12 @@ function apiPort(protocol: 'http' | 'grpc' | 'grpc with TLS'): Listener {
         asBackend: () => undefined,
         devices: { close: () => {} },
         budgets: new Budgets({ readBytesPerSecondPerUser: 0, sendBytesPerSecondPerUser: 0 }, clock),
-        dialOuts: { close: () => {} },
+        userKeys: async () => undefined,
         table: () => ({ table })
       }
       const dispatcher = new Dispatcher(used as never, {
         nodeId: 'n1',
+        methods: await loadMethods(nodeFeatures),
         audit: undefined as never,
         confirmKeys: async () => {}
       })

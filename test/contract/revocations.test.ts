@@ -2,6 +2,7 @@ import { collections } from '@ringset/core/protocol/records/collections.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { expect, it } from 'vitest'
 import { rowKinds } from '../releases/stored-kinds.ts'
+import { excusedByFeatures } from '../support/feature-coverage.ts'
 import { grantKinds } from '../support/revocations/grants.ts'
 
 const words = (text: string): string[] => text.split(/\s+/)
@@ -40,9 +41,9 @@ const tableFields: Record<keyof RoutingTable, boolean> = {
 const withoutGrant = {
   'They count only together with an account, a sign-in, a key or a setting, and end with that.':
     records(
-      `passkey password-change factor-proof ticket provider-session known-source known-name
-    local-address own-key sink-webhook push-devices push-subscription push-address push-claim
-    mqtt-session mqtt-cursors scheduled scheduled-part permit`
+      `passkey password-change factor-proof ticket provider-session known-source
+      known-name local-address own-key sink-webhook push-devices push-subscription
+      mqtt-session mqtt-cursors scheduled scheduled-part permit`
     ),
   'They follow from the operations that `ringset open` repeats.': [
     ...words(`presence user user-page user-group-page user-left-runs user-left-group group-staged
@@ -63,21 +64,24 @@ const withoutGrant = {
       timers stubs slot-retention retention tombstone archive-use base stored-bytes record-count
       record record-writes order-position order order-time`),
     ...records(`profile profile-picture profile-change wanted-handle handle person group-name
-      bot-commands bot-delivery bot-cursor stream stream-chunk stream-digests stream-end import-user
-      import-conversation import-progress import-member import-index import-root import-write
-      file-usage file-store local-call call-piece call-line dial-receipt push-keys local-push-keys
-      saved-message quiet-hours local-entry index-change audit audit-api local-audit audit-head
-      open-alert sms-budget trunk-refusal past-alert stopped-task local-day local-day-users counted-files
-      file-census`)
+      file-usage file-store saved-message quiet-hours local-entry index-change audit
+      audit-api local-audit audit-head open-alert past-alert stopped-task
+      counted-files`)
   ]
 }
 
-it('the test of revocations has a grant for all stored data that can admit somebody', () => {
+it('the test of revocations has a grant for all stored data that can admit somebody', async () => {
   const stored = [
     ...rowKinds(),
     ...collections.map(({ name }) => `record ${name}`),
     ...Object.entries(tableFields).flatMap(([name, decides]) => (decides ? `table ${name}` : []))
   ]
   const granted = Object.values(grantKinds).flatMap(({ storedIn }) => storedIn)
-  expect(new Set([...granted, ...Object.values(withoutGrant).flat()])).toEqual(new Set(stored))
+  expect(
+    new Set([
+      ...granted,
+      ...Object.values(withoutGrant).flat(),
+      ...(await excusedByFeatures('withoutGrant'))
+    ])
+  ).toEqual(new Set(stored))
 })

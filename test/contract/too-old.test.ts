@@ -5,6 +5,7 @@ import { Readable } from 'node:stream'
 import { decodeTable, encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import { storedRow } from '@ringset/core/raft'
 import { tableFormat, tableRow } from '@ringset/core/roles/arbiter'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { verifyBackup } from '@ringset/operations/backup/verify-backup.ts'
 import { parseConfig } from '@ringset/server/config/config.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
@@ -44,6 +45,7 @@ async function recordedNode(version: string) {
   const macBytes = 32
   const cached = readFileSync(cacheFile).subarray(macBytes)
   const options = {
+    features: nodeFeatures,
     config: parseConfig({ ...config, log: { level: 'error' } }),
     nodeId: 'n1',
     dataDirectory

@@ -1,10 +1,12 @@
 import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import { NatsSink } from '@ringset/features/nats-sink/nats-sink.ts'
+import { WebhookSink } from '@ringset/features/webhook-sink/webhook-sink.ts'
+import { sinkTypes } from '@ringset/server/config/feature-settings.ts'
+import { eventsSection } from '@ringset/server/config/schema/events-schema.ts'
 import type { PublicEvent } from '@ringset/server/services/foundation/events/event-format.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { events as eventsSchema, sinksOf } from '../../src/server/config/schema/events-schema.ts'
+import { sinksOf } from '../../src/server/config/schema/events-schema.ts'
 import { Archive } from '../../src/server/services/adapters/archive/archive.ts'
-import { NatsSink } from '../../src/server/services/adapters/events/nats-sink.ts'
-import { WebhookSink } from '../../src/server/services/adapters/events/webhook-sink.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
 import { startReceivers, withoutRepeats } from '../support/receivers.ts'
@@ -219,7 +221,7 @@ describe('the sinks of a cluster', () => {
     const { nats } = receivers
     await nats.withStreams(streams => streams.add({ name, subjects: [`${name}.>`], ...settings }))
     const given = { id: name, type: 'nats', url: nats.url, stream: name, subject: name }
-    const sink = new NatsSink(eventsSchema.parse({ sinks: [given] }).sinks[0]!)
+    const sink = new NatsSink(eventsSection(sinkTypes()).parse({ sinks: [given] }).sinks[0]!)
     await expect(sink.check(90_000)).rejects.toThrow(problem)
   })
 
@@ -245,7 +247,9 @@ describe('the sinks of a cluster', () => {
       events.filter(({ type }) => type.startsWith('request.'))
     const stored = async () =>
       [receivers.webhook.events, await receivers.nats.events()].map(requestsIn)
-    const [hook, queue] = sinksOf({ events: eventsSchema.parse({ sinks: receivers.sinks }) })
+    const [hook, queue] = sinksOf({
+      events: eventsSection(sinkTypes()).parse({ sinks: receivers.sinks })
+    })
     const record = {
       id: 'r1',
       type: 'request.api',

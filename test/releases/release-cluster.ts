@@ -1,3 +1,4 @@
+import '../support/registered-features.ts'
 import {
   existsSync,
   mkdirSync,

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { TOTP } from 'otpauth'
 import { expect } from 'vitest'
@@ -19,14 +18,14 @@ export interface Survivors {
 }
 
 /** A random id falls into each of two sets. With this many, the chance to miss one is small. */
-const randomIds = 8
+export const randomIds = 8
 
-const refused = (call: Promise<unknown>, code: string) =>
+export const refused = (call: Promise<unknown>, code: string) =>
   expect(call).rejects.toMatchObject({ code })
 
 /**
- * What the users of the healthy set can do. Each call must succeed, or be refused for a reason
- * other than the outage.
+ * What the users of the healthy set can do with the core. Each call must succeed, or be refused for
+ * a reason other than the outage.
  */
 export const isolationCalls: Record<string, (survivors: Survivors) => Promise<void>> = {
   async messages({ api, atEntry, invited, nameOf }) {
@@ -45,19 +44,6 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     for (const method of ['list-threads', 'list-conversations']) await api(method, { uid })
     await atEntry('saved', { session, msgid, isSaved: true }, token)
     await atEntry('saved', undefined, token)
-    const later = { text: 'later', atMs: Date.now() + 3_600_000 }
-    await atEntry('scheduled/messages', { id: 'a', session, ...later }, token)
-    await atEntry('scheduled/reminders', { id: 'b', ...later, atMs: Date.now() }, token)
-    for (const verb of ['change', 'cancel']) await atEntry(`scheduled/${verb}`, { id: 'a' }, token)
-    const scheduled = await api('schedule-message', { from: uid, to, ...later })
-    for (const verb of ['update', 'cancel'])
-      await api(`${verb}-scheduled`, { uid, id: scheduled.id })
-    await api('create-reminder', { uid, ...later, atMs: Date.now() })
-    await api('list-scheduled', { uid })
-    await expect.poll(() => atEntry('scheduled', undefined, token), { timeout: 60_000 }).toEqual([])
-    await atEntry('add-preview', { session, msgid, link: 'https://example.org' }, token)
-    await atEntry('link-preview', { url: 'https://example.org' }, token)
-    for (const route of ['streams', 'commands']) await atEntry(route, { session }, token)
     await api('recall-message', { from: uid, to, msgid })
     await api('get-room', { room: uid })
     await api('update-room', { room: uid, keep: 1 })
@@ -81,11 +67,7 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     const uid = nameOf('ola')
     const token = await invited(uid, { role: 'administrator' })
     const get = (route: string) => atEntry(route, undefined, token)
-    for (const route of ['sign-in', 'gateways', 'me', 'second-factor', 'quiet-hours'])
-      await get(route)
-    await atEntry('PUT quiet-hours', {}, token)
-    await atEntry('push/test', {}, token)
-    await get('push/subscriptions')
+    for (const route of ['sign-in', 'gateways', 'me', 'second-factor']) await get(route)
     await api('get-key')
     await api('get-users', { uids: [uid] })
     await api('get-profiles', { uids: [uid] })
@@ -171,71 +153,6 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await api('list-group-readers', { group, msgid: 1 })
     await api('list-groups')
     await atEntry('find-groups', { text: 'club' }, token)
-    for (let i = 0; i < randomIds; i++) {
-      const { id, url } = await atEntry('webhooks/create', { group, name: 'alerts' }, token)
-      for (const address of [url, url.replace(/\/([^/]+)$/, '.$1')]) {
-        expect((await fetch(address, { method: 'POST', body: '{"text":"a"}' })).status).toBe(200)
-      }
-      expect(await atEntry('webhooks/list', { group }, token)).toMatchObject([{ id }])
-      await atEntry('webhooks/remove', { group, id }, token)
-    }
     await api('dissolve-group', { group })
-  },
-
-  async bots({ api, nameOf }) {
-    const uid = nameOf('robot', ':bot')
-    await api('create-bot', { uid })
-    await api('update-bot', { uid, newKey: true })
-    await api('set-bot-commands', { uid, commands: [{ name: 'help' }] })
-    const to = nameOf('wes')
-    await api('invite-account', { uid: to })
-    await api('stream-message', { from: uid, to, id: 'a', index: 0, text: 'a', last: true })
-    await api('list-bots')
-    await api('delete-bot', { uid })
-  },
-
-  /** An import is a task of an operator that may need each set. It must fail, and not hang. */
-  async imports({ api }) {
-    const place = { source: 'slack', id: 'C1' }
-    const messages = [{ position: 1, from: 'sam', atMs: 1_000, text: 'a' }]
-    const users = Array.from({ length: 2 * randomIds }, (_, i) => ({ id: `U${i}` }))
-    await refused(api('import-users', { source: 'slack', users, dryRun: true }), 'SET_UNAVAILABLE')
-    for (const [method, request] of [
-      ['import-conversation', { ...place, members: ['sam'], name: 'old' }],
-      ['import-messages', { ...place, session: 'group/old', messages }]
-    ] as const) {
-      await expect(api(method, request)).rejects.toMatchObject({ outcome: 'not-done' })
-    }
-  },
-
-  async calls({ api, atEntry, invited, nameOf }) {
-    const uids = [nameOf('uma'), nameOf('val')] as const
-    const place = p2pSession(...uids)
-    const [caller, callee] = await Promise.all(
-      uids.map(async uid => ({ token: await invited(uid), leg: '' }))
-    )
-    const post = ({ token, leg }: Json, route: string, fields = {}) =>
-      atEntry(`calls/${route}`, { place, leg, ...fields }, token)
-    const start = async () => {
-      for (const device of [caller!, callee!]) device.leg = randomBytes(6).toString('hex')
-      return { id: (await post(caller, 'start', { hasVideo: false })).call.id }
-    }
-    await post(callee, 'decline', await start())
-    const call = await start()
-    await atEntry(`calls?place=${place}`, undefined, callee!.token)
-    await post(callee, 'answer', call)
-    await post(caller, 'sync', { ...call, media: { isMuted: false, video: 'off', feed: 0 } })
-    await refused(
-      post(caller, 'media', { ...call, action: 'publish', generation: 0 }),
-      'MEDIA_FAILED'
-    )
-    await api('list-calls')
-    await post(caller, 'leave', call)
-    await api('end-call', { place, ...(await start()) })
-    await api('get-call-servers')
-    const conference = { uid: uids[0], numbers: ['+4930123456', '+4930123457'] }
-    await refused(api('dial-conference', conference, '', 'once'), 'CALL_NOT_ALLOWED')
-    await api('get-statistics')
-    await refused(api('send-sms', { to: '+4930123456', text: 'a' }), 'BAD_REQUEST')
   }
 }

@@ -8,13 +8,10 @@ import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { keyInSet, setsOfPrefix } from '@ringset/core/roles/route'
+import { StatisticsRecorder } from '@ringset/features/statistics/recorder.ts'
+import { readStatistics, type StatisticsQuery } from '@ringset/features/statistics/statistics.ts'
 import { Records } from '@ringset/server/services/foundation/records/records.ts'
 import { withTenant } from '../../src/core/roles/arbiter/tenants/tenants.ts'
-import { StatisticsRecorder } from '../../src/server/services/features/statistics/recorder.ts'
-import {
-  readStatistics,
-  type StatisticsQuery
-} from '../../src/server/services/features/statistics/statistics.ts'
 import { route } from './router-entries.ts'
 import { appendPayload, RouterWorld, type WorldNode } from './router-world.ts'
 

@@ -1,3 +1,4 @@
+import './registered-features.ts'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -5,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { isWebSocket } from '@ringset/core/base/host-port.ts'
 import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { createToken } from '@ringset/net/clients/token.ts'
 import { prepareOpening } from '@ringset/operations/backup/access/open-cluster.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
@@ -246,7 +248,7 @@ export class TestCluster {
    * @param newer see `ringset open --newer`. Without it, earlier tokens become void.
    */
   async open(...newer: (ClusterControl | string)[]): Promise<this> {
-    await (await prepareOpening(this.cluster.control, { newer }))?.run()
+    await (await prepareOpening(this.cluster.control, { features: toolFeatures, newer }))?.run()
     return this
   }
 

@@ -91,7 +91,7 @@ interface Shell {
  * Runs a configuration of the installation on free ports, in a folder with a name in several
  * scripts. @param change is applied to the text of the configuration.
  */
-async function withCluster(
+export async function withCluster(
   installation: Installation,
   configName: string,
   change: (text: string) => string,

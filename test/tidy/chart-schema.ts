@@ -1,4 +1,4 @@
-import { configSchema } from '@ringset/server/config/schema/schema.ts'
+import { configSchema } from '@ringset/server/config/feature-settings.ts'
 import { parse } from 'yaml'
 import { z } from 'zod'
 import { readText } from './files.ts'
@@ -54,7 +54,7 @@ function fromConfiguration(schema: Schema, isMerged: boolean): Schema {
 function fromDefault(value: unknown, path: string): Schema {
   if (path === 'config') {
     return fromConfiguration(
-      z.toJSONSchema(configSchema, { io: 'input', unrepresentable: 'any' }),
+      z.toJSONSchema(configSchema(), { io: 'input', unrepresentable: 'any' }),
       true
     )
   }

@@ -25,7 +25,7 @@ export function writtenFiles(): string[] {
         path => !/__pycache__|egg-info|^src.sdk.python.build\b|\.dart_tool|pubspec\.lock/.test(path)
       )
       .filter(path => !/^test.releases.\d/.test(path))
-      .filter(path => !/\.(png|webp)$/.test(path))
+      .filter(path => !/\.(png|webp|gen\.ts)$/.test(path))
   ].sort()
 }
 

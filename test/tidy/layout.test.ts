@@ -3,7 +3,9 @@ import { basename, dirname, join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { readText, root, writtenFiles } from './files.ts'
 
-const sources = writtenFiles().filter(path => /^(src|cmd)[/\\].*(?<!\.test)\.tsx?$/.test(path))
+const sources = writtenFiles().filter(path =>
+  /^(src|cmd)[/\\].*(?<!\.test|\.fixture)\.tsx?$/.test(path)
+)
 
 describe('the layout', () => {
   it('has at most 8 packages in src', () => {

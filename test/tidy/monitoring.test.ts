@@ -1,3 +1,4 @@
+import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
 import { describe, expect, it } from 'vitest'
 import { metricHelp } from '../../src/server/node/monitor/metric-help.ts'
@@ -7,7 +8,7 @@ import { readText } from './files.ts'
 const shipped = (name: string) => readText(`cluster-configs/monitoring/${name}`)
 const page = readText('docs/operate/monitoring.md')
 const stem = (name: string) => name.replace(/_(total|bucket)$/, '')
-const stable = Object.keys(metricHelp).map(name => stem(exposedName(name, 'counter')))
+const stable = Object.keys(metricHelp(nodeFeatures)).map(name => stem(exposedName(name, 'counter')))
 
 describe('the files for monitoring', () => {
   it('use only stable metrics', () => {

@@ -1,14 +1,24 @@
 import { readFileSync } from 'node:fs'
-import type { MethodName } from '@ringset/net/rpc/api-calls.ts'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { hasEffects } from '@ringset/server/services/api/dispatcher.ts'
+import { loadMethods } from '@ringset/server/services/api/methods/methods.ts'
 import { expect, it } from 'vitest'
-import { methods } from '../../src/server/services/api/methods/methods.ts'
 import { openApiProblems } from '../support/openapi-lint.ts'
 
+const methods = await loadMethods(nodeFeatures)
+
+it('each method of the server API is implemented', () => {
+  expect(ServerApi.methods.filter(method => !methods.find(method)).map(({ name }) => name)).toEqual(
+    []
+  )
+})
+
 it('each method of the server API with effects has a title for the audit log', () => {
-  const names = ServerApi.methods.filter(hasEffects).map(({ localName }) => localName as MethodName)
-  expect(names.filter(name => methods[name].audit === undefined)).toEqual([])
+  const untitled = ServerApi.methods.filter(
+    method => hasEffects(method) && !methods.get(method).audit
+  )
+  expect(untitled.map(({ name }) => name)).toEqual([])
 })
 
 // principals.slow.test.ts checks that of the entry point, which depends on the configuration.

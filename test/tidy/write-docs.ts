@@ -1,4 +1,6 @@
 // Brings the parts of docs/ that are made from code up to date: `npm run docs`.
+import { featurePages } from './feature-pages.ts'
+import '../support/registered-features.ts'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { protocolVectors } from '../support/protocol-vectors.ts'
 import { chartSchema, chartSchemaPath } from './chart-schema.ts'
@@ -20,3 +22,5 @@ writeFileSync(
   pythonErrorCodes()
 )
 writeFileSync(new URL(`../../${chartSchemaPath}`, import.meta.url), chartSchema())
+for (const [path, text] of featurePages())
+  writeFileSync(new URL(`../../${path}`, import.meta.url), text)

@@ -1,10 +1,10 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { BackupOptions } from '@ringset/operations/backup/create-backup.ts'
+import { type ClusterOptions, wholeNumber } from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { Command } from 'commander'
-import { type ClusterOptions, wholeNumber } from '../../options.ts'
-import { StopSignals } from '../../stop-signals.ts'
-import { withControl } from '../../target.ts'
 
 /** The code that `backup create` and `backup run` share. */
 

@@ -6,9 +6,7 @@ import { createBackup } from '@ringset/operations/backup/create-backup.ts'
 import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
 import { planTakeover } from '@ringset/operations/backup/takeover.ts'
 import { exclusionsOf, verifyBackup } from '@ringset/operations/backup/verify-backup.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import type { Command } from 'commander'
-import { withProgram } from '../../invocation.ts'
+import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import {
   type ClusterOptions,
   type DataOptions,
@@ -18,9 +16,11 @@ import {
   withData,
   withExample,
   withJson
-} from '../../options.ts'
-import { clean, note, print, printJson, printText } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
+} from '@ringset/operations/cli/options.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { clean, note, print, printJson, printText } from '@ringset/operations/cli/terminal.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { Command } from 'commander'
 import { type CreateOptions, withBackup, withContent } from './backup-content.ts'
 import { clusterFolderOf, describeBackup, printBackup, reportOf } from './backup-lines.ts'
 import { addRepositoryCommands } from './repository.ts'

@@ -4,16 +4,24 @@ import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
 import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import { toolFeatures } from '@ringset/features/tool-features.ts'
 import type { Ending } from '@ringset/operations/backup/access/comparison.ts'
 import { type Opening, prepareOpening } from '@ringset/operations/backup/access/open-cluster.ts'
 import type { PasswordReset } from '@ringset/operations/backup/access/opening-plan.ts'
+import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
+import { openTarget, withControl } from '@ringset/operations/cli/target.ts'
+import {
+  clean,
+  note,
+  noteJson,
+  print,
+  printJson,
+  printText
+} from '@ringset/operations/cli/terminal.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { type ClusterOptions, withCluster } from '../../options.ts'
-import { clean, note, noteJson, print, printJson, printText } from '../../output/terminal.ts'
-import { openTarget, withControl } from '../../target.ts'
 import { pageOf } from '../users/user-accounts.ts'
 
 interface OpenOptions extends ClusterOptions {
@@ -103,6 +111,7 @@ async function prepare(
   try {
     for (const source of options.newer ?? []) newer.push(await openSource(control, source, options))
     return await prepareOpening(control, {
+      features: toolFeatures,
       newer,
       untilMs,
       resetPasswords,

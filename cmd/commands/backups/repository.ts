@@ -13,6 +13,30 @@ import { Repository } from '@ringset/operations/backup/repository/repository.ts'
 import { runBackup } from '@ringset/operations/backup/repository/run-backup.ts'
 import { restoreMachine } from '@ringset/operations/backup/restore-machine.ts'
 import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
+import { exitCodeOf, exitCodes, reportFailure } from '@ringset/operations/cli/failure.ts'
+import {
+  type DataOptions,
+  durationMs,
+  type JsonOptions,
+  matching,
+  wholeNumber,
+  withCluster,
+  withExample,
+  withFoundData,
+  withJson,
+  withSecrets
+} from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import {
+  bytesText,
+  clean,
+  note,
+  print,
+  printJson,
+  printText,
+  tableLines
+} from '@ringset/operations/cli/terminal.ts'
 import { supervisedNodes } from '@ringset/operations/launch/supervised.ts'
 import {
   checkOnMachines,
@@ -27,30 +51,6 @@ import { backup as backupSchema } from '@ringset/server/config/schema/backup-sch
 import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import type { Command } from 'commander'
-import { exitCodeOf, exitCodes, reportFailure } from '../../failure.ts'
-import {
-  type DataOptions,
-  durationMs,
-  type JsonOptions,
-  matching,
-  wholeNumber,
-  withCluster,
-  withExample,
-  withFoundData,
-  withJson,
-  withSecrets
-} from '../../options.ts'
-import {
-  bytesText,
-  clean,
-  note,
-  print,
-  printJson,
-  printText,
-  tableLines
-} from '../../output/terminal.ts'
-import { StopSignals } from '../../stop-signals.ts'
-import { withControl } from '../../target.ts'
 import { accessTo, withSsh } from '../machines/site-options.ts'
 import { type CreateOptions, withBackup, withContent } from './backup-content.ts'
 import { clusterFolderOf, printBackup, reportOf } from './backup-lines.ts'

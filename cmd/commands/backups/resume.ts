@@ -1,5 +1,8 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { ResumeOperator, type ResumePlan } from '@ringset/operations/operators/resume-operator.ts'
 import type { GroupPlan } from '@ringset/operations/operators/resume-plan.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
@@ -11,10 +14,7 @@ import {
   stoppedText
 } from '@ringset/server/services/control/histories.ts'
 import type { Command } from 'commander'
-import { type ClusterOptions, withCluster } from '../../options.ts'
-import { note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { undoneRemovals } from '../../recover-set.ts'
-import { withControl } from '../../target.ts'
 
 interface ResumeOptions extends ClusterOptions {
   readonly from?: string

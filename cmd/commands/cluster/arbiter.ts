@@ -1,4 +1,7 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
+import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
+import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import {
   type ArbiterRecoveryPlan,
   planArbiterRecovery,
@@ -7,10 +10,7 @@ import {
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Command } from 'commander'
-import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
-import { note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { addMemberCommands } from '../../replica-changes.ts'
-import { sampleOf, withControl } from '../../target.ts'
 
 interface RecoverOptions extends ClusterOptions {
   readonly from?: string

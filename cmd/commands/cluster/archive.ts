@@ -7,12 +7,19 @@ import {
   sizeOf
 } from '@ringset/operations/backup/archive-operator.ts'
 import { verifyBackup } from '@ringset/operations/backup/verify-backup.ts'
+import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
+import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
+import {
+  clean,
+  note,
+  print,
+  printJson,
+  printText,
+  tableLines
+} from '@ringset/operations/cli/terminal.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Command } from 'commander'
-import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
-import { clean, note, print, printJson, printText, tableLines } from '../../output/terminal.ts'
-import { sampleOf, withControl } from '../../target.ts'
 
 const noteEveryMs = 5_000
 

@@ -1,5 +1,15 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
+import {
+  note,
+  paint,
+  print,
+  printJson,
+  printText,
+  tableLines
+} from '@ringset/operations/cli/terminal.ts'
 import { describeProblem, readYaml } from '@ringset/server/config/checked-yaml.ts'
 import { checkConfigText } from '@ringset/server/config/config.ts'
 import {
@@ -9,9 +19,6 @@ import {
   fieldDocs
 } from '@ringset/server/config/explain.ts'
 import type { Command } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import { type JsonOptions, withExample, withJson } from '../../options.ts'
-import { note, paint, print, printJson, printText, tableLines } from '../../output/terminal.ts'
 import { noteWarnings } from '../../output/warnings.ts'
 import { addSettingsCommands } from './settings.ts'
 

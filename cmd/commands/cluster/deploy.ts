@@ -1,5 +1,21 @@
 import { existsSync } from 'node:fs'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { withProgram } from '@ringset/operations/cli/invocation.ts'
+import {
+  type JsonOptions,
+  matching,
+  wholeNumber,
+  withExample,
+  withJson
+} from '@ringset/operations/cli/options.ts'
+import {
+  note,
+  paint,
+  print,
+  printJson,
+  printText,
+  tableLines
+} from '@ringset/operations/cli/terminal.ts'
 import { letsEncrypt } from '@ringset/operations/deploy/acme.ts'
 import {
   type Deployment,
@@ -20,9 +36,6 @@ import { mustKeepPromises } from '@ringset/operations/machines/consent.ts'
 import { isThisMachine } from '@ringset/operations/machines/shell.ts'
 import { defaultDeployDirectory, installed } from '@ringset/server/config/data-folder.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { withProgram } from '../../invocation.ts'
-import { type JsonOptions, matching, wholeNumber, withExample, withJson } from '../../options.ts'
-import { note, paint, print, printJson, printText, tableLines } from '../../output/terminal.ts'
 import { addInstallCommands } from '../machines/install.ts'
 import { addLaterCommands } from '../machines/later-steps.ts'
 import { promiseLines } from '../machines/promise-lines.ts'

@@ -1,12 +1,19 @@
 import { counted } from '@ringset/core/base/counted.ts'
+import { toolFeatures } from '@ringset/features/tool-features.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { withProgram } from '@ringset/operations/cli/invocation.ts'
+import { type ClusterOptions, withCluster, withSecrets } from '@ringset/operations/cli/options.ts'
+import {
+  type Colour,
+  paint,
+  print,
+  printJson,
+  tableRows
+} from '@ringset/operations/cli/terminal.ts'
+import { wrapLines } from '@ringset/operations/cli/wrap.ts'
 import { diagnose } from '@ringset/operations/doctor/doctor.ts'
 import type { Finding, Level } from '@ringset/operations/doctor/finding.ts'
 import type { Command } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import { withProgram } from '../../invocation.ts'
-import { type ClusterOptions, withCluster, withSecrets } from '../../options.ts'
-import { type Colour, paint, print, printJson, tableRows } from '../../output/terminal.ts'
-import { wrapLines } from '../../output/wrap.ts'
 
 interface DoctorCommandOptions extends ClusterOptions {
   readonly config?: string
@@ -37,6 +44,7 @@ async function doctor({
   verbose
 }: DoctorCommandOptions): Promise<void> {
   const findings = await diagnose({
+    features: toolFeatures,
     dataDirectory: data,
     configFile: config,
     connect,

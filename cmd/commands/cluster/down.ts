@@ -1,16 +1,16 @@
-import { openCluster } from '@ringset/operations/launch/launch.ts'
-import type { Command } from 'commander'
-import { exitCodes } from '../../failure.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import {
   type DataOptions,
   type JsonOptions,
   withExample,
   withFoundData,
   withJson
-} from '../../options.ts'
+} from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { openCluster } from '@ringset/operations/launch/launch.ts'
+import type { Command } from 'commander'
 import { stopText } from '../../output/stop-text.ts'
-import { print, printJson } from '../../output/terminal.ts'
-import { StopSignals } from '../../stop-signals.ts'
 
 export function configureDown(command: Command): void {
   withExample(withJson(withFoundData(command)), 'ringset down')

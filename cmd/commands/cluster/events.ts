@@ -2,17 +2,29 @@ import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { parseQuantity, timeUnits } from '@ringset/core/base/units/units.ts'
 import { pause } from '@ringset/core/base/wait.ts'
+import {
+  type ClusterOptions,
+  wholeNumber,
+  withCluster,
+  withExample
+} from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
+import {
+  clean,
+  note,
+  print,
+  printJson,
+  printJsonLine,
+  tableLines
+} from '@ringset/operations/cli/terminal.ts'
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import { eventTypes, matchesType } from '@ringset/server/config/schema/events-schema.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { PublicEvent } from '@ringset/server/services/foundation/events/event-format.ts'
 import { type Command, InvalidArgumentError } from 'commander'
-import { type ClusterOptions, wholeNumber, withCluster, withExample } from '../../options.ts'
 import { sinkLines } from '../../output/status-lines.ts'
-import { clean, note, print, printJson, printJsonLine, tableLines } from '../../output/terminal.ts'
-import { StopSignals } from '../../stop-signals.ts'
-import { sampleOf, withControl } from '../../target.ts'
 
 interface ListOptions extends ClusterOptions {
   readonly from?: number

@@ -1,10 +1,10 @@
 import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
+import { paint, print, printJson, printText, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { nearest } from '@ringset/server/config/nearest.ts'
 import type { Command } from 'commander'
-import { type JsonOptions, withExample, withJson } from '../../options.ts'
 import { errorPage } from '../../output/error-page.ts'
-import { paint, print, printJson, printText, tableLines } from '../../output/terminal.ts'
 
 export function configureExplain(command: Command): void {
   command.argument('[code]', 'an error code (default: list all)')

@@ -6,11 +6,16 @@ import {
   rolesScope,
   usualScopes
 } from '@ringset/core/protocol/table/api-keys.ts'
+import {
+  type ClusterOptions,
+  durationMs,
+  wholeNumber,
+  withCluster
+} from '@ringset/operations/cli/options.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { type KeyChange, KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { type Command, InvalidArgumentError } from 'commander'
-import { type ClusterOptions, durationMs, wholeNumber, withCluster } from '../../options.ts'
-import { note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
 
 interface CreateOptions extends ClusterOptions {
   readonly scope: readonly string[]

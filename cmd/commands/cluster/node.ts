@@ -1,6 +1,20 @@
 import { channel } from 'node:diagnostics_channel'
 import { resolve } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { toolFeatures } from '@ringset/features/tool-features.ts'
+import { exitCodes, reportFailure } from '@ringset/operations/cli/failure.ts'
+import {
+  type DataOptions,
+  type JsonOptions,
+  withData,
+  withExample,
+  withFoundData,
+  withJson,
+  withSecrets
+} from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { openCluster } from '@ringset/operations/launch/launch.ts'
 import { checkRepository } from '@ringset/operations/launch/repository-check.ts'
 import type { RunningCluster, StopReport } from '@ringset/operations/launch/running-cluster.ts'
@@ -11,19 +25,7 @@ import {
 } from '@ringset/operations/launch/supervised.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
-import { exitCodes, reportFailure } from '../../failure.ts'
-import {
-  type DataOptions,
-  type JsonOptions,
-  withData,
-  withExample,
-  withFoundData,
-  withJson,
-  withSecrets
-} from '../../options.ts'
 import { stopText } from '../../output/stop-text.ts'
-import { print, printJson } from '../../output/terminal.ts'
-import { StopSignals } from '../../stop-signals.ts'
 
 type NodeOptions = DataOptions & JsonOptions
 type RunOptions = DataOptions & { readonly config: string; readonly secrets?: string }
@@ -132,6 +134,7 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
     configFile: options.config,
     checkRepository: clusterId => checkRepository(options.config, clusterId),
     nodeId: id,
+    features: nodeFeatures,
     dataDirectory: options.data,
     secretsDirectory: options.secrets,
     onRestart,
@@ -144,6 +147,7 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
         directory,
         administration,
         ...places,
+        features: toolFeatures,
         isLocal: !isSupervised()
       })
     }

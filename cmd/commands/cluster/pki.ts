@@ -4,6 +4,21 @@ import { relative } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
 import { authorityId, type CredentialRole, credentialRoles } from '@ringset/net/tls/credential.ts'
+import { withProgram } from '@ringset/operations/cli/invocation.ts'
+import {
+  type ClusterOptions,
+  type DataOptions,
+  type JsonOptions,
+  matching,
+  wholeTime,
+  withCluster,
+  withData,
+  withExample,
+  withFoundData,
+  withJson
+} from '@ringset/operations/cli/options.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
 import { entry } from '@ringset/server/config/schema/entry-schema.ts'
 import { acceptedKeys, readSecret } from '@ringset/server/config/secrets.ts'
@@ -25,21 +40,6 @@ import {
   rotationSteps
 } from '@ringset/server/services/pki/rotation.ts'
 import { Argument, type Command, InvalidArgumentError } from 'commander'
-import { withProgram } from '../../invocation.ts'
-import {
-  type ClusterOptions,
-  type DataOptions,
-  type JsonOptions,
-  matching,
-  wholeTime,
-  withCluster,
-  withData,
-  withExample,
-  withFoundData,
-  withJson
-} from '../../options.ts'
-import { note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
 
 type PkiOptions = DataOptions & JsonOptions
 type IssueOptions = PkiOptions & { readonly days?: number; readonly host?: readonly string[] }

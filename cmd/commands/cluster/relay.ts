@@ -2,19 +2,19 @@ import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
-import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import type { Command } from 'commander'
-import { withProgram } from '../../invocation.ts'
+import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import {
   type DataOptions,
   type JsonOptions,
   withExample,
   withFoundData,
   withJson
-} from '../../options.ts'
-import { note, paint, print, printJson } from '../../output/terminal.ts'
-import { StopSignals } from '../../stop-signals.ts'
+} from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { note, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { Command } from 'commander'
 
 interface InitOptions extends DataOptions, JsonOptions {
   readonly config?: string

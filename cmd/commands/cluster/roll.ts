@@ -1,9 +1,9 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { version } from '@ringset/core/base/version.ts'
+import { withCluster } from '@ringset/operations/cli/options.ts'
+import { sampleOf } from '@ringset/operations/cli/target.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { type Command, Option } from 'commander'
-import { withCluster } from '../../options.ts'
-import { sampleOf } from '../../target.ts'
 import {
   atTarget,
   type RestartOptions,

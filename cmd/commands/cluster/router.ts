@@ -1,6 +1,6 @@
+import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { arbiterGroup } from '@ringset/operations/operators/replica-operator.ts'
 import type { Command } from 'commander'
-import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import {
   addMemberCommands,
   changeReplicas,

@@ -1,16 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import {
-  type SettingsChange,
-  SettingsOperator,
-  type SettingsVersion
-} from '@ringset/operations/operators/settings-operator.ts'
-import { checkSettable } from '@ringset/server/config/settings.ts'
-import type { Command } from 'commander'
-import { parse, stringify } from 'yaml'
-import { exitCodes } from '../../failure.ts'
-import { type ClusterOptions, wholeNumber, withCluster } from '../../options.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
 import {
   clean,
   note,
@@ -19,8 +12,15 @@ import {
   printJson,
   printText,
   tableLines
-} from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
+} from '@ringset/operations/cli/terminal.ts'
+import {
+  type SettingsChange,
+  SettingsOperator,
+  type SettingsVersion
+} from '@ringset/operations/operators/settings-operator.ts'
+import { checkSettable } from '@ringset/server/config/settings.ts'
+import type { Command } from 'commander'
+import { parse, stringify } from 'yaml'
 
 interface ChangeOptions extends ClusterOptions {
   readonly comment?: string

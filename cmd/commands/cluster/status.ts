@@ -1,4 +1,9 @@
 import { pause } from '@ringset/core/base/wait.ts'
+import { toolFeatures } from '@ringset/features/tool-features.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
+import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
+import { print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { deploymentChecks } from '@ringset/operations/doctor/deployment-checks.ts'
 import type { Level } from '@ringset/operations/doctor/finding.ts'
 import { publicReach } from '@ringset/operations/doctor/public-checks.ts'
@@ -9,64 +14,25 @@ import type {
 } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { problemsOf } from '@ringset/server/services/control/problems.ts'
-import { type Command, Option } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import { type ClusterOptions, wholeNumber, withCluster } from '../../options.ts'
+import type { Command } from 'commander'
 import { pictureOf } from '../../output/rates.ts'
-import { statisticsLines } from '../../output/statistics/statistics-lines.ts'
 import { statusLines } from '../../output/status-lines.ts'
-import { note, noteJson, print, printJson } from '../../output/terminal.ts'
-import { sampleOf, withApi, withControl } from '../../target.ts'
 
 /** Time for an election, or for a new leader to reach its followers. */
 const settleMs = 1_000
 
-interface StatusOptions extends ClusterOptions {
-  readonly history?: number
-  readonly until?: string
-  readonly set?: string
-  readonly tenant?: string
-  readonly csv?: true
-}
-
-export function configureStatus(command: Command): void {
-  command
-    .addOption(
-      new Option('--history [days]', 'show users, messages and bytes for each day, up to 731')
-        .preset('30')
-        .argParser(wholeNumber(1, 731))
-    )
-    .option('--until <date>', 'with --history: the last day in UTC (default: today)')
-    .option('--set <id>', 'with --history: only this set')
-    .option('--tenant <name>', 'with --history: only this tenant')
-    .addOption(new Option('--csv', 'with --history: print CSV').conflicts('json'))
-  withCluster(
-    command,
-    'ringset status',
-    'ringset status --json',
-    'ringset status --history',
-    'ringset status --history 31 --until 2027-03-31 --csv > march.csv'
-  )
-  command.action((options: StatusOptions) => {
-    if (options.history !== undefined) return history(options)
-    const stray = (['until', 'set', 'tenant', 'csv'] as const).find(name => name in options)
-    if (stray !== undefined) command.error(`error: --${stray} needs --history`)
-    return status(options)
-  })
-}
-
-async function history(options: StatusOptions): Promise<void> {
-  const { history: days, until, set, tenant } = options
-  const request = { days, until, set, tenant, format: options.csv && 'csv' }
-  const statistics = await withApi(options, api => api.getStatistics(request))
-  if (options.json) printJson(statistics)
-  else if (options.csv) for (const line of statistics.csv!.trimEnd().split('\r\n')) print(line)
-  else for (const line of statisticsLines(statistics)) print(line)
-  if (!statistics.isPartial) return
-  process.exitCode = exitCodes.degraded
-  const warning = 'a set does not respond, so the figures that it stores are missing'
-  if (options.json) noteJson({ warning })
-  else note(warning)
+/** Loads the views that features add, and returns the function that configures the command. */
+export async function loadStatus(): Promise<(command: Command) => void> {
+  const views = await Promise.all(toolFeatures.flatMap(feature => feature.statusView?.() ?? []))
+  return command => {
+    for (const view of views) view.addOptions(command)
+    const examples = views.flatMap(view => view.examples)
+    withCluster(command, 'ringset status', 'ringset status --json', ...examples)
+    command.action(async (options: ClusterOptions) => {
+      for (const view of views) if (await view.show(command)) return
+      await status(options)
+    })
+  }
 }
 
 async function status(options: ClusterOptions): Promise<void> {

@@ -1,18 +1,23 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
+import { LiveView } from '@ringset/operations/cli/live-view.ts'
+import {
+  type ClusterOptions,
+  seconds,
+  wholeNumber,
+  withCluster
+} from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { paint, print, printJsonLine } from '@ringset/operations/cli/terminal.ts'
 import type {
   ClusterControl,
   ClusterSample
 } from '@ringset/server/services/control/cluster-control.ts'
 import type { Command } from 'commander'
-import { type ClusterOptions, seconds, wholeNumber, withCluster } from '../../options.ts'
-import { LiveView } from '../../output/live-view.ts'
 import { type Picture, pictureOf } from '../../output/rates.ts'
 import { statusLines } from '../../output/status-lines.ts'
-import { paint, print, printJsonLine } from '../../output/terminal.ts'
 import { topJson, topLine } from '../../output/top-lines.ts'
-import { StopSignals } from '../../stop-signals.ts'
-import { withControl } from '../../target.ts'
 
 interface TopOptions extends ClusterOptions {
   readonly interval: number

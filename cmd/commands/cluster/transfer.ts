@@ -1,20 +1,20 @@
 import {
-  type DrainReport,
-  TransferOperator
-} from '@ringset/operations/operators/transfer-operator.ts'
-import { type Command, InvalidArgumentError } from 'commander'
-import {
   type ClusterOptions,
   type JsonOptions,
   seconds,
   wholeNumber,
   withCluster,
   withExample
-} from '../../options.ts'
+} from '@ringset/operations/cli/options.ts'
+import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import {
+  type DrainReport,
+  TransferOperator
+} from '@ringset/operations/operators/transfer-operator.ts'
+import { type Command, InvalidArgumentError } from 'commander'
 import { drainProgressText } from '../../output/drain-progress.ts'
-import { ProgressLine } from '../../output/progress-line.ts'
-import { note, print, printJson } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
 
 interface DrainOptions extends ClusterOptions {
   readonly over?: number

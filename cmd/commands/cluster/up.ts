@@ -2,6 +2,25 @@ import { existsSync } from 'node:fs'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { hostPort } from '@ringset/core/base/host-port.ts'
 import { pause } from '@ringset/core/base/wait.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { program } from '@ringset/operations/cli/invocation.ts'
+import { LiveView } from '@ringset/operations/cli/live-view.ts'
+import {
+  type DataOptions,
+  type JsonOptions,
+  withData,
+  withExample,
+  withJson
+} from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import {
+  durationText,
+  note,
+  paint,
+  print,
+  printJson,
+  printText
+} from '@ringset/operations/cli/terminal.ts'
 import { startCluster } from '@ringset/operations/launch/launch.ts'
 import { unlistedSets } from '@ringset/operations/launch/readiness.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
@@ -17,24 +36,12 @@ import {
 } from '@ringset/server/services/control/cluster-status.ts'
 import { fencedGroups } from '@ringset/server/services/control/problems.ts'
 import type { Command } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import { program } from '../../invocation.ts'
-import {
-  type DataOptions,
-  type JsonOptions,
-  withData,
-  withExample,
-  withJson
-} from '../../options.ts'
 import { clusterEvents } from '../../output/cluster-events.ts'
-import { LiveView } from '../../output/live-view.ts'
 import { type Picture, pictureOf } from '../../output/rates.ts'
 import { StartProgress } from '../../output/start-progress.ts'
 import { statusLines, upgradeLines, webAddresses } from '../../output/status-lines.ts'
 import { stopText } from '../../output/stop-text.ts'
-import { durationText, note, paint, print, printJson, printText } from '../../output/terminal.ts'
 import { noteWarnings } from '../../output/warnings.ts'
-import { StopSignals } from '../../stop-signals.ts'
 import { consoleLinks } from '../users/console.ts'
 
 interface UpOptions extends DataOptions, JsonOptions {

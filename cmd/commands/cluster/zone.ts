@@ -1,11 +1,11 @@
 import { counted } from '@ringset/core/base/counted.ts'
+import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
+import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import type { DrainPlan } from '@ringset/operations/zones/drain-plan.ts'
 import { neededError, ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
 import type { Command } from 'commander'
-import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
-import { ProgressLine } from '../../output/progress-line.ts'
-import { note, print, printJson } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
 
 interface DrainOptions extends ClusterOptions {
   readonly dryRun?: true

@@ -1,4 +1,6 @@
 import { existsSync } from 'node:fs'
+import { withExample, withJson } from '@ringset/operations/cli/options.ts'
+import { clean, print, printJson, printText } from '@ringset/operations/cli/terminal.ts'
 import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
 import { hostsOf } from '@ringset/operations/deploy/deploy-folder.ts'
 import { leftovers, uninstall } from '@ringset/operations/machines/install.ts'
@@ -10,8 +12,6 @@ import { surveyOwn } from '@ringset/operations/machines/survey.ts'
 import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
 import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import type { Command } from 'commander'
-import { withExample, withJson } from '../../options.ts'
-import { clean, print, printJson, printText } from '../../output/terminal.ts'
 import { type ChangeOptions, change, withChange, withPlan } from './machine.ts'
 import {
   accessTo,

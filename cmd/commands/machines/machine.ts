@@ -1,3 +1,5 @@
+import { withExample } from '@ringset/operations/cli/options.ts'
+import { note, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import {
   type Change,
   mustBeCurrent,
@@ -8,8 +10,6 @@ import {
 import type { Request } from '@ringset/operations/machines/plan.ts'
 import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
 import { type Command, Option } from 'commander'
-import { withExample } from '../../options.ts'
-import { note, paint, print, printJson } from '../../output/terminal.ts'
 import {
   atSite,
   hostList,

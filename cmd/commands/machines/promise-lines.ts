@@ -1,6 +1,6 @@
+import { withProgram } from '@ringset/operations/cli/invocation.ts'
+import { paint } from '@ringset/operations/cli/terminal.ts'
 import type { Verdict } from '@ringset/server/config/promises/promises.ts'
-import { withProgram } from '../../invocation.ts'
-import { paint } from '../../output/terminal.ts'
 
 /** What a deployment promises, and how to get what it lacks. */
 export function promiseLines(verdicts: readonly Verdict[]): string[] {

@@ -1,6 +1,11 @@
 /* What `roll` and `upgrade` share: restarts under test traffic, with their plan and report. */
 
 import { counted } from '@ringset/core/base/counted.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { type ClusterOptions, seconds, withRate } from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
 import { withRollLock } from '@ringset/operations/launch/launch-lock.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
@@ -20,13 +25,8 @@ import type {
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { Probe } from '@ringset/verify/traffic/probe.ts'
 import type { Command } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import { type ClusterOptions, seconds, withRate } from '../../options.ts'
 import { RollView, rollLines, rollReport } from '../../output/roll-view.ts'
 import { upgradeLines } from '../../output/status-lines.ts'
-import { clean, note, print, printJson } from '../../output/terminal.ts'
-import { StopSignals } from '../../stop-signals.ts'
-import { withControl } from '../../target.ts'
 import { hostList } from './site-options.ts'
 
 export interface RestartOptions extends ClusterOptions {

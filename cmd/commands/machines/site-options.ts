@@ -1,6 +1,8 @@
 import { existsSync, statSync } from 'node:fs'
 import { posix, resolve } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type JsonOptions, seconds, withJson } from '@ringset/operations/cli/options.ts'
+import { clean, note, noteJson, paint } from '@ringset/operations/cli/terminal.ts'
 import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
 import { isHost, pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
 import type { StoreChoice } from '@ringset/operations/deploy/store-choice.ts'
@@ -10,8 +12,6 @@ import { defaultSsh, openShell } from '@ringset/operations/machines/shell.ts'
 import type { Site } from '@ringset/operations/machines/site.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { type JsonOptions, seconds, withJson } from '../../options.ts'
-import { clean, note, noteJson, paint } from '../../output/terminal.ts'
 
 export interface SiteOptions extends JsonOptions {
   readonly ssh?: string

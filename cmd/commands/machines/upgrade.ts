@@ -1,6 +1,9 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { version } from '@ringset/core/base/version.ts'
 import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
+import { withCluster } from '@ringset/operations/cli/options.ts'
+import { sampleOf } from '@ringset/operations/cli/target.ts'
+import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { PreviousProgram } from '@ringset/operations/machines/previous-program.ts'
 import type { Site } from '@ringset/operations/machines/site.ts'
 import {
@@ -21,9 +24,6 @@ import {
   clusterStatus
 } from '@ringset/server/services/control/cluster-status.ts'
 import { type Command, Option } from 'commander'
-import { withCluster } from '../../options.ts'
-import { note, print, printJson } from '../../output/terminal.ts'
-import { sampleOf } from '../../target.ts'
 import {
   atTarget,
   type RestartOptions,

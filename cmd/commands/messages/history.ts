@@ -1,20 +1,20 @@
 import { counted } from '@ringset/core/base/counted.ts'
-import { type Command, Option } from 'commander'
-import { dayStartMs, wholeNumber, withCluster } from '../../options.ts'
 import {
   changeLine,
   inOrder,
   messageJson,
   messageLine,
   staleNote
-} from '../../output/message-text.ts'
-import { note, print, printJson } from '../../output/terminal.ts'
+} from '@ringset/operations/cli/message-text.ts'
+import { dayStartMs, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
+import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import {
   type ConversationOptions,
   sessionOf,
   withClient,
   withConversation
-} from '../users/user-options.ts'
+} from '@ringset/operations/cli/user-options.ts'
+import { type Command, Option } from 'commander'
 
 interface HistoryOptions extends ConversationOptions {
   readonly from?: number

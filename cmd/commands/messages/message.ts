@@ -1,10 +1,6 @@
-import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
-import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
-import type { Command } from 'commander'
-import { withCluster, withExample } from '../../options.ts'
-import { messageJson, messageLine } from '../../output/message-text.ts'
-import { clean, note, print, printJson } from '../../output/terminal.ts'
-import { configureDownload } from '../users/files.ts'
+import { messageJson, messageLine } from '@ringset/operations/cli/message-text.ts'
+import { withCluster, withExample } from '@ringset/operations/cli/options.ts'
+import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import {
   bodyOf,
   type ContentOptions,
@@ -15,7 +11,11 @@ import {
   withContent,
   withConversation,
   withUser
-} from '../users/user-options.ts'
+} from '@ringset/operations/cli/user-options.ts'
+import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
+import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
+import type { Command } from 'commander'
+import { configureDownload } from '../users/files.ts'
 
 type Options = ConversationOptions & ContentOptions
 

@@ -1,12 +1,8 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Hop } from '@ringset/net/peers/hop-trace.ts'
-import type { Attachment, BasicClient, Content, Sent } from '@ringset/sdk/client/api.ts'
-import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
-import { type Command, Option } from 'commander'
-import { withCluster } from '../../options.ts'
-import { clean, durationText, note, print, printJson } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
-import { checkPaths, withUploads } from '../users/files.ts'
+import { withCluster } from '@ringset/operations/cli/options.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { clean, durationText, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import {
   bodyOf,
   type ContentOptions,
@@ -16,7 +12,11 @@ import {
   withClient,
   withContent,
   withConversation
-} from '../users/user-options.ts'
+} from '@ringset/operations/cli/user-options.ts'
+import type { Attachment, BasicClient, Content, Sent } from '@ringset/sdk/client/api.ts'
+import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
+import { type Command, Option } from 'commander'
+import { checkPaths, withUploads } from '../users/files.ts'
 import { printHops, SendTrace } from './send-trace.ts'
 
 type SendOptions = ConversationOptions &

@@ -1,10 +1,8 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
-import type { Message } from '@ringset/sdk/client/api.ts'
-import type { Command } from 'commander'
-import { withCluster, withExample } from '../../options.ts'
-import { messageJson, messageLine } from '../../output/message-text.ts'
-import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
+import { messageJson, messageLine } from '@ringset/operations/cli/message-text.ts'
+import { withCluster, withExample } from '@ringset/operations/cli/options.ts'
+import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import {
   type ConversationOptions,
   msgidArgument,
@@ -13,7 +11,9 @@ import {
   withClient,
   withConversation,
   withUser
-} from '../users/user-options.ts'
+} from '@ringset/operations/cli/user-options.ts'
+import type { Message } from '@ringset/sdk/client/api.ts'
+import type { Command } from 'commander'
 
 interface ThreadOptions extends ConversationOptions {
   readonly markRead?: boolean

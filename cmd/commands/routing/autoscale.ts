@@ -5,6 +5,15 @@ import { pause } from '@ringset/core/base/wait.ts'
 import type { Advice, ScaleSettings } from '@ringset/operations/autoscale/advice.ts'
 import { applyStep, needsCommand } from '@ringset/operations/autoscale/apply-step.ts'
 import { advise } from '@ringset/operations/autoscale/measured-load.ts'
+import {
+  type JsonOptions,
+  withExample,
+  withFoundData,
+  withJson
+} from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { sampleOf } from '@ringset/operations/cli/target.ts'
+import { clean, note, print } from '@ringset/operations/cli/terminal.ts'
 import type { SetTarget } from '@ringset/operations/launch/set-change.ts'
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
@@ -13,11 +22,7 @@ import type { ClusterControl } from '@ringset/server/services/control/cluster-co
 import { ClusterHistory, historyStepMs } from '@ringset/server/services/control/history.ts'
 import { failureText } from '@ringset/server/services/foundation/audit/audit-log.ts'
 import type { Command } from 'commander'
-import { type JsonOptions, withExample, withFoundData, withJson } from '../../options.ts'
-import { clean, note, print } from '../../output/terminal.ts'
 import { type SetTargetOptions, withSetTarget } from '../../set-target.ts'
-import { StopSignals } from '../../stop-signals.ts'
-import { sampleOf } from '../../target.ts'
 
 interface Options extends SetTargetOptions, JsonOptions {
   readonly apply?: true

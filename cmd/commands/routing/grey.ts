@@ -2,6 +2,9 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { serviceOfHandler } from '@ringset/core/protocol/table/handlers/rejected-versions.ts'
 import { tableLimits } from '@ringset/core/protocol/table/table-rules.ts'
 import { tenantNamed } from '@ringset/core/protocol/table/tenants.ts'
+import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import {
   type GreyLogic,
   GreyOperator,
@@ -15,10 +18,7 @@ import type {
   HandlerView
 } from '@ringset/server/services/control/service-views.ts'
 import { type Command, InvalidArgumentError } from 'commander'
-import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { figureLines, runningText } from '../../output/handlers/handler-lines.ts'
-import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
 
 interface SetOptions extends ClusterOptions {
   readonly percent?: number

@@ -1,9 +1,14 @@
 import { isIP } from 'node:net'
+import {
+  type ClusterOptions,
+  matching,
+  withCluster,
+  withExample
+} from '@ringset/operations/cli/options.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import type { ChosenGateway, ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import { type Command, InvalidArgumentError } from 'commander'
-import { type ClusterOptions, matching, withCluster, withExample } from '../../options.ts'
-import { paint, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
 
 interface ExplainOptions extends ClusterOptions {
   readonly uid: string

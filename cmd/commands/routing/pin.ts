@@ -1,4 +1,9 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
+import { withProgress } from '@ringset/operations/cli/progress-line.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { note, paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import {
   type Pinned,
   PinOperator,
@@ -8,12 +13,7 @@ import {
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import { type CarryOptions, SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import type { Command } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { planLines, progressText } from '../../output/plan-lines.ts'
-import { withProgress } from '../../output/progress-line.ts'
-import { note, paint, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
 
 interface PinOptions extends ClusterOptions {
   readonly group?: string

@@ -1,3 +1,7 @@
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { clean, paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { GreyOperator } from '@ringset/operations/operators/grey-operator.ts'
 import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import {
@@ -6,10 +10,6 @@ import {
   handlerViews
 } from '@ringset/server/services/control/handler-views.ts'
 import type { Command } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import { type ClusterOptions, withCluster } from '../../options.ts'
-import { clean, paint, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
 
 export function configureRoute(command: Command): void {
   command.argument('<uid>', 'uid of the user')

@@ -1,5 +1,15 @@
 import { existsSync } from 'node:fs'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  type JsonOptions,
+  matching,
+  wholeNumber,
+  withExample,
+  withFoundData,
+  withPace
+} from '@ringset/operations/cli/options.ts'
+import { withProgress } from '@ringset/operations/cli/progress-line.ts'
+import { clean, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
 import {
   bringSet,
@@ -26,17 +36,7 @@ import {
   type SetScene,
   sayWhatIsLeft
 } from '../../leave-set.ts'
-import {
-  type JsonOptions,
-  matching,
-  wholeNumber,
-  withExample,
-  withFoundData,
-  withPace
-} from '../../options.ts'
 import { planLines, progressText } from '../../output/plan-lines.ts'
-import { withProgress } from '../../output/progress-line.ts'
-import { clean, print, printJson } from '../../output/terminal.ts'
 import { type RecoverOptions, recoverSet } from '../../recover-set.ts'
 import { type SetTargetOptions, withFile, withSetTarget } from '../../set-target.ts'
 import { atSite, type SiteOptions, withSite } from '../machines/site-options.ts'

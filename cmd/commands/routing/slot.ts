@@ -1,3 +1,14 @@
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import {
+  type ClusterOptions,
+  type JsonOptions,
+  withCluster,
+  withExample,
+  withPace
+} from '@ringset/operations/cli/options.ts'
+import { withProgress } from '@ringset/operations/cli/progress-line.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import { readSlots, slotsText } from '@ringset/operations/operators/slot-list.ts'
 import {
@@ -9,18 +20,7 @@ import {
   SlotOperator
 } from '@ringset/operations/operators/slot-operator.ts'
 import { type Command, InvalidArgumentError } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import {
-  type ClusterOptions,
-  type JsonOptions,
-  withCluster,
-  withExample,
-  withPace
-} from '../../options.ts'
 import { nothingToMove, planLines, progressText } from '../../output/plan-lines.ts'
-import { withProgress } from '../../output/progress-line.ts'
-import { note, print, printJson } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
 
 interface MoveOptions extends ClusterOptions, MovePace {
   readonly dryRun?: true

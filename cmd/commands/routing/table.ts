@@ -6,17 +6,29 @@ import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { placementText } from '@ringset/core/protocol/table/tenants/placements.ts'
 import {
+  type ClusterOptions,
+  wholeNumber,
+  wholeTime,
+  withCluster
+} from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import {
+  clean,
+  note,
+  paint,
+  print,
+  printJson,
+  tableLines
+} from '@ringset/operations/cli/terminal.ts'
+import {
   type Adoption,
   formerTable,
   watchAdoptions
 } from '@ringset/operations/operators/table-history.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { type Command, Option } from 'commander'
-import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
 import { arrivalText, tableChanges } from '../../output/table-changes.ts'
-import { clean, note, paint, print, printJson, tableLines } from '../../output/terminal.ts'
-import { StopSignals } from '../../stop-signals.ts'
-import { withControl } from '../../target.ts'
 
 type TableOptions = ClusterOptions & {
   readonly diff?: number | true

@@ -1,5 +1,15 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import {
+  type ClusterOptions,
+  withCluster,
+  withExample,
+  withPace
+} from '@ringset/operations/cli/options.ts'
+import { withProgress } from '@ringset/operations/cli/progress-line.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import { type MovePace, SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import {
@@ -9,12 +19,7 @@ import {
   type TenantReport
 } from '@ringset/operations/operators/tenant-operator.ts'
 import type { Command } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import { type ClusterOptions, withCluster, withExample, withPace } from '../../options.ts'
 import { planLines, progressText } from '../../output/plan-lines.ts'
-import { withProgress } from '../../output/progress-line.ts'
-import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
 
 interface TenantOptions extends ClusterOptions, MovePace {
   readonly dryRun?: true

@@ -1,5 +1,15 @@
 import { grouped } from '@ringset/core/base/counted.ts'
 import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import {
+  type JsonOptions,
+  seconds,
+  wholeNumber,
+  withExample,
+  withJson
+} from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { note, paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { processLayouts } from '@ringset/operations/deploy/processes.ts'
 import { setsMax } from '@ringset/operations/deploy/templates.ts'
 import type { BenchOptions, BenchReport, BenchRun } from '@ringset/verify/bench/bench.ts'
@@ -18,10 +28,6 @@ import {
 } from '@ringset/verify/bench/messages-bench.ts'
 import { benchRouter } from '@ringset/verify/bench/router-bench.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import { type JsonOptions, seconds, wholeNumber, withExample, withJson } from '../../options.ts'
-import { note, paint, print, printJson, tableLines } from '../../output/terminal.ts'
-import { StopSignals } from '../../stop-signals.ts'
 
 interface PopulationFlags extends Omit<PopulationOptions, 'shape'> {
   readonly users: number

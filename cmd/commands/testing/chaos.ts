@@ -1,5 +1,29 @@
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import {
+  type DataOptions,
+  type JsonOptions,
+  minutes,
+  seconds,
+  type TargetOptions,
+  wholeNumber,
+  withCluster,
+  withExample,
+  withFoundData,
+  withJson,
+  withRate
+} from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import {
+  clean,
+  note,
+  noteText,
+  print,
+  printJson,
+  printText,
+  tableLines
+} from '@ringset/operations/cli/terminal.ts'
 import { changesText } from '@ringset/operations/launch/open-changes.ts'
 import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
 import { Roll } from '@ringset/operations/roll/roll.ts'
@@ -25,20 +49,6 @@ import { withDuration } from '@ringset/verify/chaos/scenario-length.ts'
 import { runSuite, seedMax } from '@ringset/verify/chaos/suite.ts'
 import type { Command } from 'commander'
 import { InvalidArgumentError, Option } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import {
-  type DataOptions,
-  type JsonOptions,
-  minutes,
-  seconds,
-  type TargetOptions,
-  wholeNumber,
-  withCluster,
-  withExample,
-  withFoundData,
-  withJson,
-  withRate
-} from '../../options.ts'
 import {
   contractOf,
   eraseLine,
@@ -47,16 +57,6 @@ import {
   printSuite,
   showProgress
 } from '../../output/chaos-output.ts'
-import {
-  clean,
-  note,
-  noteText,
-  print,
-  printJson,
-  printText,
-  tableLines
-} from '../../output/terminal.ts'
-import { StopSignals } from '../../stop-signals.ts'
 import { PendingJunit } from './chaos-junit.ts'
 import { messageHelp, printJourney } from './print-journey.ts'
 

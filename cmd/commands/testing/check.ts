@@ -1,12 +1,12 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { grouped } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
+import { type Colour, clean, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { type Judgement, type JudgeName, judge, judgeNames } from '@ringset/verify/check/check.ts'
 import { parseHistory } from '@ringset/verify/check/history.ts'
 import { type Command, InvalidArgumentError } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import { type JsonOptions, withExample, withJson } from '../../options.ts'
-import { type Colour, clean, paint, print, printJson } from '../../output/terminal.ts'
 
 interface CheckOptions extends JsonOptions {
   readonly without: readonly JudgeName[]

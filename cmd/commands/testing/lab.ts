@@ -1,7 +1,7 @@
+import { type DataOptions, withExample, withFoundData } from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { runLab } from '@ringset/verify/lab/lab.ts'
 import type { Command } from 'commander'
-import { type DataOptions, withExample, withFoundData } from '../../options.ts'
-import { StopSignals } from '../../stop-signals.ts'
 
 export function configureLab(command: Command): void {
   withExample(withFoundData(command), 'ringset lab')

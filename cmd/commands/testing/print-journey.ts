@@ -1,8 +1,8 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type Colour, clean, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { follow } from '@ringset/verify/follow/follow.ts'
 import type { Recording, Step } from '@ringset/verify/follow/journey.ts'
-import { type Colour, clean, paint, print, printJson } from '../../output/terminal.ts'
 
 export const messageHelp = 'its number, SESSION#MSGID, or the text of a violation that names it'
 

@@ -3,6 +3,16 @@ import { dirname, join } from 'node:path'
 import { setImmediate as breath } from 'node:timers/promises'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import {
+  type JsonOptions,
+  minutes,
+  seconds,
+  wholeNumber,
+  withExample,
+  withJson
+} from '@ringset/operations/cli/options.ts'
+import { print, printJson } from '@ringset/operations/cli/terminal.ts'
 import type { HistoryLine } from '@ringset/verify/check/history.ts'
 import { traceHeader } from '@ringset/verify/sim/explain.ts'
 import { Marks } from '@ringset/verify/sim/marks.ts'
@@ -15,15 +25,6 @@ import {
 } from '@ringset/verify/sim/simulate.ts'
 import { drawSwarm, type Swarm } from '@ringset/verify/sim/swarm.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import {
-  type JsonOptions,
-  minutes,
-  seconds,
-  wholeNumber,
-  withExample,
-  withJson
-} from '../../options.ts'
 import {
   printFailure,
   printSummary,
@@ -33,7 +34,6 @@ import {
   showProgress,
   storyOf
 } from '../../output/sim-output.ts'
-import { print, printJson } from '../../output/terminal.ts'
 import { messageHelp, printJourney } from './print-journey.ts'
 
 export interface SimCommandOptions extends JsonOptions {

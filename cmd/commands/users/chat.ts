@@ -1,16 +1,25 @@
 import { createInterface, type Interface } from 'node:readline'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { requireDecoded } from '@ringset/operations/cli/decoded-input.ts'
+import { asUser } from '@ringset/operations/cli/im-session.ts'
+import {
+  changeLine,
+  inOrder,
+  messageLine,
+  staleNote
+} from '@ringset/operations/cli/message-text.ts'
+import { withExample, withTarget } from '@ringset/operations/cli/options.ts'
+import { note, paint, print } from '@ringset/operations/cli/terminal.ts'
+import {
+  type ConversationOptions,
+  sessionOf,
+  withConversation
+} from '@ringset/operations/cli/user-options.ts'
 import type { BasicClient, Message, MessageUpdate } from '@ringset/sdk/client/api.ts'
 import { Bots, slashCommandIn } from '@ringset/sdk/client/bots/bots.ts'
 import { isArchiveFailure } from '@ringset/sdk/client/conversations/page-before.ts'
 import type { GroupEvent } from '@ringset/sdk/client/groups/group-api.ts'
 import type { Command } from 'commander'
-import { requireDecoded } from '../../decoded-input.ts'
-import { asUser } from '../../im-session.ts'
-import { withExample, withTarget } from '../../options.ts'
-import { changeLine, inOrder, messageLine, staleNote } from '../../output/message-text.ts'
-import { note, paint, print } from '../../output/terminal.ts'
-import { type ConversationOptions, sessionOf, withConversation } from './user-options.ts'
 
 const shownAtStart = 20
 const timeoutMs = 20_000

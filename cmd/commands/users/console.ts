@@ -1,5 +1,8 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { consoleSecret } from '@ringset/net/clients/token.ts'
+import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
+import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
+import { print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { readSecrets } from '@ringset/server/config/secrets.ts'
@@ -8,10 +11,7 @@ import {
   clusterStatus
 } from '@ringset/server/services/control/cluster-status.ts'
 import type { Command } from 'commander'
-import { type ClusterOptions, withCluster } from '../../options.ts'
 import { webAddresses } from '../../output/status-lines.ts'
-import { print, printJson } from '../../output/terminal.ts'
-import { sampleOf, withControl } from '../../target.ts'
 
 export function configureConsole(command: Command): void {
   withCluster(command, 'ringset console')

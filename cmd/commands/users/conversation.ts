@@ -1,11 +1,13 @@
 import { exactDuration } from '@ringset/core/base/units/units.ts'
 import { type NotifyLevel, notifyLevels } from '@ringset/core/protocol/push/notify-level.ts'
-import type { BasicClient, Conversation, Privacy } from '@ringset/sdk/client/api.ts'
-import type { Patch, RetentionPolicy } from '@ringset/sdk/client/message-api.ts'
-import { Argument, type Command, Option } from 'commander'
-import { durationMs, wholeNumber, withCluster, withExample } from '../../options.ts'
-import { bodyText, messageJson } from '../../output/message-text.ts'
-import { clean, print, printJson, tableLines } from '../../output/terminal.ts'
+import { bodyText, messageJson } from '@ringset/operations/cli/message-text.ts'
+import {
+  durationMs,
+  wholeNumber,
+  withCluster,
+  withExample
+} from '@ringset/operations/cli/options.ts'
+import { clean, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import {
   type ConversationOptions,
   sessionOf,
@@ -13,7 +15,10 @@ import {
   withClient,
   withConversation,
   withUser
-} from './user-options.ts'
+} from '@ringset/operations/cli/user-options.ts'
+import type { BasicClient, Conversation, Privacy } from '@ringset/sdk/client/api.ts'
+import type { Patch, RetentionPolicy } from '@ringset/sdk/client/message-api.ts'
+import { Argument, type Command, Option } from 'commander'
 
 type Action = (client: BasicClient, session: string) => Promise<unknown>
 

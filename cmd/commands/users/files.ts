@@ -4,20 +4,20 @@ import { basename, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { fileLimits } from '@ringset/core/protocol/files.ts'
-import type { Attachment, BasicClient } from '@ringset/sdk/client/api.ts'
-import { Files } from '@ringset/sdk/client/files/files.ts'
-import { safeName, typeOfName } from '@ringset/server/services/features/files/file-types.ts'
-import type { Command } from 'commander'
-import { withCluster } from '../../options.ts'
-import { withProgress } from '../../output/progress-line.ts'
-import { bytesText, clean, print, printJson } from '../../output/terminal.ts'
+import { withCluster } from '@ringset/operations/cli/options.ts'
+import { withProgress } from '@ringset/operations/cli/progress-line.ts'
+import { bytesText, clean, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import {
   type ConversationOptions,
   msgidArgument,
   sessionOf,
   withClient,
   withConversation
-} from './user-options.ts'
+} from '@ringset/operations/cli/user-options.ts'
+import type { Attachment, BasicClient } from '@ringset/sdk/client/api.ts'
+import { Files } from '@ringset/sdk/client/files/files.ts'
+import { safeName, typeOfName } from '@ringset/server/services/files/file-types.ts'
+import type { Command } from 'commander'
 
 interface DownloadOptions extends ConversationOptions {
   readonly output: string

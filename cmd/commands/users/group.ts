@@ -9,6 +9,25 @@ import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import type { OpenGroup } from '@ringset/core/protocol/records/profile.ts'
 import { groupSession } from '@ringset/core/protocol/session.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { withEntry } from '@ringset/operations/cli/im-session.ts'
+import { listPages } from '@ringset/operations/cli/list-pages.ts'
+import { untilText } from '@ringset/operations/cli/message-text.ts'
+import {
+  type ClusterOptions,
+  seconds,
+  wholeNumber,
+  withCluster,
+  withExample
+} from '@ringset/operations/cli/options.ts'
+import { withApi } from '@ringset/operations/cli/target.ts'
+import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import {
+  msgidArgument,
+  type UserOptions,
+  uidList,
+  withClient,
+  withUser
+} from '@ringset/operations/cli/user-options.ts'
 import { Team } from '@ringset/sdk/client/directory/team.ts'
 import type {
   GroupInfo,
@@ -19,21 +38,8 @@ import type {
 } from '@ringset/sdk/client/groups/group-api.ts'
 import type { Patch } from '@ringset/sdk/client/message-api.ts'
 import { Argument, type Command, Option } from 'commander'
-import { withEntry } from '../../im-session.ts'
 import { operatorGroup } from '../../operator-group.ts'
-import {
-  type ClusterOptions,
-  seconds,
-  wholeNumber,
-  withCluster,
-  withExample
-} from '../../options.ts'
-import { listPages } from '../../output/list-pages.ts'
-import { untilText } from '../../output/message-text.ts'
-import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withApi } from '../../target.ts'
 import { allConversations } from './conversation.ts'
-import { msgidArgument, type UserOptions, uidList, withClient, withUser } from './user-options.ts'
 
 interface GroupOptions extends ClusterOptions, Patch<GroupSettings> {
   readonly as?: string

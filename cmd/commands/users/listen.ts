@@ -1,10 +1,20 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { asUser } from '@ringset/operations/cli/im-session.ts'
+import {
+  changeJson,
+  changeLine,
+  messageJson,
+  messageLine
+} from '@ringset/operations/cli/message-text.ts'
+import {
+  type ClusterOptions,
+  seconds,
+  wholeNumber,
+  withCluster
+} from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { note, print, printJsonLine } from '@ringset/operations/cli/terminal.ts'
 import type { Command } from 'commander'
-import { asUser } from '../../im-session.ts'
-import { type ClusterOptions, seconds, wholeNumber, withCluster } from '../../options.ts'
-import { changeJson, changeLine, messageJson, messageLine } from '../../output/message-text.ts'
-import { note, print, printJsonLine } from '../../output/terminal.ts'
-import { StopSignals } from '../../stop-signals.ts'
 
 interface ListenOptions extends ClusterOptions {
   readonly as: string

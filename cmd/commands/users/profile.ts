@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises'
 import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { listPages } from '@ringset/operations/cli/list-pages.ts'
+import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
+import { withApi } from '@ringset/operations/cli/target.ts'
+import { clean, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import type { Command } from 'commander'
-import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
-import { listPages } from '../../output/list-pages.ts'
-import { clean, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withApi } from '../../target.ts'
 
 type Profile = ApiResponse<'getProfiles'>['profiles'][number]
 

@@ -3,20 +3,20 @@ import { roomLimits } from '@ringset/core/protocol/packets/room-kinds.ts'
 import { checkRoom } from '@ringset/core/protocol/room.ts'
 import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import type { RoomMessage } from '@ringset/sdk/client/rooms/room-api.ts'
-import { type Command, Option } from 'commander'
-import { asUser } from '../../im-session.ts'
+import { asUser } from '@ringset/operations/cli/im-session.ts'
+import { roomMessageJson, roomMessageLine } from '@ringset/operations/cli/message-text.ts'
 import {
   type ClusterOptions,
   seconds,
   wholeNumber,
   withCluster,
   withExample
-} from '../../options.ts'
-import { roomMessageJson, roomMessageLine } from '../../output/message-text.ts'
-import { clean, note, print, printJson, printJsonLine } from '../../output/terminal.ts'
-import { StopSignals } from '../../stop-signals.ts'
-import { withApi, withControl } from '../../target.ts'
+} from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { withApi, withControl } from '@ringset/operations/cli/target.ts'
+import { clean, note, print, printJson, printJsonLine } from '@ringset/operations/cli/terminal.ts'
+import type { RoomMessage } from '@ringset/sdk/client/rooms/room-api.ts'
+import { type Command, Option } from 'commander'
 import { waited } from './listen.ts'
 
 interface UserOptions extends ClusterOptions {

@@ -1,13 +1,18 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import { searchLimits } from '@ringset/core/protocol/packets/user-data-kinds.ts'
 import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+import { bodyText, messageJson } from '@ringset/operations/cli/message-text.ts'
+import { dayStartMs, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
+import { clean, note, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import {
+  type ConversationOptions,
+  sessionOf,
+  withClient,
+  withUser
+} from '@ringset/operations/cli/user-options.ts'
 import type { Message } from '@ringset/sdk/client/api.ts'
 import { Team } from '@ringset/sdk/client/directory/team.ts'
 import { type Command, Option } from 'commander'
-import { dayStartMs, wholeNumber, withCluster } from '../../options.ts'
-import { bodyText, messageJson } from '../../output/message-text.ts'
-import { clean, note, paint, print, printJson } from '../../output/terminal.ts'
-import { type ConversationOptions, sessionOf, withClient, withUser } from './user-options.ts'
 
 interface SearchOptions extends ConversationOptions {
   readonly limit: number

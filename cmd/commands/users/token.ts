@@ -1,7 +1,7 @@
+import { type ClusterOptions, wholeTime, withCluster } from '@ringset/operations/cli/options.ts'
+import { withControl } from '@ringset/operations/cli/target.ts'
+import { print, printJson } from '@ringset/operations/cli/terminal.ts'
 import type { Command } from 'commander'
-import { type ClusterOptions, wholeTime, withCluster } from '../../options.ts'
-import { print, printJson } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
 
 type TokenOptions = ClusterOptions & { readonly ttl: number }
 

@@ -1,14 +1,19 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { withEntry } from '@ringset/operations/cli/im-session.ts'
+import { listPages } from '@ringset/operations/cli/list-pages.ts'
+import {
+  type ClusterOptions,
+  wholeNumber,
+  wholeTime,
+  withCluster
+} from '@ringset/operations/cli/options.ts'
+import { withApi, withControl } from '@ringset/operations/cli/target.ts'
+import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { Account } from '@ringset/sdk/client/accounts/accounts.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { Argument, type Command, Option } from 'commander'
-import { exitCodes } from '../../failure.ts'
-import { withEntry } from '../../im-session.ts'
-import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
-import { listPages } from '../../output/list-pages.ts'
-import { note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withApi, withControl } from '../../target.ts'
 import { untilOption } from './user-guests.ts'
 
 interface LinkOptions extends ClusterOptions {

@@ -1,9 +1,9 @@
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { listPages } from '@ringset/operations/cli/list-pages.ts'
+import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
+import { withApi } from '@ringset/operations/cli/target.ts'
+import { clean, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { type ClusterOptions, withCluster } from '../../options.ts'
-import { listPages } from '../../output/list-pages.ts'
-import { clean, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withApi } from '../../target.ts'
 
 interface GuestOptions extends ClusterOptions {
   readonly until?: number

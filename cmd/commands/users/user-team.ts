@@ -1,9 +1,14 @@
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { listPages } from '@ringset/operations/cli/list-pages.ts'
+import {
+  type ClusterOptions,
+  wholeNumber,
+  wholeTime,
+  withCluster
+} from '@ringset/operations/cli/options.ts'
+import { withApi, withControl } from '@ringset/operations/cli/target.ts'
+import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import type { Command } from 'commander'
-import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
-import { listPages } from '../../output/list-pages.ts'
-import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withApi, withControl } from '../../target.ts'
 import { pageOf, timeOf } from './user-accounts.ts'
 import type { UidOptions } from './user-data.ts'
 

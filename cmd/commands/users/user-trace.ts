@@ -1,10 +1,10 @@
 import { pause } from '@ringset/core/base/wait.ts'
+import { type ClusterOptions, wholeTime, withCluster } from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
+import { clean, note, print } from '@ringset/operations/cli/terminal.ts'
 import { TraceOperator, type UserTrace } from '@ringset/operations/operators/trace-operator.ts'
 import type { Command } from 'commander'
-import { type ClusterOptions, wholeTime, withCluster } from '../../options.ts'
-import { clean, note, print } from '../../output/terminal.ts'
-import { StopSignals } from '../../stop-signals.ts'
-import { sampleOf, withControl } from '../../target.ts'
 
 const pollMs = 500
 

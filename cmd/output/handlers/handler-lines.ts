@@ -1,8 +1,8 @@
+import { clean, paint, tableLines } from '@ringset/operations/cli/terminal.ts'
 import type {
   HandlerFigureView,
   HandlerView
 } from '@ringset/server/services/control/service-views.ts'
-import { clean, paint, tableLines } from '../terminal.ts'
 
 const errorOutcomes = ['failed', 'timeout', 'lost', 'overloaded', 'unavailable']
 const busiestRows = 30

@@ -13,7 +13,8 @@ export const clientSchemes = [...frameSchemes, 'mqtt', 'mqtts'] as const
 /** The first part of a gateway's address: how clients connect. */
 export type ClientScheme = (typeof clientSchemes)[number]
 
-export function isMqtt(scheme: ClientScheme): boolean {
+/** Whether the scheme is that of a foreign protocol, which a feature translates for the gateway. */
+export function isTranslated(scheme: ClientScheme): boolean {
   return scheme === 'mqtt' || scheme === 'mqtts'
 }
 

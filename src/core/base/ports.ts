@@ -45,6 +45,13 @@ export function logWith(log: Log, common: LogFacts): Log {
 /** What a rate limit does to a request. */
 export type LimitAction = 'delayed' | 'refused'
 
+/** How reports describe a rate limit: see `LimitRule`. */
+export interface LimitLabel {
+  readonly name: string
+  readonly counts: string
+  readonly setting?: string
+}
+
 /** Counters and gauges by name (snake_case with unit suffix, e.g. `router_appends_total`). */
 export interface Metrics {
   count(name: string, amount?: number): void
@@ -52,10 +59,10 @@ export interface Metrics {
   /** One observation of a distribution (batch sizes, milliseconds). */
   observe(name: string, value: number): void
   /**
-   * A limit of the `limitTable` has acted on a request.
+   * A rate limit has acted on a request.
    * @param caller empty if it must not be named.
    */
-  limited(limit: string, caller: string, action: LimitAction): void
+  limited(limit: LimitLabel, caller: string, action: LimitAction): void
 }
 
 /** What a server measures and reports with. */

@@ -2,6 +2,7 @@
 
 export { type Budget, type Waiter, waitMaxMs } from './budget.ts'
 export { gatewayRank, gatewayRanks } from './gateway-rank.ts'
+export { featureLimit } from './limit-table.ts'
 export { LimitedCallers } from './limited-callers.ts'
 export { Limiter, type LimiterEnv, limiterEnv } from './limiter.ts'
 export { type Congestion, LinkWindow } from './link-window.ts'

@@ -36,7 +36,7 @@ const tenantSetting = 'limits.workBytesPerSecondPerTenant'
 const workSetting = 'limits.readBytesPerSecondPerUser'
 
 /**
- * All rate limits on callers, by the names that reports and metrics use. To add one, add a line
+ * The rate limits of the core, by the names that reports and metrics use. To add one, add a line
  * here and create a `Limiter` with its name: see docs/internals/rate-limiting.md.
  */
 export const limitTable = {
@@ -108,16 +108,21 @@ export const limitTable = {
   uploads: perSecond('the uploads of a user that are in progress', 1_000),
   contentParsing: perSecond('the time for parsing the files and pages of a user', 10_000),
   groupSearches: perMinute('the searches of a user for groups'),
-  profileChanges: perMinute('the changes of a profile'),
-  commandReads: perMinute('the requests of a user for the commands of bots'),
-  webhookCreations: perMinute('the incoming webhooks that a user creates'),
-  webhookPosts: perMinute('the posts of an incoming webhook'),
-  creatorPosts: perMinute('the posts of all incoming webhooks of a user'),
-  callStarts: perMinute('the voice and video calls that a user starts'),
-  callChunks: perMinute('the signalling data of a user'),
-  mediaLinks: perMinute('the requests of a user to media servers'),
-  linkPreviews: perMinute('the link previews of a user'),
-  pushTests: perMinute('the test notifications of a user')
+  profileChanges: perMinute('the changes of a profile')
 } as const satisfies Record<string, LimitRule>
 
 export type LimitName = keyof typeof limitTable
+
+/** A rate limit that a feature defines. Its name must differ from those of all other limits. */
+export interface FeatureLimit extends LimitRule {
+  readonly name: string
+}
+
+/** Defines a limit for a `Limiter`. Its period is a minute, unless `rule` has another one. */
+export function featureLimit(
+  name: string,
+  counts: string,
+  rule: Partial<LimitRule> = {}
+): FeatureLimit {
+  return { name, ...perMinute(counts), ...rule }
+}

@@ -1,6 +1,5 @@
 import { getOrInsert } from '#base/collections/lookup.ts'
-import type { LimitAction } from '#base/ports.ts'
-import { type LimitName, type LimitRule, limitTable } from './limit-table.ts'
+import type { LimitAction, LimitLabel } from '#base/ports.ts'
 
 /** A report covers the present period and the one before it. */
 export const periodMs = 5 * 60_000
@@ -36,6 +35,7 @@ type Period = Map<string, Actions & { readonly callers: Map<string, number> }>
 export class LimitedCallers {
   /** The number of delays and refusals of each limit since the start of the process. */
   readonly totals = new Map<string, Actions>()
+  readonly #labels = new Map<string, LimitLabel>()
   readonly #nowMs: () => number
   #present: Period = new Map()
   #earlier: Period = new Map()
@@ -46,7 +46,9 @@ export class LimitedCallers {
   }
 
   /** Counts one action of a limit on a caller. A `hiddenCaller` counts only in the totals. */
-  add(limit: string, caller: string, action: LimitAction): void {
+  add(label: LimitLabel, caller: string, action: LimitAction): void {
+    const limit = label.name
+    this.#labels.set(limit, label)
     this.#advance()
     getOrInsert(this.totals, limit, () => ({ delayed: 0, refused: 0 }))[action]++
     const use = getOrInsert(this.#present, limit, () => ({
@@ -70,7 +72,7 @@ export class LimitedCallers {
   report(): LimitUse[] {
     this.#advance()
     return [...new Set([...this.#earlier.keys(), ...this.#present.keys()])].map(limit => {
-      const { counts, setting = '' }: LimitRule = limitTable[limit as LimitName]
+      const { counts, setting = '' } = this.#labels.get(limit)!
       const sums = { delayed: 0, refused: 0 }
       const byCaller = new Map<string, number>()
       for (const use of [this.#earlier.get(limit), this.#present.get(limit)]) {

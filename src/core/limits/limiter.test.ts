@@ -16,7 +16,11 @@ it('no minute has more than twice the permitted events, and a patient client is 
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 50 }), steps, (perMinute, pauses) => {
       let nowMs = 0
-      const limit = new Limiter('pushTests', { nowMs: () => nowMs, metrics: noMetrics }, perMinute)
+      const limit = new Limiter(
+        'groupSearches',
+        { nowMs: () => nowMs, metrics: noMetrics },
+        perMinute
+      )
       const taken: number[] = []
       for (const pauseMs of pauses) {
         nowMs += pauseMs

@@ -23,7 +23,7 @@ import { RingsetError } from '#base/errors.ts'
 import { type Live, present } from '#base/live-options.ts'
 import type { Metrics } from '#base/ports.ts'
 import { Budget, type BudgetOwner, type Pacing } from './budget.ts'
-import { type LimitName, type LimitRule, limitTable } from './limit-table.ts'
+import { type FeatureLimit, type LimitName, limitTable } from './limit-table.ts'
 import { hiddenCaller } from './limited-callers.ts'
 
 /** From this many budgets on, idle ones are evicted even if their buckets are not full. */
@@ -56,7 +56,7 @@ export interface LimiterOptions extends Pacing {
   readonly metric?: string
 }
 
-/** Applies one rule of the `limitTable`, with a separate `Budget` for each caller. */
+/** Applies one rate limit, with a separate `Budget` for each caller. */
 export class Limiter {
   readonly #env: LimiterEnv
   readonly #amount: Live<number>
@@ -76,12 +76,13 @@ export class Limiter {
    * @param amount what a caller may use in the period of the rule; 0 = no limit.
    */
   constructor(
-    name: LimitName,
+    limit: LimitName | FeatureLimit,
     env: LimiterEnv,
     amount: Live<number>,
     options: LimiterOptions = {}
   ) {
-    const rule: LimitRule = limitTable[name]
+    const rule: FeatureLimit =
+      typeof limit === 'string' ? { name: limit, ...limitTable[limit] } : limit
     this.#env = env
     this.#amount = amount
     this.#options = options
@@ -100,7 +101,7 @@ export class Limiter {
       },
       report: ({ caller }, action) => {
         const shownName = rule.hidesCallers ? hiddenCaller : caller.split('\n', 1)[0]!
-        env.metrics.limited(name, shownName, action)
+        env.metrics.limited(rule, shownName, action)
       },
       refusal: retryAfterMs =>
         new RingsetError('RATE_LIMITED', `the limit on ${rule.counts} is reached`, { retryAfterMs })

@@ -10,6 +10,7 @@ import type { Administration } from '@ringset/server/node/services/administratio
 import type { PlannedCall } from '@ringset/server/services/api/dispatcher.ts'
 import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { Directory } from '@ringset/server/services/foundation/directory/directory.ts'
+import type { DoctorOptions } from '#doctor/doctor.ts'
 import { placesOf } from '../launch/running-cluster.ts'
 import type { ApiAction } from './api/orders.ts'
 
@@ -18,6 +19,7 @@ export interface PlaceOptions {
   readonly routes: RouteHandler
   readonly directory: Directory
   readonly administration: Administration
+  readonly features: DoctorOptions['features']
   readonly dataDirectory: string
   readonly configFile: string
   /** `ringset up` has started the nodes, so the console can start and stop them too. */
@@ -29,6 +31,7 @@ export class ConsoleHost {
   readonly parts: NodeParts
   readonly routes: RouteHandler
   readonly directory: Directory
+  readonly features: PlaceOptions['features']
   readonly folder
   readonly isLocal: boolean
   readonly configFile: string
@@ -36,6 +39,7 @@ export class ConsoleHost {
   #read: { readonly text: string; readonly config: ClusterConfig } | undefined
 
   constructor({
+    features,
     parts,
     routes,
     directory,
@@ -44,6 +48,7 @@ export class ConsoleHost {
     configFile,
     isLocal
   }: PlaceOptions) {
+    this.features = features
     this.parts = parts
     this.routes = routes
     this.directory = directory

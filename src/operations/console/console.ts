@@ -188,6 +188,7 @@ class ConsoleService {
     const { parts, folder, isLocal, configFile } = this.#place
     const { nodes } = (await this.#observer.look()).sample
     const findings = await diagnose({
+      features: this.#place.features,
       dataDirectory: folder.root,
       configFile,
       credentialFile: parts.secrets.credentialFile,

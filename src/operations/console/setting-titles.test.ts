@@ -3,8 +3,8 @@ import { expect, it } from 'vitest'
 import { titleOfSetting } from './setting-titles.ts'
 
 it('each setting has a title of its own', () => {
-  expect(settableFields.filter(name => titleOfSetting(name) === undefined)).toEqual([])
-  expect(new Set(settableFields.map(titleOfSetting)).size).toBe(settableFields.length)
+  expect(settableFields().filter(name => titleOfSetting(name) === undefined)).toEqual([])
+  expect(new Set(settableFields().map(titleOfSetting)).size).toBe(settableFields().length)
 })
 
 it.each([

@@ -1,3 +1,5 @@
+import { fromFeatureSettings } from '@ringset/server/config/feature-settings.ts'
+
 /** What the console calls the fields that `ringset config set` can change, by section. */
 const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   cluster: {
@@ -50,20 +52,6 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     paused: 'Paused sinks',
     webhooks: 'Webhooks for events'
   },
-  push: {
-    enabled: 'Push notifications',
-    showsText: 'Text in notifications',
-    delayMs: 'Notification delay',
-    pauseMs: 'Pause between notifications',
-    ttlMs: 'Notification lifetime',
-    subscriptionMs: 'Push subscription lifetime'
-  },
-  calls: {
-    enabled: 'Calls',
-    streamers: 'Users who may stream',
-    'phone.users': 'Users who may call telephones'
-  },
-  linkPreviews: { enabled: 'Link previews' },
   files: {
     enabled: 'Uploads',
     maxBytes: 'Maximum file size',
@@ -77,7 +65,6 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     unsentMs: 'Lifetime of unsent uploads',
     addressMs: 'Download link lifetime'
   },
-  sms: { partsPerDay: 'SMS per day' },
   limits: {
     bodyBytes: 'Maximum message size',
     sendBytesPerSecondPerUser: 'Sent volume per second and user',
@@ -136,8 +123,12 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   log: { level: 'Log level', fileBytes: 'Log file size', files: 'Log files kept' }
 }
 
+const ofFeatures = fromFeatureSettings(
+  features => new Map(features.flatMap(feature => Object.entries(feature.titles ?? {})))
+)
+
 /** Undefined for a name that is not a setting. */
 export function titleOfSetting(name: string): string | undefined {
   const dot = name.indexOf('.')
-  return titles[name.slice(0, dot)]?.[name.slice(dot + 1)]
+  return titles[name.slice(0, dot)]?.[name.slice(dot + 1)] ?? ofFeatures().get(name)
 }

@@ -36,12 +36,6 @@ export function clientPorts({ nodes }: ClusterSample): Finding[] {
         'if `proxy_not_trusted` in the log names your proxy, add it to entry.trustedProxies: its users count as one address'
       findings.push(warn('proxies', text, remedy))
     }
-    if (metric('push_failing') > 0) {
-      const text = `the last push notifications of node ${id} have failed`
-      const remedy =
-        'allow it to resolve names and to open HTTPS connections; `push_failed` in the log has the reason, and `ringset push test UID` tries again'
-      findings.push(warn('push', text, remedy))
-    }
     const refused = metric('client_origins_refused_total')
     if (refused > 0) {
       const text = `gateways on node ${id} have refused web pages ${refused} times`

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { silentLog } from '@ringset/core/base/ports.ts'
+import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { constant } from '@ringset/net/reloaded.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { startControlServer } from '@ringset/server/services/control/control-server.ts'
@@ -29,7 +30,7 @@ it('distinguishes nodes that reject the credential from stopped ones', async () 
   const options = { host: '127.0.0.1', port, credential, log: silentLog }
   const server = await startControlServer({ ...options, source: {} as ControlSource })
   try {
-    const findings = await diagnose({ dataDirectory: folder.root })
+    const findings = await diagnose({ features: toolFeatures, dataDirectory: folder.root })
     const about = findings.filter(({ check }) => ['ports', 'nodes', 'cluster'].includes(check))
     expect(about).toMatchObject([
       { check: 'ports', level: 'ok' },
@@ -49,7 +50,7 @@ it('does not advise `up` for an installed node that has never started', async ()
   const dataDirectory = mkdtempSync(join(tmpdir(), 'ringset-doctor-'))
   try {
     writeFileSync(dataFolder(dataDirectory).secretFile, '')
-    const findings = await diagnose({ dataDirectory })
+    const findings = await diagnose({ features: toolFeatures, dataDirectory })
     expect(findings.at(-1)!.remedy).toContain('that node has never started: read its log')
   } finally {
     rmSync(dataDirectory, { recursive: true, force: true })

@@ -14,7 +14,6 @@ import { issuedTable } from '@ringset/server/services/control/issued-tables.ts'
 import { readRecord } from '../launch/cluster-record.ts'
 import { isRunning } from '../launch/node-process.ts'
 import { secretsFolder, supervisedNodes } from '../launch/supervised.ts'
-import { callChecks } from './call-checks.ts'
 import {
   certificates,
   clientFiles,
@@ -49,7 +48,16 @@ import { publicReach } from './public-checks.ts'
 import { nodeKeys, secretFiles } from './security-checks.ts'
 import { storageChecks } from './storage-checks.ts'
 
+/** The checks of a feature. */
+export interface FeatureChecks {
+  /** Judges what the nodes have reported. */
+  inspect?(sample: ClusterSample): Finding[]
+  /** Makes requests of its own. It is skipped while the cluster fails. */
+  probe?(control: ClusterControl): Promise<Finding[]>
+}
+
 export interface DoctorOptions {
+  readonly features: readonly { doctor?(): Promise<FeatureChecks> }[]
   readonly dataDirectory: string
   /** Used instead of the configuration in the data folder. */
   readonly configFile?: string | undefined
@@ -84,12 +92,13 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
   const { secretsDirectory = secretsFolder(dataDirectory).root } = options
   const secrets = dataFolder(secretsDirectory)
   const credential = credentialFile ?? secrets.credentialFile
+  const checks = await Promise.all(options.features.flatMap(feature => feature.doctor?.() ?? []))
   if (connect !== undefined) {
     const control = await ClusterControl.discover(connect, readCredential(credential), answerMs)
     const config = configFile === undefined ? undefined : configuration(configFile).config
     const around = { config, living: new Set<string>(), supervised: true }
     return withCluster(control, async sample => {
-      const found = await clusterFindings(control, sample, around)
+      const found = await clusterFindings(control, sample, around, checks)
       const own = deploymentChecks(folder, sample)
       // The nodes do not know of edits in the folder of the deployment.
       const stands = ({ check, level }: Finding) =>
@@ -128,7 +137,7 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
       answering(sample),
       new Set([...living, ...heard(sample)])
     )),
-    ...(await clusterFindings(control, sample, { config, living, supervised })),
+    ...(await clusterFindings(control, sample, { config, living, supervised }, checks)),
     ...(answering(sample).size > 0 ? deploymentChecks(folder, sample) : [])
   ])
 }
@@ -195,7 +204,8 @@ const noNodes = (supervised: boolean): Finding =>
 async function clusterFindings(
   control: ClusterControl,
   first: ClusterSample,
-  around: Omit<Surroundings, 'clocks' | 'issued'> & { readonly supervised: boolean }
+  around: Omit<Surroundings, 'clocks' | 'issued'> & { readonly supervised: boolean },
+  checks: readonly FeatureChecks[]
 ): Promise<Finding[]> {
   if (answering(first).size === 0) {
     const allStopped = around.living.size + heard(first).length === 0
@@ -211,6 +221,7 @@ async function clusterFindings(
       ...storageChecks(sample),
       ...nodeKeys(sample),
       ...clientPorts(sample),
+      ...checks.flatMap(({ inspect }) => inspect?.(sample) ?? []),
       ...relayChecks(sample),
       ...(await certificates(encryptedAddresses(sample))),
       ...(await publicReach(sample)).findings
@@ -235,7 +246,7 @@ async function clusterFindings(
       await Promise.all([
         fileChecks(control, first),
         storedFileChecks(control, first),
-        callChecks(control)
+        ...checks.map(({ probe }) => probe?.(control) ?? [])
       ])
     ).flat()
   ]

@@ -1,11 +1,7 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { isWebSocket, sdkAddresses } from '@ringset/core/base/host-port.ts'
-import {
-  type ClusterConfig,
-  configSchema,
-  type NodeInput,
-  type RoleInput
-} from '@ringset/server/config/schema/schema.ts'
+import { configSchema } from '@ringset/server/config/feature-settings.ts'
+import type { ClusterConfig, NodeInput, RoleInput } from '@ringset/server/config/schema/schema.ts'
 import type { ClusterSample, NodeSample } from '@ringset/server/services/control/cluster-control.ts'
 
 /**
@@ -15,7 +11,7 @@ import type { ClusterSample, NodeSample } from '@ringset/server/services/control
  */
 export function reportedConfig({ nodes, table }: ClusterSample): ClusterConfig {
   if (table === undefined) throw new RingsetError('NO_TABLE')
-  return configSchema.parse({
+  return configSchema().parse({
     cluster: { name: nodes.find(({ status }) => status)?.status?.cluster },
     sets: table.sets.map(({ id }) => ({ id })),
     nodes: nodes.map(nodeOf)

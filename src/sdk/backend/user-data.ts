@@ -228,6 +228,9 @@ async function userJson(
   }
 }
 
+const valuesByKey = (records: ExportedRecords<unknown>): unknown =>
+  Object.fromEntries(records.map(({ key, value }) => [key, value]))
+
 /** The fields that the declarations of the collections add to the export. */
 async function recordsJson(calls: UserDataCalls, owner: string): Promise<JsonObject> {
   const stored = new Map<string, ExportedRecords<unknown>>()
@@ -239,10 +242,8 @@ async function recordsJson(calls: UserDataCalls, owner: string): Promise<JsonObj
   const json: Record<string, unknown> = {}
   for (const collection of collections) {
     if (typeof collection.export === 'string') continue
-    json[collection.export.field] = collection.export.json(recordsOf(collection), {
-      timeOf,
-      recordsOf
-    })
+    const { field, json: convert = valuesByKey } = collection.export
+    json[field] = convert(recordsOf(collection), { timeOf, recordsOf })
   }
   return json
 }

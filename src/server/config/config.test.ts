@@ -337,10 +337,10 @@ describe('each cross-field rule', () => {
   }
 
   it('is tested with a configuration that breaks it', () => {
-    expect(Object.keys(breaks)).toEqual(ruleNames)
+    expect(Object.keys(breaks).sort()).toEqual(ruleNames().sort())
   })
 
-  it.each(ruleNames)('%s is reported', rule => {
+  it.each(ruleNames())('%s is reported', rule => {
     expect(changed(() => {})).toEqual([])
     expect(changed(breaks[rule]!)).toContain(rule)
   })

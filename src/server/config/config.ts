@@ -8,11 +8,12 @@ import {
   readYaml,
   type YamlRules
 } from './checked-yaml.ts'
+import { configSchema } from './feature-settings.ts'
 import { parsedCopyOf } from './parsed-copy.ts'
 import { fileWarnings } from './rules/file-rules.ts'
 import { violations } from './rules/rules.ts'
 import { zoneWarnings } from './rules/zone-rules.ts'
-import { type ClusterConfig, configSchema } from './schema/schema.ts'
+import type { ClusterConfig } from './schema/schema.ts'
 
 export interface ConfigVerdict {
   /** Present when there is no problem. */
@@ -25,10 +26,10 @@ export interface ConfigVerdict {
   readonly raw?: unknown
 }
 
-const rules: YamlRules<ClusterConfig> = {
-  schema: configSchema,
+const rules = (): YamlRules<ClusterConfig> => ({
+  schema: configSchema(),
   violations: (_, config) => (config === undefined ? [] : violations(config))
-}
+})
 
 /**
  * Reads a configuration file. Throws CONFIG_INVALID with file, line, field and rule of each
@@ -41,9 +42,9 @@ export function loadConfig(path: string): ClusterConfig {
 /** Checks the text of a configuration file without throwing. It uses the parsed copy if it can. */
 export function checkConfigFile(path: string, text: string): CheckedYaml<ClusterConfig> {
   const content = parsedCopyOf(path, text)
-  const checked = content === undefined ? undefined : checkValue(content, rules)
+  const checked = content === undefined ? undefined : checkValue(content, rules())
   // Only the text has the lines of the problems.
-  return checked?.value === undefined ? checkYaml(text, rules) : checked
+  return checked?.value === undefined ? checkYaml(text, rules()) : checked
 }
 
 /**
@@ -51,12 +52,12 @@ export function checkConfigFile(path: string, text: string): CheckedYaml<Cluster
  * @param name used in messages instead of a file name.
  */
 export function parseConfig(value: unknown, name = '(config)'): ClusterConfig {
-  return accepted(name, checkValue(value, rules))
+  return accepted(name, checkValue(value, rules()))
 }
 
 /** Checks the text of a configuration file without throwing. */
 export function checkConfigText(text: string): ConfigVerdict {
-  const { value: config, problems, locate, raw } = checkYaml(text, rules)
+  const { value: config, problems, locate, raw } = checkYaml(text, rules())
   const warnings = config === undefined ? [] : [...zoneWarnings(config), ...fileWarnings(config)]
   return {
     config,

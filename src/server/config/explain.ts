@@ -1,6 +1,6 @@
 import { z } from 'zod'
+import { configSchema } from './feature-settings.ts'
 import { nearest } from './nearest.ts'
-import { configSchema } from './schema/schema.ts'
 import { settableFields } from './settings.ts'
 
 /** Documentation of one field of the configuration. */
@@ -42,8 +42,11 @@ interface JsonSchema {
 /** Every field, in the order of the schema. */
 export function fieldDocs(): FieldDoc[] {
   const docs: FieldDoc[] = []
-  collect('', z.toJSONSchema(configSchema, { io: 'input' }) as JsonSchema, docs)
-  return docs.map(doc => ({ ...doc, settable: settableFields.includes(doc.field.split('[')[0]!) }))
+  collect('', z.toJSONSchema(configSchema(), { io: 'input' }) as JsonSchema, docs)
+  return docs.map(doc => ({
+    ...doc,
+    settable: settableFields().includes(doc.field.split('[')[0]!)
+  }))
 }
 
 /**

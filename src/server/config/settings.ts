@@ -5,44 +5,54 @@ import type { Setting } from '@ringset/core/protocol/table/table.ts'
 import { parse } from 'yaml'
 import { z } from 'zod'
 import { checkValue, fieldName } from './checked-yaml.ts'
+import { configSchema, fromFeatureSettings } from './feature-settings.ts'
 import { nearest } from './nearest.ts'
 import { violations } from './rules/rules.ts'
-import { type ClusterConfig, configSchema } from './schema/schema.ts'
+import type { ClusterConfig } from './schema/schema.ts'
 
 type Section = Record<string, unknown>
 
-/** The schemas of all fields outside lists, by name. */
-const fields = new Map<string, { readonly schema: z.ZodType; readonly isSettable: boolean }>()
+interface Field {
+  readonly schema: z.ZodType
+  readonly isSettable: boolean
+}
 
-function collect(name: string, schema: z.ZodType, isInherited: boolean): void {
+function* fieldsOf(
+  name: string,
+  schema: z.ZodType,
+  isInherited: boolean
+): Generator<[string, Field]> {
   const isSettable = isInherited || schema.meta()?.settable === true
-  if (schema instanceof z.ZodPrefault) collect(name, schema.unwrap() as z.ZodType, isSettable)
+  if (schema instanceof z.ZodPrefault)
+    yield* fieldsOf(name, schema.unwrap() as z.ZodType, isSettable)
   else if (schema instanceof z.ZodObject) {
     for (const [key, child] of Object.entries(schema.shape)) {
-      collect(name === '' ? key : `${name}.${key}`, child, isSettable)
+      yield* fieldsOf(name === '' ? key : `${name}.${key}`, child, isSettable)
     }
-  } else fields.set(name, { schema, isSettable })
+  } else yield [name, { schema, isSettable }]
 }
-collect('', configSchema, false)
+
+/** All fields outside lists, by name. */
+const fields = fromFeatureSettings(() => new Map(fieldsOf('', configSchema(), false)))
 
 /** The names of all fields outside lists. */
-export const fieldNames: readonly string[] = [...fields.keys()]
+export const fieldNames = (): readonly string[] => [...fields().keys()]
 
 /** The default value of a field; undefined if it has none. */
 export function defaultOf(name: string): unknown {
-  return fields.get(name)?.schema.safeParse(undefined).data
+  return fields().get(name)?.schema.safeParse(undefined).data
 }
 
 /** The fields that `ringset config set` can change, in the order of the schema. */
-export const settableFields: readonly string[] = [...fields]
-  .filter(([, { isSettable }]) => isSettable)
-  .map(([name]) => name)
+export const settableFields = fromFeatureSettings((): readonly string[] =>
+  fieldNames().filter(name => fields().get(name)!.isSettable)
+)
 
 /** Throws SETTING_INVALID unless `name` is one of `settableFields`. */
 export function checkSettable(name: string): void {
-  const field = fields.get(name)
+  const field = fields().get(name)
   if (field?.isSettable) return
-  const near = nearest(name, settableFields)
+  const near = nearest(name, settableFields())
   const text =
     field === undefined
       ? `there is no setting ${name.slice(0, 100)}${near ? `; did you mean ${near}?` : ''}`
@@ -52,7 +62,7 @@ export function checkSettable(name: string): void {
 
 /** What the reference says about a field, without its links. */
 export function descriptionOf(name: string): string {
-  return (fields.get(name)?.schema.meta()?.description ?? '').replace(
+  return (fields().get(name)?.schema.meta()?.description ?? '').replace(
     /\[([^\]]*)\]\([^)]*\)/g,
     '$1'
   )
@@ -65,7 +75,7 @@ const shownUnits: Readonly<Record<string, readonly [Units, readonly string[]]>> 
 
 /** As `settingOfYaml` accepts it. A time or a size is in the largest unit that divides it. */
 export function writtenValue(name: string, value: unknown): string {
-  const [units, names] = shownUnits[`${fields.get(name)?.schema.meta()?.unit}`] ?? []
+  const [units, names] = shownUnits[`${fields().get(name)?.schema.meta()?.unit}`] ?? []
   if (!units || typeof value !== 'number' || value === 0) return JSON.stringify(value ?? null)
   const unit = names!.find(unit => value % units[unit]! === 0)!
   return `${value / units[unit]!} ${unit}`
@@ -118,7 +128,7 @@ function parsed({ name, json }: Setting): unknown {
   const written = parseJson(json)
   if (written === undefined)
     throw new RingsetError('SETTING_INVALID', `the value of ${name} is not JSON`)
-  const { schema } = fields.get(name)!
+  const { schema } = fields().get(name)!
   const { value, problems } = checkValue(written, { schema, violations: () => [] })
   const [first] = problems
   if (first === undefined) return value

@@ -52,7 +52,7 @@ describe('live settings', () => {
   })
 
   it('accept the value of the file for every field', () => {
-    const values = settableFields.map(name => [name, valueIn(file, name)])
+    const values = settableFields().map(name => [name, valueIn(file, name)])
     const defined = Object.fromEntries(values.filter(([, value]) => value !== undefined))
     expect(withOverrides(file, listOf(defined))).toEqual(file)
   })

@@ -59,7 +59,7 @@ export class LiveSettings {
    * invalid here, the node keeps what it has.
    */
   #apply({ version, values }: Settings, log: Log): boolean {
-    const known = values.filter(({ name }) => settableFields.includes(name))
+    const known = values.filter(({ name }) => settableFields().includes(name))
     let next: ClusterConfig
     try {
       next = withOverrides(this.file, known)

@@ -4,6 +4,7 @@ import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
 import type { Certificate } from '@ringset/net/certificate.ts'
 import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import type { ClusterConfig, NodeConfig } from '#config/schema/schema.ts'
+import type { NodeFeature } from '#host/node-feature.ts'
 import type { RequestLog } from '#services/adapters/events/request-log.ts'
 import type { NodeFaults } from './faults/node-faults.ts'
 import type { DiskForecast } from './guards/disk-forecast.ts'
@@ -21,6 +22,7 @@ export interface NodeParts {
   readonly config: ClusterConfig
   readonly settings: LiveSettings
   readonly node: NodeConfig
+  readonly features: readonly NodeFeature[]
   /** Random for each start of the process. */
   readonly bootId: number
   /** The highest feature level that the node knows. */

@@ -31,6 +31,7 @@ import { listenHostOf } from '#config/node-ports.ts'
 import type { ClusterConfig, NodeConfig } from '#config/schema/schema.ts'
 import { textOf } from '#config/text-of.ts'
 import { replaceFile } from '#config/whole-file.ts'
+import type { NodeFeature } from '#host/node-feature.ts'
 import { type ControlServer, startControlServer } from '#services/control/control-server.ts'
 import { type Database, openDatabase } from '#storage/database.ts'
 import { AddressBook } from './address-book.ts'
@@ -45,6 +46,7 @@ import { DiskForecast } from './guards/disk-forecast.ts'
 import { DiskGuard } from './guards/disk-guard.ts'
 import { LagGuard, lagGuardOptions } from './guards/lag-guard.ts'
 import { RepairGuard } from './guards/repair-guard.ts'
+import { retainedBytes } from './guards/retained-bytes.ts'
 import { ShortageGuard } from './guards/shortage-guard.ts'
 import { UpgradeTimer } from './guards/upgrade-timer.ts'
 import { refuseHiddenLoopback } from './listen-address.ts'
@@ -69,7 +71,7 @@ import { buildRoles, type NodeRoles } from './roles.ts'
 import { Administration } from './services/administration.ts'
 import { EntryPoints, type StartConsole } from './services/entry-points.ts'
 import { EventExports, openRequestLog } from './services/event-exports.ts'
-import { recordStatistics, retainedBytes } from './services/set-statistics.ts'
+import { observeRouters, openNodeContext } from './services/feature-host.ts'
 import { soleGroups } from './sole-groups.ts'
 import { TableCache, tableFileName } from './table-cache.ts'
 
@@ -78,6 +80,8 @@ export interface NodeOptions {
   /** The origin of `config`, which the node watches for changes that need a restart. */
   readonly configFile?: string
   readonly nodeId: string
+  /** The optional features of the program. `registerSettings` must have got the same list. */
+  readonly features: readonly NodeFeature[]
   readonly dataDirectory: string
   /** The folder with `secret` and `pki/`. Default: the data folder. */
   readonly secretsDirectory?: string | undefined
@@ -141,11 +145,12 @@ export class Node implements RunningNode {
   readonly #network: PeerNetwork
   readonly #placement: Placement
   readonly #runner: RoleRunner
+  readonly #hops: HopLog | undefined
   readonly #lagGuard: LagGuard
   readonly #parts: NodeParts
   readonly #entryPoints: EntryPoints
   #guards: Periodic | undefined
-  #checkStatistics: (() => void) | undefined
+  #routerObservers: readonly (() => void)[] = []
   #database: Database | undefined
   #addresses: AddressBook | undefined
   #roles: NodeRoles | undefined
@@ -159,7 +164,7 @@ export class Node implements RunningNode {
   #closing: Promise<void> | undefined
 
   constructor(options: NodeOptions) {
-    const { nodeId, dataDirectory, secretsDirectory = dataDirectory } = options
+    const { features, nodeId, dataDirectory, secretsDirectory = dataDirectory } = options
     const settings = new LiveSettings(options.config)
     const { config } = settings
     const node = nodeOf(config, nodeId)
@@ -179,7 +184,7 @@ export class Node implements RunningNode {
     settings.watch(() => log.setLevel(config.log.level))
     const bootId = randomBytes(6).readUIntBE(0, 6) || 1
     const faults = config.cluster.faultControl ? createNodeFaults(bootId) : undefined
-    const hops = faults && HopLog.open(nodeId)
+    this.#hops = faults && HopLog.open(nodeId)
     const clock = faults?.disturbed(processClock) ?? processClock
     this.#lagGuard = new LagGuard(lagGuardOptions(config.raft.electionMinMs))
     this.#runner = this.#createRunner(config, clock)
@@ -203,17 +208,14 @@ export class Node implements RunningNode {
       lagMs: () => this.#lag.lagMs(performance.now()),
       hints: () => this.#roles?.hints() ?? [],
       onDial: (address, failure) => this.#onDial(address, failure),
-      onPacket: (to, from, packet) => {
-        if (faults?.isolates(to, from)) return
-        hops?.received(to, from, packet)
-        this.#onPacket(to, from, packet)
-      },
+      onPacket: (to, from, packet) => this.#onPacket(to, from, packet),
       onPeer: (endpoint, up, refused) => this.#runner.peer(endpoint, up, refused)
     })
     this.#parts = {
       config,
       settings,
       node,
+      features,
       bootId,
       knownLevel: options.knownLevel ?? highestLevel,
       clock,
@@ -253,6 +255,8 @@ export class Node implements RunningNode {
   }
 
   #onPacket(to: EndpointId, from: EndpointId, packet: Packet): void {
+    if (this.#parts.faults?.isolates(to, from)) return
+    this.#hops?.received(to, from, packet)
     const { traces } = this.#network
     if (traces !== undefined) for (const trace of traces) trace.received(to, from, packet)
     this.#runner.packet(to, from, packet)
@@ -447,13 +451,14 @@ export class Node implements RunningNode {
       await this.#network.listen()
       this.#runner.start()
       const routes = new RouteHandler(this.#parts)
-      await this.#roles.listen(routes)
       const roles = this.#roles
-      this.#checkStatistics = recordStatistics(this.#parts, roles, routes)
-      this.#administration = new Administration(this.#parts, routes, roles)
-      await this.#entryPoints.start(this.#parts, this.#roles, routes, this.#administration)
-      this.#exports = new EventExports(this.#parts)
-      await this.#exports.start(routes)
+      const context = openNodeContext(this.#parts, routes, roles.forwarder)
+      await roles.listen(context)
+      this.#routerObservers = await observeRouters(this.#parts, roles, context)
+      this.#administration = new Administration(this.#parts, routes, roles, context)
+      await this.#entryPoints.start(this.#parts, roles, routes, this.#administration)
+      this.#exports = new EventExports(this.#parts, context)
+      await this.#exports.start()
       this.#control = await this.#startControl(routes, history)
       this.#metrics.gauge('start_duration_ms', Math.round(performance.now()))
       log.info('node_started', { version, bootId: this.#parts.bootId })
@@ -479,7 +484,7 @@ export class Node implements RunningNode {
       history.check()
       void upgradeTimer.check(this.#keeper.view().table?.level, clock.wallMs())
       this.#parts.shortages.check()
-      this.#checkStatistics?.()
+      for (const observe of this.#routerObservers) observe()
       void this.#parts.forecast.check(() => retainedBytes(this.#parts, roles))
       if (++checks % idleDiskChecks !== 0 && this.#runner.isIdle && !this.#parts.disk.low) return
       void this.#parts.disk.check()

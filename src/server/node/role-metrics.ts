@@ -1,4 +1,4 @@
-import type { LimitAction, Metrics } from '@ringset/core/base/ports.ts'
+import type { LimitAction, LimitLabel, Metrics } from '@ringset/core/base/ports.ts'
 import type { MetricValues } from './observe/metrics.ts'
 
 /**
@@ -37,7 +37,7 @@ export class RoleMetrics implements Metrics {
     this.#metrics.observe(name, value)
   }
 
-  limited(limit: string, caller: string, action: LimitAction): void {
+  limited(limit: LimitLabel, caller: string, action: LimitAction): void {
     this.#metrics.limited(limit, caller, action)
   }
 }

@@ -10,7 +10,12 @@
 
 import { availableParallelism } from 'node:os'
 import type { Duplex } from 'node:stream'
-import { hostPort, isMqtt, schemeOf } from '@ringset/core/base/host-port.ts'
+import {
+  type ClientScheme,
+  hostPort,
+  isTranslated,
+  schemeOf
+} from '@ringset/core/base/host-port.ts'
 import { logWith, type Metrics } from '@ringset/core/base/ports.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { version } from '@ringset/core/base/version.ts'
@@ -22,7 +27,6 @@ import {
   type EndpointId,
   logicEndpoint,
   observerEndpoint,
-  pushEndpoint,
   routerEndpoint,
   transferEndpoint
 } from '@ringset/core/protocol/endpoint.ts'
@@ -50,7 +54,7 @@ import {
   signInsPerCore,
   type Transfer
 } from '@ringset/core/roles/transfer'
-import type { ClientListener, ClientPort, Translate } from '@ringset/net/clients/client-listener.ts'
+import type { ClientListener, ClientPort } from '@ringset/net/clients/client-listener.ts'
 import { readToken } from '@ringset/net/clients/cluster-tokens.ts'
 import { hashOfApiKey } from '@ringset/net/clients/token.ts'
 import type { RelayPort } from '@ringset/net/relay/relay-port.ts'
@@ -68,8 +72,9 @@ import { refusesUnknownUsers } from '#config/schema/directory-schema.ts'
 import { archiveOf, sinksOf } from '#config/schema/events-schema.ts'
 import { hookWants } from '#config/schema/hook-schema.ts'
 import type { ClusterConfig, RoleConfigOf } from '#config/schema/schema.ts'
+import type { NodeContext } from '#host/node-context.ts'
+import type { Translator } from '#host/node-feature.ts'
 import type { HookService } from '#services/adapters/hooks/hooks.ts'
-import type { MqttOptions, MqttService } from '#services/adapters/mqtt/mqtt.ts'
 import { GatewayLoads } from '#services/entry/gateway-loads.ts'
 import { type ForwardedProtocol, Forwarder } from '#services/foundation/devices/forwarder.ts'
 import type { Database } from '#storage/database.ts'
@@ -86,8 +91,6 @@ import type { RoleRunner } from './role-runner.ts'
 import { allowedPages } from './services/entry-points.ts'
 import { HandlerEndpoints } from './services/handler-endpoints.ts'
 import { arbiterGroup, routerGroup } from './sole-groups.ts'
-
-type MqttServices = Pick<MqttOptions, 'records' | 'budgets'>
 
 /** Limits of the applied log that is kept for slow followers. The tighter one applies. */
 const trailingBytes = 64 * 1024 * 1024
@@ -142,7 +145,7 @@ export interface NodeRoles {
   /** Checks the timeouts of the client connections. */
   tick(): void
   /** Opens the client ports. */
-  listen(services: MqttServices): Promise<void>
+  listen(node: NodeContext): Promise<void>
   close(): Promise<void>
 }
 
@@ -181,7 +184,8 @@ class RoleBuilder implements NodeRoles {
   readonly #database: Database
   readonly #processorWait: ProcessorWait
   #hookService: HookService | undefined
-  #mqtt: MqttService | undefined
+  /** For the ports whose protocol belongs to a feature. */
+  readonly #translators = new Map<ClientScheme, Translator>()
 
   constructor(parts: NodeParts, database: Database) {
     this.#parts = parts
@@ -227,26 +231,23 @@ class RoleBuilder implements NodeRoles {
     for (const { listener } of this.#listeners) listener.tick()
   }
 
-  async listen(services: MqttServices): Promise<void> {
-    const hasMqtt = this.#listeners.some(({ ports }) => ports.some(port => isMqtt(port.scheme)))
-    const translate = hasMqtt ? await this.#startMqtt(services) : undefined
+  async listen(node: NodeContext): Promise<void> {
+    const used = this.#listeners.flatMap(({ ports }) => ports.map(({ scheme }) => scheme))
+    for (const { protocol } of this.#parts.features) {
+      if (!protocol?.schemes.some(scheme => used.includes(scheme))) continue
+      const translator = await protocol.start(node)
+      for (const scheme of protocol.schemes) this.#translators.set(scheme, translator)
+    }
     this.#parts.network.onForwarded = socket => this.forwarder.accept(socket)
     for (const { gateway, listener, ports, events } of this.#listeners) {
       for (const port of ports) {
-        await listener.listen(isMqtt(port.scheme) ? { ...port, translate } : port, events)
+        const translate = this.#translators.get(port.scheme)?.translate
+        await listener.listen({ ...port, translate }, events)
       }
       if (gateway.relayPort === undefined) continue
       const { openRelayPort } = await import('./relay/gateway-port.ts')
       this.relayPorts.set(gateway.id, await openRelayPort(this.#parts, gateway, listener))
     }
-  }
-
-  async #startMqtt({ records, budgets }: MqttServices): Promise<Translate> {
-    const { bootId, clock, log, metrics } = this.#parts
-    const { createMqttService } = await import('#services/adapters/mqtt/mqtt.ts')
-    const { forwarder } = this
-    this.#mqtt = createMqttService({ bootId, records, budgets, clock, log, metrics, forwarder })
-    return this.#mqtt.translate
   }
 
   #adopt(gatewayId: string, stream: Duplex, protocol: ForwardedProtocol): boolean {
@@ -256,13 +257,14 @@ class RoleBuilder implements NodeRoles {
       listener?.adoptPollingLink(stream)
       return listener !== undefined
     }
-    const port = ports?.find(({ scheme }) => isMqtt(scheme) === (protocol === 'mqtt'))
+    const port = ports?.find(({ scheme }) => isTranslated(scheme) === (protocol === 'translated'))
     if (protocol === 'client') {
       const translate = () => new StreamTransport(stream)
       return listener?.adopt(stream, port?.scheme ?? 'tcp', translate) === true
     }
-    if (port === undefined || this.#mqtt === undefined) return false
-    return listener!.adopt(stream, port.scheme, this.#mqtt.translateForwarded)
+    const translator = port && this.#translators.get(port.scheme)
+    if (port === undefined || translator === undefined) return false
+    return listener!.adopt(stream, port.scheme, translator.translateForwarded)
   }
 
   async close(): Promise<void> {
@@ -286,7 +288,8 @@ class RoleBuilder implements NodeRoles {
 
   async router({ set, replica: replicaId }: RoleConfigOf<'router'>): Promise<void> {
     const { Router } = await import('@ringset/core/roles/router')
-    const { config, disk, settings } = this.#parts
+    const { config, disk, features, settings } = this.#parts
+    const { notifications } = features.find(feature => feature.notifications) ?? {}
     const endpoint = routerEndpoint(set, replicaId)
     const store = await this.#database.group(routerGroup(set))
     const counts = new RoleMetrics(this.#parts.metrics)
@@ -324,13 +327,7 @@ class RoleBuilder implements NodeRoles {
         backlogMs: config.events.backlogMs,
         sinks: sinksOf(config).map(({ id, type }) => ({ id, isArchive: type === 'postgres' }))
       })),
-      notifications: settings.derive(() => ({
-        ...config.push,
-        services: (['apns', 'fcm'] as const).filter(service => config.push[service].keyFile),
-        senders: config.nodes
-          .filter(({ roles }) => roles.some(({ role }) => role === 'entry'))
-          .map(({ id }) => pushEndpoint(id))
-      })),
+      notifications: notifications && settings.derive(() => notifications(config)),
       balance: {
         afterMs: config.raft.balanceAfterMs,
         leaders: () => this.hints(),
@@ -423,7 +420,7 @@ class RoleBuilder implements NodeRoles {
         ...this.#identity(),
         id: config.id,
         setId: config.set,
-        clientAddresses: announcedAddresses(this.#parts.config, node.host, config),
+        clientAddresses: this.#announcedAddresses(config),
         standbys: standbyGateways(this.#parts.config),
         hashApiKey: hashOfApiKey,
         handlers: this.#parts.config.handlers,
@@ -453,10 +450,27 @@ class RoleBuilder implements NodeRoles {
     this.#endpoints.push(endpoints.serve(role))
   }
 
+  /** False for an address whose protocol needs a feature that this program lacks. */
+  #canServe(address: string): boolean {
+    const scheme = schemeOf(address)
+    const { features } = this.#parts
+    return (
+      !isTranslated(scheme) || features.some(({ protocol }) => protocol?.schemes.includes(scheme))
+    )
+  }
+
+  #announcedAddresses(gateway: RoleConfigOf<'transfer'>): string[] {
+    const { config, node } = this.#parts
+    return announcedAddresses(config, node.host, gateway).filter(address => this.#canServe(address))
+  }
+
   #clientPorts(gateway: RoleConfigOf<'transfer'>): ClientPort[] {
-    const { certificate, config, node } = this.#parts
-    return clientPorts(config, node.host, gateway).map(({ port, address }) => {
-      return { host: listenHostOf(node), port, scheme: schemeOf(address), certificate }
+    const { certificate, config, log, node } = this.#parts
+    return clientPorts(config, node.host, gateway).flatMap(({ port, address }) => {
+      if (this.#canServe(address))
+        return { host: listenHostOf(node), port, scheme: schemeOf(address), certificate }
+      log.warn('protocol_unsupported', { transfer: gateway.id, address })
+      return []
     })
   }
 

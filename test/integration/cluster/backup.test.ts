@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { decodeRecord } from '@ringset/core/roles/router/state/records/records.ts'
+import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { createBackup } from '@ringset/operations/backup/create-backup.ts'
 import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
 import { diagnose } from '@ringset/operations/doctor/doctor.ts'
@@ -187,7 +188,7 @@ it('restores on one spare machine, and devices receive every new message', async
     original.directory
   )
   restored = await TestCluster.startIn(data, spareFile)
-  expect(await diagnose({ dataDirectory: data })).toContainEqual(
+  expect(await diagnose({ features: toolFeatures, dataDirectory: data })).toContainEqual(
     expect.objectContaining({ check: 'access', level: 'fail' })
   )
   await restored.open(original.cluster.control)
@@ -197,7 +198,7 @@ it('restores on one spare machine, and devices receive every new message', async
   const [before, after] = await Promise.all([original.status(), restored.status()])
   expect(before.clusterId).toBe(created.clusterId)
   expect(after.clusterId).not.toBe(created.clusterId)
-  expect(await diagnose({ dataDirectory: data })).toContainEqual(
+  expect(await diagnose({ features: toolFeatures, dataDirectory: data })).toContainEqual(
     expect.objectContaining({ check: 'origin', text: expect.stringContaining(created.clusterId) })
   )
   expect([before.mode, after.mode]).toEqual(['production', 'trial'])

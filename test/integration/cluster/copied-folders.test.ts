@@ -1,6 +1,7 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { diagnose } from '@ringset/operations/doctor/doctor.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { expect, it, onTestFinished } from 'vitest'
@@ -22,7 +23,7 @@ function copyOf({ directory }: TestCluster): string {
 }
 
 async function copyFindings(dataDirectory: string): Promise<string[]> {
-  const findings = await diagnose({ dataDirectory })
+  const findings = await diagnose({ features: toolFeatures, dataDirectory })
   return findings.flatMap(({ check, level, text }) =>
     check === 'copies' ? `${level} ${text}` : []
   )

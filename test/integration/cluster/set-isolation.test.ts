@@ -20,12 +20,17 @@ import { providerUser } from '../../../src/server/services/foundation/accounts/o
 import { demoGroup } from '../../../src/server/services/foundation/sign-in/user-verifier.ts'
 import { launchBrowser } from '../../support/browser.ts'
 import { CommandLine } from '../../support/command-line.ts'
+import { featureCoverage } from '../../support/feature-coverage.ts'
 import { isolationCalls, type Json } from '../../support/isolation-calls.ts'
 import { TestProvider } from '../../support/oidc-provider.ts'
 import { visit } from '../../support/page-person.ts'
 import { allowLoopback, PushEndpoint } from '../../support/push-endpoint.ts'
 import { sample } from '../../support/sample.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
+
+const featureCalls = [...(await featureCoverage())].map(
+  ([name, { duringOutage }]) => [name, duringOutage] as const
+)
 
 type Roles = ClusterConfigInput['nodes'][number]['roles']
 
@@ -333,8 +338,10 @@ describe.each(outages)('while %s is down, users of %s', (down, up) => {
     await expect.poll(() => api('list-accounts', {}, tenant), soon).toMatchObject({ accounts: [] })
   })
 
-  it.each(Object.entries(isolationCalls))('use the operations of %s', (_, call) =>
-    call({ api, atEntry, invited, password, nameOf: (stem, suffix) => userOf(stem, up, suffix) })
+  it.each([...Object.entries(isolationCalls), ...featureCalls])(
+    'use the operations of %s',
+    (_, call) =>
+      call({ api, atEntry, invited, password, nameOf: (stem, suffix) => userOf(stem, up, suffix) })
   )
 
   it('sign in for the first time with a JWT and with a webhook', async () => {

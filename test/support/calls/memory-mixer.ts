@@ -4,7 +4,7 @@ import type {
   MediaLink,
   MediaServer,
   PhoneProgress
-} from '../../../src/server/services/features/calls/media-server.ts'
+} from '@ringset/features/calls/media/media-server.ts'
 
 type Mixing = 'check' | 'checkMixer' | 'dialIntoMixer' | 'progress' | 'mix' | 'areMixed'
 

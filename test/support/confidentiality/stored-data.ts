@@ -1,5 +1,6 @@
 import { collections } from '@ringset/core/protocol/records/collections.ts'
 import { replayRows, rowKinds } from '../../releases/stored-kinds.ts'
+import { excusedByFeatures } from '../feature-coverage.ts'
 import type { Markers } from './markers.ts'
 import { clusterName } from './world.ts'
 
@@ -13,35 +14,31 @@ const unmarked = {
       journal-settings journal-limits journal-aside clock counts-bytes record-due record-count
       record-writes era former-logs expiry slot-retention archive-use restriction-count sequence
       erasures postponed-erasures history witnessed inbox-epoch branch-counts resumption`),
-    ...records(`informed-set index-change file-store file-sweep sms-budget trunk-refusal stopped-task bot-cursor
-      bot-delivery push-keys local-push-keys`)
+    ...records(`informed-set index-change file-store file-sweep stopped-task`)
   ],
   'Only the console and the control port return them, and no outsider has a role.': records(
     'audit-api local-audit audit-head sink-webhook own-key open-alert past-alert'
   ),
   'They have only sums over many users. A key with a tenant gets those of its tenant.': [
-    ...words('daily-counts counts-real-users file-bytes tenant-bytes counts-tenant-bytes'),
-    ...records('local-day local-day-users file-census')
+    ...words('daily-counts counts-real-users file-bytes tenant-bytes counts-tenant-bytes')
   ],
   'They have only hashes and secrets with which a caller is verified.': records(
-    `passkey password-change factor-proof ticket provider-session known-source known-name
-    local-address local-team-link push-address`
+    `passkey password-change factor-proof ticket provider-session known-source
+      known-name local-address local-team-link`
   ),
   'They have only numbers, and names that the outsiders know.': [
     ...words(`access deactivated erased-user stored-bytes user-left-runs user-left-group
       room-counter room-requests room-range thread-marks group-outsider slot-group group-copy timers
       stubs retention tombstone`),
     ...records(`account-list group-name default-group local-deactivation deactivation-change
-      deactivation-notice file-message file-session own-file file-usage local-call call-line
-      push-devices quiet-hours stream-digests stream-end local-guest guest-change group-guest
-      permit dial-receipt counted-files`)
+      deactivation-notice file-message file-session own-file file-usage push-devices
+      quiet-hours local-guest guest-change group-guest permit counted-files`)
   ],
   'They are other forms of marked data: for large sizes, imports, the archive or recovery.': [
     ...words(`group-bucket group-staged replaced-buckets replaced-bucket restatements base
       thread-blocks thread-block order order-position order-time order-filter late-amendments
       late-session imported-copy diverged`),
-    ...records(`handle wanted-handle stream-chunk import-user import-conversation import-progress
-      import-member import-index import-root import-write`)
+    ...records(`handle wanted-handle`)
   ]
 }
 
@@ -55,7 +52,7 @@ export async function uncoveredKinds(directory: string, markers: Markers) {
     const items = markers.find(Buffer.concat([Buffer.from(`${key} `), row]))
     if (items.some(item => item.kind !== 'attack')) marked.add(kind)
   })
-  const excused = Object.values(unmarked).flat()
+  const excused = [...Object.values(unmarked).flat(), ...(await excusedByFeatures('unmarked'))]
   const all = [...rowKinds(), ...collections.map(({ name }) => `record ${name}`)]
   return {
     withoutMarker: all.filter(kind => !marked.has(kind) && !excused.includes(kind)),

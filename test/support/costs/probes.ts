@@ -11,10 +11,11 @@ import { blankChange } from '@ringset/core/protocol/packets/group-layouts.ts'
 import { type KindName, kinds } from '@ringset/core/protocol/packets/kinds.ts'
 import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
 import { pathOf } from '@ringset/server/services/api/dispatcher.ts'
-import { principalsOf } from '@ringset/server/services/api/user-rules.ts'
+import { loadMethods } from '@ringset/server/services/api/methods/methods.ts'
 import { generate, type Packet as MqttPacket, parser } from 'mqtt-packet'
 import { kindsOfUsers, unansweredKinds } from '../access-probes.ts'
 import { packetSamples } from '../packet-samples.ts'
@@ -29,6 +30,8 @@ import {
   shapeOfPacket,
   shapeOfSchema
 } from './shapes.ts'
+
+const implemented = await loadMethods(nodeFeatures)
 
 /** `key`: the server API by HTTP, with an API key. `anonymous`: a gateway before the sign-in. */
 export type Port =
@@ -116,7 +119,7 @@ export class Attack {
   *#ofApi(): Generator<Probe> {
     const { ports, token, botKey } = this.#target
     for (const method of ServerApi.methods) {
-      const [principal] = principalsOf(method)
+      const [principal] = implemented.find(method)?.users?.principals ?? []
       if (principal === undefined) continue
       const secret = principal === 'user' ? token : botKey
       const operation = pathOf(method).slice('/v1/'.length)

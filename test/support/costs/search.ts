@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import { botLimits } from '../../../src/server/services/features/bots/bots.ts'
+import { userCallsPerSecond } from '@ringset/server/services/api/callers.ts'
 import {
   allocatedBytes,
   type Inspected,
@@ -30,8 +30,8 @@ export interface Finding {
  */
 const allowed = { workBytes: 2 * 1024 * 1024, sentBytes: 64 * 1024 }
 const callsPerSecond: Partial<Record<Port, number>> = {
-  http: botLimits.callsPerSecond,
-  grpc: botLimits.callsPerSecond,
+  http: userCallsPerSecond,
+  grpc: userCallsPerSecond,
   entry: 20,
   key: 1_000,
   // Each of these probes is a new connection.

@@ -7,6 +7,7 @@
  * cannot be read.
  */
 
+import '../registered-features.ts'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,14 +1,13 @@
 import { accountErrors } from './account-errors.ts'
-import { callErrors } from './call-errors.ts'
 import { conversationErrors } from './conversation-errors.ts'
 import { directoryErrors } from './directory-errors.ts'
+import { featureErrors } from './feature-errors.gen.ts'
 import { fileErrors } from './file-errors.ts'
 import { groupErrors } from './group-errors.ts'
 import { handlerErrors } from './handler-errors.ts'
-import { pushErrors } from './push-errors.ts'
+import { outboundErrors } from './outbound-errors.ts'
 import { requestErrors } from './request-errors.ts'
 import { roomErrors } from './room-errors.ts'
-import { scheduleErrors } from './schedule-errors.ts'
 import { serverErrors } from './server-errors.ts'
 
 /** Every code by name, in the order of the documentation. */
@@ -17,13 +16,12 @@ export const errorCodes = {
   ...groupErrors,
   ...roomErrors,
   ...conversationErrors,
-  ...scheduleErrors,
   ...accountErrors,
   ...fileErrors,
   ...directoryErrors,
-  ...pushErrors,
-  ...callErrors,
+  ...outboundErrors,
   ...handlerErrors,
+  ...featureErrors,
   ...serverErrors
 } as const
 

@@ -2,7 +2,6 @@ import { apiErrors } from './server/api-errors.ts'
 import { backupErrors } from './server/backup-errors.ts'
 import { eventErrors } from './server/event-errors.ts'
 import { machineErrors } from './server/machine-errors.ts'
-import { mqttErrors } from './server/mqtt-errors.ts'
 import { operationErrors } from './server/operation-errors.ts'
 import { routingErrors } from './server/routing-errors.ts'
 import { securityErrors } from './server/security-errors.ts'
@@ -17,6 +16,5 @@ export const serverErrors = {
   ...settingsErrors,
   ...backupErrors,
   ...eventErrors,
-  ...mqttErrors,
   ...machineErrors
 } as const

@@ -77,3 +77,6 @@ export type Body = string | Uint8Array | Content
  * or malformed structured content.
  */
 export type MessageType = 'text' | 'bytes' | 'url' | 'structured' | 'break' | 'other'
+
+/** The `customType` of the message of a stream that has ended without its last piece. */
+export const interruptedType = 'ringset.interrupted'

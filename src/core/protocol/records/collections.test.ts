@@ -1,9 +1,15 @@
 import { expect, it } from 'vitest'
 import { collections, mayUseRecord, quotaOf } from './collections.ts'
 import { exporters, keyIn } from './declaration.ts'
+import { featureCollections } from './feature-collections.gen.ts'
+
+/** test/tidy/features.test.ts checks the keys of the others. */
+const ofCore = collections.filter(({ name }) =>
+  featureCollections.every(other => other.name !== name)
+)
 
 it('the stored keys of the collections do not change', () => {
-  expect(collections.map(collection => keyIn(collection)).join('\n')).toMatchInlineSnapshot(`
+  expect(ofCore.map(collection => keyIn(collection)).join('\n')).toMatchInlineSnapshot(`
     "u/profile/
     u/profile-picture/
     s/profile-change/
@@ -32,22 +38,7 @@ it('the stored keys of the collections do not change', () => {
     u/guest-change/
     s/group-guest/
     s/informed-set/
-    u/local-bot/
-    u/bot-commands/
-    u/bot-delivery/
-    u/bot-cursor/
-    s/incoming-webhook/
-    s/stream/
-    s/stream-chunk/
-    s/stream-digests/
-    s/stream-end/
-    s/import-user/
-    s/import-conversation/
-    s/import-progress/
-    s/import-member/
-    s/import-index/
-    s/import-root/
-    s/import-write/
+    u/counted-files/
     s/file/
     s/file-message/
     s/file-session/
@@ -55,17 +46,8 @@ it('the stored keys of the collections do not change', () => {
     u/own-file/
     u/file-usage/
     s/file-store/
-    s/local-call/
-    s/call-piece/
-    u/call-line/
-    s/trunk-refusal/
-    u/dial-receipt/
     u/push-devices/
     u/push-subscription/
-    s/push-address/
-    u/push-claim/
-    s/push-keys/
-    s/local-push-keys/
     u/saved-message/
     u/quiet-hours/
     u/scheduled/
@@ -82,13 +64,8 @@ it('the stored keys of the collections do not change', () => {
     s/sink-webhook/
     u/own-key/
     s/open-alert/
-    s/sms-budget/
     s/past-alert/
-    s/stopped-task/
-    s/local-day/
-    s/local-day-users/
-    u/counted-files/
-    s/file-census/"
+    s/stopped-task/"
   `)
   expect(new Set(collections.map(({ name }) => name)).size).toBe(collections.length)
 })
@@ -104,5 +81,5 @@ it.each(exporters)('%s can read what is exported, and no secrets', role => {
 
 it('the collections of a user have a quota, unless another limit bounds them', () => {
   const unlimited = collections.filter(each => each.scope === 'user' && !quotaOf(keyIn(each)))
-  expect(unlimited.map(({ name }) => name)).toEqual(['bot-cursor', 'own-file', 'mqtt-cursors'])
+  expect(unlimited.map(({ name }) => name)).toEqual(['own-file', 'mqtt-cursors', 'bot-cursor'])
 })

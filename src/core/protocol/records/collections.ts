@@ -1,6 +1,4 @@
 import { accountRecords } from './account-records.ts'
-import { botRecords } from './bot-records.ts'
-import { callRecords } from './call-records.ts'
 import {
   type AtQuota,
   type Declaration,
@@ -8,33 +6,35 @@ import {
   noQuota,
   recordFields
 } from './declaration.ts'
-import { mqttRecords, pushRecords } from './device-records.ts'
+import { pushRecords, storedSessionRecords } from './device-records.ts'
 import { directoryRecords } from './directory-records.ts'
+import { featureCollections } from './feature-collections.gen.ts'
 import { fileRecords } from './file-records.ts'
-import { importRecords } from './import-records.ts'
 import { indexRecords } from './index-records.ts'
 import { operatorRecords } from './operator-records.ts'
 import { personalRecords } from './personal-records.ts'
 import { scheduleRecords } from './schedule-records.ts'
-import { statisticsRecords } from './statistics-records.ts'
 import { teamRecords } from './team-records.ts'
+
+/** The core enforces the rules of a feature's collection, and treats its values as opaque. */
+const ofFeatures = featureCollections.map(rules => ({
+  ...rules,
+  schema: { parse: (value: unknown) => value }
+}))
 
 /** All collections of records. Access and the export of a user follow from this list. */
 export const collections = [
   directoryRecords,
   accountRecords,
   teamRecords,
-  botRecords,
-  importRecords,
   fileRecords,
-  callRecords,
   pushRecords,
   personalRecords,
   scheduleRecords,
-  mqttRecords,
+  storedSessionRecords,
   indexRecords,
   operatorRecords,
-  statisticsRecords
+  ofFeatures
 ].flatMap(group => Object.values<Declaration<unknown>>(group))
 
 const byName = new Map(collections.map(collection => [collection.name, collection]))

@@ -46,6 +46,11 @@ export interface Declaration<T> extends CollectionFormat<T> {
    * records that each sign-in, a revocation or a deletion needs.
    */
   readonly atQuota?: AtQuota
+  /**
+   * A record admits somebody, as a key does. After a restore, `ringset open` then reads the
+   * collection from all surviving states, so that it can end such an access again.
+   */
+  readonly grantsAccess?: boolean
   /** Who may use it besides the nodes, by the role in the certificate. By default, no one. */
   readonly access?: {
     readonly read: readonly string[]
@@ -64,7 +69,11 @@ export interface Declaration<T> extends CollectionFormat<T> {
     | 'secret'
     | 'derived'
     | 'operational'
-    | { readonly field: string; json(records: ExportedRecords<T>, tools: ExportTools): unknown }
+    | {
+        readonly field: string
+        /** Default: an object with the value of each record by its key. A feature cannot set it. */
+        json?(records: ExportedRecords<T>, tools: ExportTools): unknown
+      }
 }
 
 export interface ExportTools {

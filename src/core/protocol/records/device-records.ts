@@ -36,14 +36,6 @@ export type SessionValue = z.infer<typeof mqttSession>
 
 const chunkSchema = z.array(z.tuple([z.string(), z.number()]))
 
-const keyPair = z.object({ publicKey: z.string(), privateKey: z.string() })
-
-export type KeyPair = z.output<typeof keyPair>
-
-const holder = z.object({ uid: z.string(), atMs: z.number().default(0) })
-
-const claim = z.object({ address: z.string(), atMs: z.number() })
-
 /** Where the notifications of one signed-in device go: see docs/reference/rules.md. */
 const subscription = z.object({
   deviceId: z.string(),
@@ -60,7 +52,7 @@ const subscription = z.object({
 })
 export type Subscription = z.output<typeof subscription>
 
-/** The collections of push notifications. Leaders read the first two. */
+/** The subscriptions of devices. Leaders read them to decide whom to notify. */
 export const pushRecords = {
   /**
    * One record: the devices that may have a subscription. As a task, a list that has expired can be
@@ -79,35 +71,11 @@ export const pushRecords = {
     schema: subscription,
     erasure: 'owner',
     export: 'secret'
-  }),
-  /** The user who has subscribed with an address most recently. */
-  holder: collection({
-    name: 'push-address',
-    schema: holder,
-    erasure: 'service',
-    export: 'operational'
-  }),
-  /** By device: its address has yet to be taken from its previous user. */
-  claim: collection({
-    name: 'push-claim',
-    schema: claim,
-    hasTasks: true,
-    erasure: 'owner',
-    export: 'secret'
-  }),
-  /** The key pair with which the cluster signs its requests (RFC 8292). */
-  keys: collection({ name: 'push-keys', schema: keyPair, erasure: 'kept', export: 'operational' }),
-  /** A copy of it in each set. */
-  keyCopies: collection({
-    name: 'local-push-keys',
-    schema: keyPair,
-    erasure: 'kept',
-    export: 'operational'
   })
 }
 
 /** The collections of stored sessions: of MQTT clients, and of the devices of `Sync`. */
-export const mqttRecords = {
+export const storedSessionRecords = {
   /** By device. */
   session: collection({
     name: 'mqtt-session',

@@ -35,6 +35,13 @@ export const isStored = ({ state }: Pick<FileRecord, 'state'>): boolean =>
  * owner is the routing key of the conversation, so they are in its home slot.
  */
 export const fileRecords = {
+  /** The amount that the files of a user add to the sum of the user's set. Routers write it. */
+  countedFiles: collection({
+    name: 'counted-files',
+    schema: z.object({ partition: z.string(), sizeBytes: z.int() }),
+    erasure: 'owner',
+    export: 'derived'
+  }),
   /** By id. When it is due, the file is deleted. */
   file: collection({
     name: 'file',

@@ -91,13 +91,6 @@ export const operatorRecords = {
     erasure: 'kept',
     export: 'operational'
   }),
-  /** By day: the parts of text messages that one caller has sent. */
-  smsBudget: collection({
-    name: 'sms-budget',
-    schema: z.number(),
-    erasure: 'kept',
-    export: 'operational'
-  }),
   /** Alerts that have ended. */
   pastAlert: collection({
     name: 'past-alert',

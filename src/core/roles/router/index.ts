@@ -1,5 +1,6 @@
 /** The interface of the router role, for the process that runs it. */
 
+export type { NotificationOptions } from './leader/admission.ts'
 export { storeAfterMs } from './leader/delivery/receipts.ts'
 export type {
   Archive,

@@ -19,7 +19,7 @@
 import { restMs, TickList } from '#base/collections/tick-list.ts'
 import { type ErrorCode, errorCodes } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
-import { type ClientScheme, isMqtt } from '#base/host-port.ts'
+import { type ClientScheme, isTranslated } from '#base/host-port.ts'
 import { TimerWheel } from '#base/timer-wheel.ts'
 import { Announcer, arbitersOf } from '#protocol/announcer.ts'
 import type { ClientLinks, TransferRole } from '#protocol/client-links.ts'
@@ -81,7 +81,7 @@ const patientRegisterMs = 30_000
 
 /** How long a sign-in can queue. MQTT clients cannot wait: QUEUED does not extend their timeout. */
 function urgencyOf({ canWait, isUrgent }: Admission, { scheme }: Connection): Urgency {
-  if (!canWait || isMqtt(scheme)) return 'impatient'
+  if (!canWait || isTranslated(scheme)) return 'impatient'
   return isUrgent ? 'urgent' : 'idle'
 }
 
@@ -399,7 +399,7 @@ export class Transfer implements TransferRole {
     const owner = view.owner(connection.slot)
     const elsewhere = this.departure.elsewhere(connection.scheme)
     if (owner && owner.setId !== this.#options.setId) {
-      if (isMqtt(connection.scheme) && elsewhere === undefined)
+      if (isTranslated(connection.scheme) && elsewhere === undefined)
         this.#forward(connection, owner.setId)
       else this.#redirect(connection, owner.setId)
       return

@@ -6,7 +6,6 @@ import {
   userRoles,
   voidLink
 } from '@ringset/core/protocol/records/account-records.ts'
-import { botRecords } from '@ringset/core/protocol/records/bot-records.ts'
 import { pushRecords } from '@ringset/core/protocol/records/device-records.ts'
 import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
 import { type Comparison, type Ending, recordStep } from './comparison.ts'
@@ -135,38 +134,14 @@ export function* endedOnDevices(comparison: Comparison): Generator<Ending> {
   }
 }
 
-/** Team links, incoming webhooks, and the keys and webhooks of bots. */
-export function* endedSecrets(comparison: Comparison): Generator<Ending> {
+/** Team links that a newer state has revoked or used. */
+export function* endedTeamLinks(comparison: Comparison): Generator<Ending> {
   for (const found of comparison.pairs(teamRecords.link)) {
     const { key, value, newer } = found
     if (newer === undefined) yield revokedTeamLink(found)
     else if (newer.used > value.used) {
       const steps = [recordStep(teamRecords.link, found, { used: newer.used })]
       yield { action: 'count the later uses of the team link', subject: key, steps }
-    }
-  }
-  for (const found of comparison.pairs(botRecords.incoming)) {
-    const { owner, value, newer } = found
-    if (newer !== undefined || comparison.isOwn(value.createdAtMs)) continue
-    const steps = [recordStep(botRecords.incoming, found)]
-    yield { action: 'remove the incoming webhook', subject: `${value.name} in ${owner}`, steps }
-  }
-  for (const found of comparison.pairs(botRecords.bot)) {
-    const { owner: subject, value, newer } = found
-    if (comparison.isOwn(value.createdAtMs)) continue
-    if (value.keyHash !== '' && value.keyHash !== newer?.keyHash) {
-      yield {
-        action: 'revoke the key of the bot',
-        subject,
-        steps: [recordStep(botRecords.bot, found, { keyHash: '' })]
-      }
-    }
-    if (value.webhook !== undefined && value.webhook.secret !== newer?.webhook?.secret) {
-      yield {
-        action: 'remove the webhook of the bot',
-        subject,
-        steps: [recordStep(botRecords.bot, found, { webhook: null })]
-      }
     }
   }
 }

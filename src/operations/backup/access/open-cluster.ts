@@ -14,13 +14,19 @@ import { repeated } from '../cut.ts'
 import { type ClusterState, readBackup, readRunning } from './cluster-state.ts'
 import { Comparison } from './comparison.ts'
 import { nodeFoldersIn, readNodeFolders } from './node-folders.ts'
-import { type OpeningPlan, type PasswordReset, planOpening } from './opening-plan.ts'
+import {
+  type FeatureAccess,
+  type OpeningPlan,
+  type PasswordReset,
+  planOpening
+} from './opening-plan.ts'
 
 /** A node executes this many steps in one call. */
 const stepsPerCall = 50
 const pollMs = 200
 
 export interface OpenOptions {
+  readonly features: readonly { access?(): Promise<FeatureAccess> }[]
   /** What survives of the abandoned history: running clusters, backups and folders of nodes. */
   readonly newer?: readonly (ClusterControl | string)[] | undefined
   /** Omits what is known to have happened after this time of the wall clock. */
@@ -46,7 +52,7 @@ export interface Opening extends OpeningPlan {
  */
 export async function prepareOpening(
   control: ClusterControl,
-  options: OpenOptions = {}
+  options: OpenOptions
 ): Promise<Opening | undefined> {
   const { untilMs, resetPasswords, onProgress = () => {} } = options
   const arbiters = new ArbiterCalls(control, operatorTimeoutMs)
@@ -76,6 +82,7 @@ export async function prepareOpening(
   const plan = planOpening(
     comparison,
     new Map(settings.map(({ name, value }) => [name, value])),
+    await Promise.all(options.features.flatMap(feature => feature.access?.() ?? [])),
     resetPasswords
   )
   const sources = comparison.newer.map(({ source, atMs, isComplete }) => ({

@@ -13,7 +13,6 @@
  */
 
 import { accountRecords } from '@ringset/core/protocol/records/account-records.ts'
-import { botRecords } from '@ringset/core/protocol/records/bot-records.ts'
 import type { CollectionFormat } from '@ringset/core/protocol/records/declaration.ts'
 import type { AuditEntry } from '@ringset/core/protocol/records/operator-records.ts'
 import type { Revocation } from '@ringset/core/protocol/records/revocations.ts'
@@ -35,7 +34,7 @@ import {
 import {
   endedAccounts,
   endedOnDevices,
-  endedSecrets,
+  endedTeamLinks,
   lockedAccount,
   revokedTeamLink,
   voidedLink,
@@ -69,10 +68,26 @@ export interface OpeningPlan {
   readonly changedSettings: readonly string[]
 }
 
+/** How a feature's collections with `grantsAccess` take part in the plan. */
+export interface FeatureAccess {
+  /** The accesses that the closed data grants, and that a newer state has ended. */
+  ended(comparison: Comparison): Iterable<Ending>
+  /**
+   * Its part of `OpeningPlan.valid`.
+   * @param after the records of a collection as they are after the plan has run.
+   * @param isActive false if the owner of a record is then banned, deactivated or erased.
+   */
+  valid(
+    after: <T>(collection: CollectionFormat<T>) => Found<T>[],
+    isActive: (record: Found<unknown>) => boolean
+  ): OpeningPlan['valid']
+}
+
 /** @param settings those that are in force in the closed cluster. */
 export function planOpening(
   comparison: Comparison,
   settings: SettingValues,
+  features: readonly FeatureAccess[],
   reset?: PasswordReset
 ): OpeningPlan {
   const gap = gapOf(comparison)
@@ -89,7 +104,8 @@ export function planOpening(
     ...inEach(endedInGroups),
     ...inEach(endedInRooms),
     ...endedInTable(comparison, settings),
-    ...inEach(endedSecrets),
+    ...inEach(endedTeamLinks),
+    ...features.flatMap(({ ended }) => inEach(ended)),
     ...inEach(endedAccounts),
     ...(gap ? voidedLinks(comparison) : inEach(endedOnDevices)),
     ...resetPasswords(comparison, settings, reset),
@@ -113,7 +129,7 @@ export function planOpening(
     needLinks: [...new Set([...namesWith(endings, 'lockAccount'), ...withoutLink])].filter(
       uid => !lockedOut.has(uid) && !isBanned(comparison, uid)
     ),
-    valid: validAfter(comparison, settings, endings),
+    valid: validAfter(comparison, settings, features, endings),
     lockedOut: lostGrants(comparison),
     hasOtherSecret: comparison.newer.some(
       ({ secretFingerprint }) =>
@@ -213,6 +229,7 @@ function recordsAfter<T>(
 function validAfter(
   comparison: Comparison,
   before: SettingValues,
+  features: readonly FeatureAccess[],
   endings: readonly Ending[]
 ): OpeningPlan['valid'] {
   const { table, atMs } = comparison.present
@@ -248,13 +265,8 @@ function validAfter(
     ),
     'group invitations': [...closedGroups(comparison)].flatMap(({ name, home }) =>
       home.invite !== '' && isUnexpired(home.inviteUntilMs) && !uninviting.has(name) ? name : []
-    ),
-    bots: after(botRecords.bot)
-      .filter(isActive)
-      .flatMap(({ owner, value }) => (value.keyHash || value.webhook ? owner : [])),
-    'incoming webhooks': after(botRecords.incoming).map(
-      ({ owner, value }) => `${value.name} in ${owner}`
     )
   }
+  for (const feature of features) Object.assign(valid, feature.valid(after, isActive))
   return Object.fromEntries(Object.entries(valid).filter(([, names]) => names.length > 0))
 }

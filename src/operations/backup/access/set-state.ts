@@ -3,7 +3,7 @@ import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import { messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
 import { parseRecordKey } from '@ringset/core/protocol/packets/record-kinds.ts'
 import { accountRecords } from '@ringset/core/protocol/records/account-records.ts'
-import { botRecords } from '@ringset/core/protocol/records/bot-records.ts'
+import { collections } from '@ringset/core/protocol/records/collections.ts'
 import {
   type CollectionFormat,
   decodeValue,
@@ -50,9 +50,8 @@ const comparedCollections: ReadonlySet<string> = new Set(
     teamRecords.link,
     teamRecords.deactivation,
     teamRecords.guest,
-    botRecords.bot,
-    botRecords.incoming,
     pushRecords.device,
+    ...collections.filter(({ grantsAccess }) => grantsAccess),
     ...auditCollections
   ].map(({ name }) => name)
 )

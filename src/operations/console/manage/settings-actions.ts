@@ -148,7 +148,9 @@ async function deletionOf(
 ): Promise<string | undefined> {
   const { config, keeper, settings } = place.parts
   const { values = [] } = keeper.view().table?.settings ?? {}
-  const others = values.filter(value => value.name !== name && settableFields.includes(value.name))
+  const others = values.filter(
+    value => value.name !== name && settableFields().includes(value.name)
+  )
   const next = withOverrides(
     settings.file,
     json === undefined ? others : [...others, { name, json }]

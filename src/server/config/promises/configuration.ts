@@ -4,6 +4,7 @@ import { featureLevels } from '@ringset/core/protocol/table/feature-level.ts'
 import { declaredTenants, reserveSlots } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { parse } from 'yaml'
+import { fromFeatureSettings } from '../feature-settings.ts'
 import { missingFileStore } from '../rules/file-rules.ts'
 import { sinksOf } from '../schema/events-schema.ts'
 import type { ClusterConfig } from '../schema/schema.ts'
@@ -67,7 +68,7 @@ export function contentId(raw: unknown): string {
 
 /** The names of the fields that differ, except `nodes` and `sets`. */
 export function changedFields(before: ClusterConfig, after: ClusterConfig): string[] {
-  return fieldNames
+  return fieldNames()
     .filter(name => name !== 'nodes' && name !== 'sets')
     .filter(name => !isDeepStrictEqual(valueIn(before, name), valueIn(after, name)))
 }
@@ -114,7 +115,7 @@ interface Dependency {
   /** An operator would rely on a protection or a limit that does not exist. */
   readonly isSerious?: true
   /** The names of the fields among which `field` is matched. Default: `settableFields`. */
-  readonly among?: readonly string[]
+  readonly among?: () => readonly string[]
   /** Returns what the field lacks to have an effect, if anything. */
   missing(
     config: ClusterConfig,
@@ -213,15 +214,6 @@ const dependencies: readonly Dependency[] = [
     field: 'hook.',
     missing: ({ hook }) => !(hook.url ?? hook.module) && 'the cluster has no hook'
   },
-  { field: 'sms.', missing: ({ sms }) => !(sms.url ?? sms.urlFile) && '`sms.url` is not set' },
-  {
-    field: 'calls.streamers',
-    missing: ({ calls }) => calls.mediaServers.length === 0 && 'the cluster has no media server'
-  },
-  {
-    field: 'calls.phone.',
-    missing: ({ calls }) => !calls.phone.trunk && '`calls.phone.trunk` is not set'
-  },
   {
     field: 'files.',
     missing: config =>
@@ -229,20 +221,27 @@ const dependencies: readonly Dependency[] = [
   }
 ]
 
+const allDependencies = fromFeatureSettings((features): Dependency[] => [
+  ...dependencies,
+  ...features.flatMap(({ prerequisites = [] }) => prerequisites)
+])
+
 /**
  * The settings that are not at their defaults, and have no effect.
  * @param foundation default: that of the configuration.
  */
 export function idleSettings(config: ClusterConfig, foundation: Foundation = foundationOf(config)) {
   const tenants = foundation.tenants.map(({ id }) => id)
-  return dependencies.flatMap(({ field: start, isSerious, among = settableFields, missing }) => {
-    const reason = missing(config, tenants, foundation.level)
-    if (!reason) return []
-    return among
-      .filter(name => name.startsWith(start))
-      .filter(name => !isDeepStrictEqual(valueIn(config, name), defaultOf(name)))
-      .map(field => ({ field, isSerious, text: `\`${field}\` has no effect: ${reason}` }))
-  })
+  return allDependencies().flatMap(
+    ({ field: start, isSerious, among = settableFields, missing }) => {
+      const reason = missing(config, tenants, foundation.level)
+      if (!reason) return []
+      return among()
+        .filter(name => name.startsWith(start))
+        .filter(name => !isDeepStrictEqual(valueIn(config, name), defaultOf(name)))
+        .map(field => ({ field, isSerious, text: `\`${field}\` has no effect: ${reason}` }))
+    }
+  )
 }
 
 /** A sentence for each setting that a change makes, although it has no effect. */

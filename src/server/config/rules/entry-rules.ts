@@ -21,30 +21,6 @@ export const entryRules: Readonly<Record<string, Rule>> = {
       report(['mail', 'url'], 'must begin with smtp:// or smtps://')
     } else if (entry.publicUrl === undefined) report(['mail'], 'needs `entry.publicUrl` for links')
   },
-  'apns-complete': ({ push: { apns } }, report) => {
-    const given = [apns.keyFile, apns.keyId, apns.teamId, apns.topic]
-    if (given.some(Boolean) && !given.every(Boolean))
-      report(['push', 'apns'], 'must have keyFile, keyId, teamId and topic')
-  },
-  'sms-complete': ({ sms: { url, urlFile, allowedPrefixes } }, report) => {
-    if ((url ?? urlFile) === undefined) return
-    if ((url && urlFile) || allowedPrefixes.length === 0)
-      report(['sms'], 'must have allowedPrefixes, and either url or urlFile')
-  },
-  'calls-complete': ({ calls: { turn, mediaServers, phone } }, report) => {
-    if (turn.urls.length > 0 && !turn.secretFile) report(['calls', 'turn'], 'must have secretFile')
-    for (const [i, { id, url, secretFile }] of mediaServers.entries()) {
-      const isFirst = mediaServers.findIndex(other => other.id === id) === i
-      if (!url || !secretFile || !isFirst)
-        report(['calls', 'mediaServers', i], 'must have url, secretFile and an id of its own')
-    }
-    if (
-      phone.trunk &&
-      !(phone.user && phone.allowedPrefixes.length > 0 && mediaServers.length > 0)
-    ) {
-      report(['calls', 'phone'], 'needs user, allowedPrefixes and `calls.mediaServers`')
-    }
-  },
   'demo-without-proxy': ({ entry }, report) => {
     if (entry.signIn !== 'demo' || entry.trustedProxies.length === 0) return
     const text = 'let others reach the entry points, where anyone could sign in as any user'

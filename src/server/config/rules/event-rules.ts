@@ -1,19 +1,13 @@
-import { isLoopback } from '@ringset/core/base/host-port.ts'
+import { sinkTypes } from '../feature-settings.ts'
 import {
   archiveOf,
   eventTypes,
   matchesType,
   requestTypes,
-  sinksMax
+  sinksMax,
+  sinksOf
 } from '../schema/events-schema.ts'
 import type { Rule } from './rule.ts'
-
-const schemes = {
-  webhook: ['https', 'http'],
-  clickhouse: ['https', 'http'],
-  nats: ['nats', 'tls'],
-  postgres: ['postgresql', 'postgres']
-} as const
 
 const allTypes = [...eventTypes, ...requestTypes]
 
@@ -31,24 +25,17 @@ export const eventRules: Readonly<Record<string, Rule>> = {
       if (ids.add(id).size > sinksMax) report(path, `exceeds the limit of ${sinksMax} sinks`)
     }
   },
-  'sink-has-address': ({ events: { sinks } }, report) => {
-    for (const [i, { type, url, urlFile }] of sinks.entries()) {
-      const path = ['events', 'sinks', i]
-      if ((url === undefined) === (urlFile === undefined)) {
+  'sink-has-address': (config, report) => {
+    const places = allSinks(config)
+    for (const [i, { type, url, urlFile, record }] of sinksOf(config).entries()) {
+      const { path } = places[i]!
+      const schemes = sinkTypes().find(({ name }) => name === type)?.schemes
+      if (schemes === undefined) report(path, `has the type ${type}, which this program lacks`)
+      else if (record === undefined && (url === undefined) === (urlFile === undefined)) {
         report(path, 'must have either url or urlFile')
-      } else if (url !== undefined && !schemes[type].some(one => url.startsWith(`${one}://`))) {
-        report([...path, 'url'], `must begin with ${schemes[type].join(':// or ')}://`)
+      } else if (url !== undefined && !schemes.some(one => url.startsWith(`${one}://`))) {
+        report([...path, 'url'], `must begin with ${schemes.join(':// or ')}://`)
       }
-    }
-  },
-  'webhook-signed-and-encrypted': ({ events: { sinks }, tls }, report) => {
-    for (const [i, { type, url, secretFile }] of sinks.entries()) {
-      if (type !== 'webhook') continue
-      if (secretFile === undefined) report(['events', 'sinks', i], 'must have secretFile')
-      if (!url?.startsWith('http://') || tls.allowPlaintext) continue
-      if (URL.canParse(url) && isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, ''))) continue
-      const text = 'must be an https URL, unless its host is loopback or `tls.allowPlaintext` is on'
-      report(['events', 'sinks', i, 'url'], text)
     }
   },
   'one-complete-archive': (config, report) => {

@@ -1,5 +1,6 @@
 import { hostPort, schemeOf } from '@ringset/core/base/host-port.ts'
 import { type FieldPath, fieldName, type Violation } from '../checked-yaml.ts'
+import { fromFeatureSettings } from '../feature-settings.ts'
 import { clientAddresses, isEncrypted, isLocalOnly, portsOf } from '../node-ports.ts'
 import type { ClusterConfig, RoleConfig } from '../schema/schema.ts'
 import { entryRules } from './entry-rules.ts'
@@ -127,15 +128,6 @@ const rules: Readonly<Record<string, Rule>> = {
     config.sets.forEach((set, i) => {
       if (open.some(({ role }) => role.set === set.id)) return
       const text = `no gateway of set ${set.id} has a \`wsPort\`, unlike those of other sets: browsers could not connect its users`
-      report(['sets', i], text)
-    })
-  },
-  'mqtt-in-every-set': (config, report) => {
-    const open = rolesOf(config, 'transfer').filter(({ role }) => role.mqttPort !== undefined)
-    if (open.length === 0) return
-    config.sets.forEach((set, i) => {
-      if (open.some(({ role }) => role.set === set.id)) return
-      const text = `no gateway of set ${set.id} has an \`mqttPort\`, unlike those of other sets: its users could not connect with MQTT`
       report(['sets', i], text)
     })
   },
@@ -267,13 +259,17 @@ const rules: Readonly<Record<string, Rule>> = {
 /** Room for the header, ids and an attached routing table beside a body. */
 const headroomBytes = 24 * 1024
 
+const allRules = fromFeatureSettings(features =>
+  [rules, ...features.map(feature => feature.rules ?? {})].flatMap(some => Object.entries(some))
+)
+
 /** The names of all cross-field rules. */
-export const ruleNames: readonly string[] = Object.keys(rules)
+export const ruleNames = (): string[] => allRules().map(([name]) => name)
 
 /** The cross-field rules that `config` breaks, in the order of the rules. */
 export function violations(config: ClusterConfig): Violation[] {
   const found: Violation[] = []
-  for (const [rule, check] of Object.entries(rules)) {
+  for (const [rule, check] of allRules()) {
     check(config, (path, text) => found.push({ path, rule, text }))
   }
   return found

@@ -3,19 +3,40 @@ import { count, file, id, line, listOf, milliseconds, settable, text, word } fro
 
 const dayMs = 86_400_000
 
+/** A kind of receiver of events. */
+export interface SinkType {
+  /** The value of `events.sinks[].type`. */
+  readonly name: string
+  /** Completes the name in the reference, without a final period. */
+  readonly about: string
+  /** The schemes that its `url` may have. */
+  readonly schemes: readonly string[]
+  /** The fields that it adds to a sink. Each needs a default. See `FeatureSinkFields`. */
+  readonly fields?: z.ZodRawShape
+}
+
+/** A feature adds the types of its `SinkType.fields` here, by module augmentation. */
+// biome-ignore lint/suspicious/noEmptyInterface: features add the members
+export interface FeatureSinkFields {}
+
+/** The only type of sink that the core has. */
+export const archiveSinkType: SinkType = {
+  name: 'postgres',
+  about: 'the archive of all messages, at `postgresql://…`; a cluster has at most one',
+  schemes: ['postgresql', 'postgres']
+}
+
+/** The type of a sink that names none, and of the sinks that the console creates. */
+const defaultType = 'webhook'
+
+/** The fields that all types share. */
 const sink = z.strictObject({
   id: id({
     about: 'Name of the sink, unique in the cluster.',
     tradeOff: 'A renamed sink is a new sink. It begins with the oldest event of the journal.'
   }),
-  type: word(['webhook', 'nats', 'postgres', 'clickhouse'], 'webhook', {
-    about:
-      '`webhook`: signed HTTP requests. `nats`: a stream of NATS JetStream. `postgres`: the archive of all messages; a cluster has at most one. `clickhouse`: a table for [analysis](../build/analysis.md).',
-    tradeOff: 'None.'
-  }),
   url: line(1_000, {
-    about:
-      'Address of the receiver: `https://…`, `nats://…` or `tls://…` (several with commas), or `postgresql://…`.',
+    about: 'Address of the receiver. Its form depends on `type`.',
     tradeOff: 'Use `urlFile` for an address with a password.'
   }),
   urlFile: file({
@@ -24,24 +45,11 @@ const sink = z.strictObject({
   }),
   secretFile: file({
     about:
-      'File on each node. For a webhook: one `whsec_` secret per line, each of which signs the requests. For NATS: a credentials file, if the server needs one.',
-    tradeOff: 'A webhook reads it for each request, so secrets can be replaced without a restart.'
-  }),
-  stream: text('RINGSET', 64, {
-    about: 'For NATS: name of the stream. It is created if it does not exist.',
-    tradeOff: 'Create it yourself to choose its replicas and limits.'
-  }),
-  subject: text('ringset', 128, {
-    about: 'For NATS: an event is published to this subject, followed by a dot and its type.',
-    tradeOff: 'The stream must include these subjects.'
+      'File on each node with the credentials for the receiver. Its content depends on `type`.',
+    tradeOff: 'Only the user of the node should be able to read it.'
   }),
   schema: text('ringset', 63, {
     about: 'For PostgreSQL: the schema of the tables. It is created if it does not exist.',
-    tradeOff: 'Each cluster needs its own.'
-  }),
-  table: text('ringset_events', 128, {
-    about:
-      'For ClickHouse: `TABLE` or `DATABASE.TABLE`. The table is created if it does not exist.',
     tradeOff: 'Each cluster needs its own.'
   }),
   types: listOf(z.string().max(64), 32, {
@@ -71,7 +79,9 @@ const sink = z.strictObject({
   })
 })
 /** `record`: set for one of `events.webhooks`. */
-export type SinkConfig = z.output<typeof sink> & { readonly record?: string }
+export type SinkConfig = z.output<typeof sink> &
+  FeatureSinkFields & { type: string; readonly record?: string }
+type SinkInput = z.input<typeof sink> & Partial<FeatureSinkFields> & { type?: string }
 
 export const sinksMax = 16
 
@@ -83,8 +93,7 @@ const webhook = sink.pick({ id: true, types: true, prefixes: true }).extend({
   })
 })
 
-/** The journal of events, and the systems that receive them. */
-export const events = z.strictObject({
+const journal = z.strictObject({
   keepMs: milliseconds({
     range: { initial: 0, min: 0, max: 365 * dayMs },
     about:
@@ -110,19 +119,39 @@ export const events = z.strictObject({
     about: 'A sink that gets no events for now. `ringset events pause` and `resume` set it.',
     tradeOff: 'Its events wait in the journal for `backlogMs`.',
     isSettable: true
-  }),
-  sinks: z.array(sink).max(sinksMax).default([]),
-  webhooks: settable(z.array(webhook).max(sinksMax).default([]))
+  })
 })
 
+/** The section `events`: the journal, and the systems that receive its events. */
+export function eventsSection(types: readonly SinkType[]) {
+  const type = word(types.map(({ name }) => name) as [string, ...string[]], defaultType, {
+    about: types.map(({ name, about }) => `\`${name}\`: ${about}.`).join(' '),
+    tradeOff: 'None.'
+  })
+  const fields = Object.assign(
+    { id: sink.shape.id, type },
+    sink.shape,
+    ...types.map(one => one.fields)
+  )
+  const anySink = z.strictObject(fields) as z.ZodType as z.ZodType<SinkConfig, SinkInput>
+  return journal.extend({
+    sinks: z.array(anySink).max(sinksMax).default([]),
+    webhooks: settable(z.array(webhook).max(sinksMax).default([]))
+  })
+}
+
+type EventsConfig = z.output<ReturnType<typeof eventsSection>>
+
 /** The sinks of the file, and the webhooks of the console. */
-export function sinksOf(config: { readonly events: z.output<typeof events> }): SinkConfig[] {
-  const { sinks, webhooks } = config.events
-  return [...sinks, ...webhooks.map(({ record, ...fields }) => ({ ...sink.parse(fields), record }))]
+export function sinksOf({ events }: { readonly events: EventsConfig }): SinkConfig[] {
+  const ofConsole = events.webhooks.map(
+    ({ record, ...fields }) => ({ ...sink.parse(fields), type: defaultType, record }) as SinkConfig
+  )
+  return [...events.sinks, ...ofConsole]
 }
 
 /** The sink that is the archive, if there is one. */
-export function archiveOf(config: { readonly events: z.output<typeof events> }) {
+export function archiveOf(config: { readonly events: EventsConfig }) {
   return config.events.sinks.find(({ type }) => type === 'postgres')
 }
 

@@ -1,17 +1,15 @@
 import { z } from 'zod'
 import { api } from './api-schema.ts'
 import { backup } from './backup-schema.ts'
-import { calls } from './calls-schema.ts'
 import { webConsole } from './console-schema.ts'
 import { directory } from './directory-schema.ts'
 import { entry } from './entry-schema.ts'
-import { events } from './events-schema.ts'
+import { eventsSection, type SinkType } from './events-schema.ts'
 import { settable } from './fields.ts'
 import { files } from './files-schema.ts'
 import { handlers } from './handlers-schema.ts'
 import { hook } from './hook-schema.ts'
-import { linkPreviews, mail, outbound, sms } from './outbound-schema.ts'
-import { push } from './push-schema.ts'
+import { mail, outbound } from './outbound-schema.ts'
 import { retention } from './retention-schema.ts'
 import { cluster, node, set, tls } from './topology-schema.ts'
 import {
@@ -29,43 +27,50 @@ import {
 /** Each node has a link to the leader of the arbiters, which accepts this many. */
 const nodesMax = 4_096
 
-/** The schema of a configuration file: types, defaults, bounds and documentation. */
-export const configSchema = z.strictObject({
-  cluster,
-  sets: z.array(set).min(1).max(1000),
-  nodes: z.array(node).min(1).max(nodesMax),
-  raft: raft.prefault({}),
-  tls: tls.prefault({}),
-  entry: entry.prefault({}),
-  console: webConsole.prefault({}),
-  api: settable(api).prefault({}),
-  directory: settable(directory).prefault({}),
-  hook: hook.prefault({}),
-  handlers: handlers.prefault({}),
-  events: events.prefault({}),
-  push: push.prefault({}),
-  calls: calls.prefault({}),
-  outbound: outbound.prefault({}),
-  linkPreviews: linkPreviews.prefault({}),
-  files: files.prefault({}),
-  mail: mail.prefault({}),
-  sms: sms.prefault({}),
-  backup: backup.prefault({}),
-  limits: limits.prefault({}),
-  devices: settable(devices).prefault({}),
-  presence: presence.prefault({}),
-  arbiter: arbiter.prefault({}),
-  storage: storage.prefault({}),
-  retention: settable(retention).prefault({}),
-  watermarks: settable(watermarks).prefault({}),
-  autoscale: settable(autoscale).prefault({}),
-  log: settable(log).prefault({})
-})
+/** The sections of the core: types, defaults, bounds and documentation. */
+export const coreSchema = (sinkTypes: readonly SinkType[]) =>
+  z.strictObject({
+    cluster,
+    sets: z.array(set).min(1).max(1000),
+    nodes: z.array(node).min(1).max(nodesMax),
+    raft: raft.prefault({}),
+    tls: tls.prefault({}),
+    entry: entry.prefault({}),
+    console: webConsole.prefault({}),
+    api: settable(api).prefault({}),
+    directory: settable(directory).prefault({}),
+    hook: hook.prefault({}),
+    handlers: handlers.prefault({}),
+    events: eventsSection(sinkTypes).prefault({}),
+    outbound: outbound.prefault({}),
+    files: files.prefault({}),
+    mail: mail.prefault({}),
+    backup: backup.prefault({}),
+    limits: limits.prefault({}),
+    devices: settable(devices).prefault({}),
+    presence: presence.prefault({}),
+    arbiter: arbiter.prefault({}),
+    storage: storage.prefault({}),
+    retention: settable(retention).prefault({}),
+    watermarks: settable(watermarks).prefault({}),
+    autoscale: settable(autoscale).prefault({}),
+    log: settable(log).prefault({})
+  })
+
+type CoreSchema = ReturnType<typeof coreSchema>
+
+/** A feature adds the schema of each of its sections here, by module augmentation. */
+// biome-ignore lint/suspicious/noEmptyInterface: features add the members
+export interface FeatureSections {}
 
 /** A configuration with every default filled in. */
-export type ClusterConfig = z.output<typeof configSchema>
+export type ClusterConfig = z.output<CoreSchema> & {
+  [Name in keyof FeatureSections]: z.output<FeatureSections[Name]>
+}
 /** The input form: fields with defaults may be missing. */
-export type ClusterConfigInput = z.input<typeof configSchema>
+export type ClusterConfigInput = z.input<CoreSchema> & {
+  [Name in keyof FeatureSections]?: z.input<FeatureSections[Name]>
+}
 export type NodeInput = ClusterConfigInput['nodes'][number]
 export type RoleInput = NodeInput['roles'][number]
 export type NodeConfig = ClusterConfig['nodes'][number]

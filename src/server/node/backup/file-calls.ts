@@ -3,7 +3,7 @@ import { checkedFilesMax } from '@ringset/core/protocol/files.ts'
 import { missingFileStore } from '#config/rules/file-rules.ts'
 import type { NodeConfig } from '#config/schema/schema.ts'
 import type { ControlCalls } from '#services/control/control-source.ts'
-import type { FileRecovery } from '#services/features/files/file-recovery.ts'
+import type { FileRecovery } from '#services/files/file-recovery.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
@@ -66,7 +66,7 @@ export function fileCalls(parts: NodeParts, routes: RouteHandler): FileCalls {
 /** A node without an entry point does not need these modules at its start. */
 async function openRecovery(parts: NodeParts, routes: RouteHandler): Promise<FileRecovery> {
   const { openFiles } = await import('../services/open-files.ts')
-  const { FileRecovery } = await import('#services/features/files/file-recovery.ts')
+  const { FileRecovery } = await import('#services/files/file-recovery.ts')
   return new FileRecovery(openFiles(parts, routes))
 }
 

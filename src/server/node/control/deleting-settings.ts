@@ -53,7 +53,7 @@ export async function measureSettings(
   const role = routers.find(({ setId }) => setId === set)?.role
   if (role === undefined)
     throw new RingsetError('UNSUPPORTED', 'this node has no router of that set', { set })
-  const known = Object.entries(values).filter(([name]) => settableFields.includes(name))
+  const known = Object.entries(values).filter(([name]) => settableFields().includes(name))
   const config = withOverrides(
     settings.file,
     known.map(([name, json]) => ({ name, json }))

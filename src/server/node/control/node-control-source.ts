@@ -102,7 +102,7 @@ export function nodeControlSource(
     removePin: order => changes.pins.unpin(order),
     changeTenant: order => changes.pins.changeTenant(order),
     visitTenant: async request => {
-      const { visitTenant } = await import('#services/features/team/visit-tenant.ts')
+      const { visitTenant } = await import('#services/team/visit-tenant.ts')
       return await visitTenant(await context(), request)
     },
     setGrey: order => changes.pins.setGrey(order),

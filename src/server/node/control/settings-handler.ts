@@ -42,7 +42,7 @@ export class SettingsHandler {
     const overridden = new Set(table.settings?.values.map(({ name }) => name))
     return {
       version: table.settings?.version ?? 0,
-      settings: settableFields.map(name => ({
+      settings: settableFields().map(name => ({
         name,
         json: JSON.stringify(valueIn(settings.config, name) ?? null),
         fileJson: JSON.stringify(valueIn(settings.file, name) ?? null),
@@ -76,7 +76,7 @@ export class SettingsHandler {
       throw new RingsetError('SETTING_INVALID', text)
     }
     // During an upgrade, a newer leader may have set fields that this one does not know.
-    const known = values.filter(({ name }) => settableFields.includes(name))
+    const known = values.filter(({ name }) => settableFields().includes(name))
     const next = withOverrides(this.#parts.settings.file, known)
     mustTakeEffect(this.#parts, next)
     // An older node would refuse all settings because of a nested field that it does not know.

@@ -1,8 +1,10 @@
+import type { NodeFeature } from '#host/node-feature.ts'
+
 /**
  * The metrics whose names and meanings are stable, by their name in the code. Alert rules and the
  * dashboard use only these. All others are published too.
  */
-export const metricHelp: Readonly<Record<string, string>> = {
+const coreHelp: Readonly<Record<string, string>> = {
   build_info: 'Always 1. The label has the version of the program.',
   cluster_version_info: 'Always 1. The label has the cluster version.',
   upgrade_unfinalized_ms: 'How long the node has waited for its upgrade to be finalized; else 0.',
@@ -52,10 +54,6 @@ export const metricHelp: Readonly<Record<string, string>> = {
   users_online: 'Users who are connected to the gateway.',
   transfer_recent_requests: 'Requests of users in the last 15 s.',
   transfer_recent_unserved_requests: 'Recent requests that took over 2 s, or found their set down.',
-  scheduled_sent_total: 'Scheduled messages that the node has sent.',
-  scheduled_failed_total: 'Scheduled messages that were refused, too late, or from a backup.',
-  reminders_sent_total: 'Reminders that the node has sent.',
-  scheduled_delay_ms: 'Time from the moment of a reminder or scheduled message until it was sent.',
   entry_sign_ins_total: 'Successful sign-ins at the entry points of the node.',
   entry_refused_total: 'HTTP requests that ended with a status of 400 to 499.',
   entry_failed_total: 'HTTP requests that ended with a status of 500 or more.',
@@ -94,17 +92,6 @@ export const metricHelp: Readonly<Record<string, string>> = {
   router_clock_ahead_ms: 'How far the clock of a leader is ahead of the time by which it deletes.',
   router_expired_messages_total: 'Messages that retention has deleted in their home set.',
   room_listeners: 'Connections that listen to a room.',
-
-  calls_started_total: 'Calls, conferences and live streams that have begun.',
-  calls_ended_total: 'Calls that have ended, for any reason.',
-  calls_failed_total: 'Calls that have ended because their media could not connect.',
-  calls_moved_total: 'Calls that have moved to another media server.',
-  push_notifications_total: 'On a leader: push notifications that it has made.',
-  push_sent_total: 'Notifications that a push service has accepted.',
-  push_failed_total: 'Requests that a push service has refused, or has not answered.',
-  push_ended_total: 'Subscriptions that a push service has declared as ended.',
-  push_dropped_total: 'Notifications that were given up: at a limit, or after the last attempt.',
-  push_waiting: 'Notifications that wait for their push service.',
 
   archive_up: '1 if the leader of the set has read its positions from the archive.',
   archive_missing_messages:
@@ -175,4 +162,9 @@ export const metricHelp: Readonly<Record<string, string>> = {
   backup_scheduled: '1 if the configuration has a repository for backups.',
   backup_failed: '1 if a scheduled backup has failed since the last complete one.',
   backup_last_success_timestamp_seconds: 'Time of the newest complete backup, since 1970.'
+}
+
+/** The help text of each stable metric of the core and of these features. */
+export function metricHelp(features: readonly NodeFeature[]): Readonly<Record<string, string>> {
+  return Object.assign({}, coreHelp, ...features.map(({ metrics }) => metrics))
 }

@@ -26,7 +26,10 @@ export function nodeMetrics(
   isReady: boolean
 ): string {
   const { config, node, clock, keeper, metrics } = parts
-  const out = new Exposition({ cluster: config.cluster.name, node: node.id }, metricHelp)
+  const out = new Exposition(
+    { cluster: config.cluster.name, node: node.id },
+    metricHelp(parts.features)
+  )
   const { epoch, table } = keeper.view()
   out.gauge('build_info', 1, { version })
   if (table) out.gauge('cluster_version_info', 1, { version: clusterVersionOf(table.level) })

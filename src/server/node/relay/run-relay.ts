@@ -34,7 +34,7 @@ export async function runRelay(folder: string): Promise<{ stop(): Promise<void> 
 
 function metricsText(relay: Relay, metrics: MetricsRegistry): string {
   const { cluster, id } = relay.config
-  const out = new Exposition({ cluster, node: id }, metricHelp)
+  const out = new Exposition({ cluster, node: id }, metricHelp([]))
   const { connections, links, gateways } = relay.status()
   out.gauge('build_info', 1, { version })
   out.gauge('ready', gateways > 0)

@@ -1,13 +1,12 @@
+import type { NodeContext } from '#host/node-context.ts'
 import type { HookService } from '#services/adapters/hooks/hooks.ts'
 import type { Dispatcher } from '#services/api/dispatcher.ts'
 import { AuditLog } from '#services/foundation/audit/audit-log.ts'
 import type { ServiceContext } from '#services/foundation/context/context.ts'
-import type { Forwarder } from '#services/foundation/devices/forwarder.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
 interface SharedWithRoles {
-  readonly forwarder: Forwarder
   hookService(): Promise<HookService | undefined>
 }
 
@@ -17,13 +16,15 @@ interface SharedWithRoles {
  */
 export class Administration {
   readonly audit: AuditLog
+  readonly node: NodeContext
   readonly #parts: NodeParts
   readonly #routes: RouteHandler
   readonly #roles: SharedWithRoles
   #context: ServiceContext | undefined
   #dispatcher: Dispatcher | undefined
 
-  constructor(parts: NodeParts, routes: RouteHandler, roles: SharedWithRoles) {
+  constructor(parts: NodeParts, routes: RouteHandler, roles: SharedWithRoles, node: NodeContext) {
+    this.node = node
     this.#roles = roles
     this.#parts = parts
     this.#routes = routes
@@ -38,9 +39,11 @@ export class Administration {
 
   async dispatcher(): Promise<Dispatcher> {
     const { openDispatcher } = await import('./open-dispatcher.ts')
+    const { loadMethods } = await import('#services/api/methods/methods.ts')
     const context = await this.context()
-    const { forwarder } = this.#roles
-    this.#dispatcher ??= openDispatcher(this.#parts, this.#routes, context, this.audit, forwarder)
+    const methods = await loadMethods(this.#parts.features)
+    const shared = { audit: this.audit, forwarder: this.node.forwarder, methods }
+    this.#dispatcher ??= openDispatcher(this.#parts, this.#routes, context, shared)
     return this.#dispatcher
   }
 }

@@ -1,8 +1,5 @@
 import { version } from '@ringset/core/base/version.ts'
 import { arbiterEndpoint } from '@ringset/core/protocol/endpoint.ts'
-import { callRecords } from '@ringset/core/protocol/records/call-records.ts'
-import { importRecords } from '@ringset/core/protocol/records/import-records.ts'
-import { scheduleRecords } from '@ringset/core/protocol/records/schedule-records.ts'
 import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { AllowedPages } from '@ringset/net/clients/allowed-pages.ts'
@@ -14,8 +11,8 @@ import type { HookService } from '#services/adapters/hooks/hooks.ts'
 import { ChoiceRules } from '#services/entry/choice-rules.ts'
 import type { EntryExtension } from '#services/entry/entry-server.ts'
 import type { GatewayLoads } from '#services/entry/gateway-loads.ts'
-import type { ChangeSettings } from '#services/features/team/new-team.ts'
 import type { Directory } from '#services/foundation/directory/directory.ts'
+import type { ChangeSettings } from '#services/team/new-team.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import { watchPublicCertificate } from '../monitor/public-certificate.ts'
 import type { NodeParts } from '../node-parts.ts'
@@ -94,25 +91,11 @@ export class EntryPoints {
     }
     if (config.nodes.some(({ roles }) => roles.some(({ role }) => role === 'entry'))) return
     // Without entry points, the API servers delete expired records and run their own tasks.
-    const { handleImportTasks } = await import('#services/features/import/erased-users.ts')
-    const { ScheduleTasks } = await import('#services/features/schedule/schedule-tasks.ts')
-    const { handleDialOutTasks } = await import('#services/features/calls/call-service.ts')
     const context = await administration.context()
-    handleImportTasks(context)
-    new ScheduleTasks(context).handle()
-    const stopPolling = handleDialOutTasks(context)
-    this.#servers.push({ close: async () => stopPolling() })
-    const tasks = [
-      importRecords.write,
-      scheduleRecords.item,
-      scheduleRecords.permit,
-      callRecords.call
-    ]
-    this.#handleDueRecords(
-      parts,
-      routes,
-      tasks.map(({ name }) => name)
-    )
+    const tasks = await Promise.all(parts.features.flatMap(one => one.apiTasks?.(context) ?? []))
+    for (const { stop } of tasks) this.#servers.push({ close: async () => stop?.() })
+    const names = tasks.flatMap(({ collections }) => collections.map(({ name }) => name))
+    this.#handleDueRecords(parts, routes, names)
   }
 
   async #startEntries(
@@ -134,6 +117,9 @@ export class EntryPoints {
     await shared.hookService()
     const webConsole = await this.#startConsole?.(parts, routes, context.directory, administration)
     if (webConsole !== undefined) this.#servers.push(webConsole)
+    const ofFeatures = await Promise.all(
+      parts.features.flatMap(one => one.entry?.(context, administration.node) ?? [])
+    )
     for (const { httpPort } of roles) {
       const server = await startEntryServer({
         at: { host: listenHostOf(node), port: httpPort },
@@ -154,7 +140,10 @@ export class EntryPoints {
         clock,
         log,
         metrics,
-        services: entryServices(parts, routes, context, administration, webConsole?.changeSettings),
+        services: [
+          ...entryServices(parts, routes, context, administration, webConsole?.changeSettings),
+          ...ofFeatures
+        ],
         accessOf: uid => routes.lookup(uid, lookupMs),
         guestScopes: context.guestScopes,
         endSignIns: async (uid, ids) => {

@@ -1,13 +1,17 @@
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records/operator-records.ts'
+import { assert, RingsetError } from '@ringset/core/base/errors.ts'
 import { isProduction, mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
-import { requestTypesOf, type SinkConfig, sinksOf } from '#config/schema/events-schema.ts'
+import {
+  archiveSinkType,
+  requestTypesOf,
+  type SinkConfig,
+  sinksOf
+} from '#config/schema/events-schema.ts'
+import type { NodeContext } from '#host/node-context.ts'
 import { type Attempt, Exporter, reasonOf } from '#services/adapters/events/exporter.ts'
 import { RequestLog } from '#services/adapters/events/request-log.ts'
 import { type Sink, testEvent } from '#services/adapters/events/sink.ts'
 import { largestEventBytes } from '#services/foundation/events/event-format.ts'
-import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
 /** Kept for each sink: this many successful attempts, and as many failed ones. */
@@ -48,16 +52,16 @@ export class EventExports {
   readonly records = new Map<string, SinkRecord>()
   readonly #parts: NodeParts
   readonly #running = new Set<{ config: SinkConfig; stop(): void }>()
-  #routes: RouteHandler | undefined
+  readonly #node: NodeContext
   #isClosed = false
 
-  constructor(parts: NodeParts) {
+  constructor(parts: NodeParts, node: NodeContext) {
+    this.#node = node
     this.#parts = parts
   }
 
-  async start(routes: RouteHandler): Promise<void> {
+  async start(): Promise<void> {
     const { node, log, settings } = this.#parts
-    this.#routes = routes
     const sets = [...new Set(node.roles.flatMap(role => (role.role === 'logic' ? [role.set] : [])))]
     const hasRequests = node.roles.some(({ role }) => role !== 'router' && role !== 'arbiter')
     if (!hasRequests) return
@@ -103,7 +107,7 @@ export class EventExports {
       config: sinkConfig,
       sink,
       log,
-      call: this.#routes!.callSet,
+      call: this.#node.callSet,
       isPaused: () => isPaused(this.#parts, sinkConfig.id),
       check: () => this.#check(sink),
       onAttempt: attempt => addAttempt(record, attempt)
@@ -149,39 +153,17 @@ export class EventExports {
     return sink.check?.(largestEventBytes(this.#parts.config.limits.bodyBytes))
   }
 
-  /**
-   * A webhook of the console reaches only the addresses that users may reach. A role in the console
-   * must not give access to the private network of the machines.
-   */
-  async #openWebhook(config: SinkConfig): Promise<Sink> {
-    const { WebhookSink } = await import('#services/adapters/events/webhook-sink.ts')
-    if (config.record === undefined) return new WebhookSink(config)
-    const { PublicHttpClient } = await import('@ringset/net/http-client.ts')
-    const webhooks = this.#routes!.records.collection(operatorRecords.webhook)
-    let stored: Awaited<ReturnType<typeof webhooks.get>>
-    return new WebhookSink(config, new PublicHttpClient(this.#parts.config.outbound), async () => {
-      stored ??= await webhooks.get(webhookOwner, config.record)
-      if (stored !== undefined) return stored.value
-      throw new RingsetError('SINK_FAILED', 'its address is deleted: enter it in the console')
-    })
-  }
-
-  /** The libraries take several megabytes, which a node without such a sink does not need. */
+  /** Loads the driver on demand, because its libraries take several megabytes. */
   async #open(config: SinkConfig): Promise<Sink> {
-    switch (config.type) {
-      case 'webhook':
-        return await this.#openWebhook(config)
-      case 'nats':
-        return new (await import('#services/adapters/events/nats-sink.ts')).NatsSink(config)
-      case 'clickhouse':
-        return new (await import('#services/adapters/events/clickhouse-sink.ts')).ClickHouseSink(
-          config
-        )
-      case 'postgres': {
-        const { ArchiveSink } = await import('#services/adapters/events/archive-sink.ts')
-        return new ArchiveSink(config, () => this.#parts.keeper.view().table)
-      }
+    if (config.type === archiveSinkType.name) {
+      const { ArchiveSink } = await import('#services/adapters/events/archive-sink.ts')
+      return new ArchiveSink(config, () => this.#parts.keeper.view().table)
     }
+    const feature = this.#parts.features.find(
+      ({ settings }) => settings?.sinkType?.name === config.type
+    )
+    assert(feature?.sink, 'the rules of the configuration refuse a sink without a driver')
+    return await feature.sink(config, this.#node)
   }
 }
 

@@ -5,7 +5,9 @@ import type { HookService } from '#services/adapters/hooks/hooks.ts'
 import { Accounts } from '#services/foundation/accounts/accounts.ts'
 import { uncharged } from '#services/foundation/budgets/call-work.ts'
 import { GuestScopes } from '#services/foundation/callers/guest-scopes.ts'
+import type { UserKeys } from '#services/foundation/callers/user-keys.ts'
 import type { ServiceContext } from '#services/foundation/context/context.ts'
+import { enabledFeatures } from '#services/foundation/context/enabled-features.ts'
 import { NodeBackend } from '#services/foundation/context/node-backend.ts'
 import { UserCalls } from '#services/foundation/context/user-calls.ts'
 import { UserGateway } from '#services/foundation/context/user-gateway.ts'
@@ -14,7 +16,7 @@ import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
 export function openContext(
-  { config, clock, keeper, log, metrics, node }: NodeParts,
+  { config, clock, features, keeper, log, metrics, node }: NodeParts,
   routes: RouteHandler,
   hookService: () => Promise<HookService | undefined>
 ): ServiceContext {
@@ -38,7 +40,8 @@ export function openContext(
   const guestScopes = new GuestScopes(backend.request, clock.nowMs)
   const tenants = () => keeper.view().table?.tenants
   const splits = () => keeper.view().table?.splits
-  return {
+  let userKeys: Promise<UserKeys> | undefined
+  const context: ServiceContext = {
     config,
     clock,
     log,
@@ -59,6 +62,12 @@ export function openContext(
     asUser: uid => new UserCalls(gateway, uid),
     isDrained: () => isDrained(keeper.view().table, node.id),
     asBackend: () => backend,
-    signal
+    signal,
+    enabledFeatures: () => enabledFeatures(config, keeper.view(), features),
+    async userKeys() {
+      userKeys ??= features.find(feature => feature.userKeys)?.userKeys?.(context)
+      return await userKeys
+    }
   }
+  return context
 }

@@ -1,6 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { type Budget, Limiter, limiterEnv } from '@ringset/core/limits'
-import type { StoredBot } from '@ringset/core/protocol/records/bot-records.ts'
 import { requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
 import { type ApiKey, rolesScope } from '@ringset/core/protocol/table/api-keys.ts'
 import type { RoutingTable, Tenant } from '@ringset/core/protocol/table/table.ts'
@@ -8,16 +7,18 @@ import { hashOfApiKey } from '@ringset/net/clients/token.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import type { ApiOperator } from '@ringset/net/rpc/api-calls.ts'
 import { LRUCache } from 'lru-cache'
-import { Bots, botLimits, uidOfBotKey } from '../features/bots/bots.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
 import type { CallWork } from '../foundation/budgets/call-work.ts'
 import { ConnectTokens } from '../foundation/callers/connect-tokens.ts'
+import type { UserKeys } from '../foundation/callers/user-keys.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { keyShape, userShape } from './admission.ts'
 
 export const requestBytes = 1024 * 1024
 /** Limit of the calls of one key that are in progress at one server. */
 export const callsPerKey = 256
+/** The rate limit of a user or a bot at one server. */
+export const userCallsPerSecond = 50
 /** This many calls of one key may wait for handlers. Its other calls remain for messages. */
 const handlerCallsMax = 128
 /** This many requests to sets count as one call of a key. */
@@ -66,8 +67,8 @@ export class CallLimits {
     const pacing = { seats: callsPerKey }
     this.context = context
     this.ofKeys = new Limiter('keyCalls', env, () => context.config.api.callsPerSecond, pacing)
-    this.ofUsers = new Limiter('userCalls', env, botLimits.callsPerSecond, pacing)
-    this.ofSync = new Limiter('syncCalls', env, botLimits.callsPerSecond, pacing)
+    this.ofUsers = new Limiter('userCalls', env, userCallsPerSecond, pacing)
+    this.ofSync = new Limiter('syncCalls', env, userCallsPerSecond, pacing)
     this.ofHandlers = new Limiter('handlerCalls', env, 0, { seats: handlerCallsMax })
   }
 }
@@ -174,11 +175,10 @@ export class UserCaller extends KeyCaller {
   readonly signInId: number | undefined
 
   constructor(name: string, hash: string, limits: CallLimits, signInId?: number) {
-    const { callsPerSecond } = botLimits
     const key = {
       name,
       hash,
-      callsPerSecond,
+      callsPerSecond: userCallsPerSecond,
       scopes: [],
       tenant: '',
       createdAtMs: 0,
@@ -267,10 +267,13 @@ export class UserCallers {
 
 export const isToken = (secret: string): boolean => /^rs\d+\./.test(secret)
 
-/** Finds the keys of bots in their records. A replaced key or a ban counts after a second. */
+/** Finds the callers with `UserKeys`. A replaced key or a ban counts after a second. */
 export class BotCallers {
   readonly #limits: CallLimits
-  readonly #bots = new LRUCache<string, Promise<StoredBot | undefined>>({ max: 10_000, ttl: 1_000 })
+  readonly #validHashes = new LRUCache<string, Promise<string | undefined>>({
+    max: 10_000,
+    ttl: 1_000
+  })
   readonly #byHash = new LRUCache<string, BotCaller>({ max: 10_000 })
   readonly #newKeys: Limiter
 
@@ -280,16 +283,16 @@ export class BotCallers {
   }
 
   /** Rejects with API_KEY_INVALID, RATE_LIMITED, and the errors of the bot's set. */
-  async authenticate(secret: string): Promise<KeyCaller> {
-    const uid = uidOfBotKey(secret)
+  async authenticate(keys: UserKeys, secret: string): Promise<KeyCaller> {
+    const uid = keys.uidOf(secret)
     const hash = hashOfApiKey(secret)
     if (uid === undefined) throw new RingsetError('API_KEY_INVALID')
     requireOpen(this.#limits.context.table().table, uid)
     // Guessed keys must not overload the routers.
     if (!this.#byHash.has(hash)) this.#newKeys.of('').take()
-    if (!this.#bots.has(hash)) this.#bots.set(hash, new Bots(this.#limits.context).active(uid))
-    const bot = await this.#bots.get(hash, { allowStale: true })
-    if (bot?.keyHash !== hash) throw new RingsetError('API_KEY_INVALID')
+    if (!this.#validHashes.has(hash)) this.#validHashes.set(hash, keys.hashOf(uid))
+    const validHash = await this.#validHashes.get(hash, { allowStale: true })
+    if (validHash !== hash) throw new RingsetError('API_KEY_INVALID')
     const caller = this.#byHash.get(hash) ?? new BotCaller(uid, hash, this.#limits)
     this.#byHash.set(hash, caller)
     return caller

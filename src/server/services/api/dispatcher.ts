@@ -21,7 +21,6 @@ import {
 import { type Problem, ServerApi, scope } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { decodePlain, encodePlain, type Plain } from '@ringset/net/rpc/plain.ts'
 import { LRUCache } from 'lru-cache'
-import { botKeyPrefix } from '../features/bots/bots.ts'
 import type { AuditLog } from '../foundation/audit/audit-log.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
 import type { CallWork } from '../foundation/budgets/call-work.ts'
@@ -39,12 +38,12 @@ import {
   UserCallers
 } from './callers.ts'
 import { refuseCreator, refuseOwn } from './lock-out.ts'
-import type { ApiPorts, Call, Idempotency, Method, Origin } from './method.ts'
-import { methods } from './methods/methods.ts'
+import type { ApiPorts, Call, Idempotency, Method, Origin, UserRule } from './method.ts'
+import type { MethodTable } from './methods/methods.ts'
 import { refuseMistakenUids } from './mistaken-uids.ts'
 import { problemOf } from './problem.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
-import { checkAsUser, ownFieldOf, principalsOf, sessionsOfGuest } from './user-rules.ts'
+import { checkAsUser, sessionsOfGuest } from './user-rules.ts'
 import { binaryOf, jsonOf, type RequestFormat, requestOfBinary, requestOfJson } from './wire.ts'
 
 /** A call, as a transport has received it. */
@@ -90,6 +89,7 @@ export const pathOf = ({ localName }: DescMethod): string =>
 
 export interface DispatcherOptions {
   readonly nodeId: string
+  readonly methods: MethodTable
   readonly audit: AuditLog
   /** Resolves when the table has no key that was revoked before the start of this process. */
   confirmKeys(): Promise<void>
@@ -143,7 +143,7 @@ export class Dispatcher {
    */
   async plan(operator: ApiOperator, name: string, json: object): Promise<PlannedCall> {
     const described = ServerApi.methods.find(({ localName }) => localName === name)
-    const method = described && (methods[name as MethodName] as Method<object, object>)
+    const method = described && this.#options.methods.get(described)
     if (!described || !method?.confirmation) throw new RingsetError('BAD_REQUEST', 'no such action')
     const { audit, confirmation } = method
     const given = requestOfJson(described.input, JSON.stringify(json))
@@ -199,21 +199,23 @@ export class Dispatcher {
     })
   }
 
-  /** Ends the calls that wait for events, and leaves the dial-outs to other nodes. */
+  /** Ends the calls that wait for events, and the background work of features. */
   close(): void {
     this.#ports.devices.close()
-    this.#ports.dialOuts.close()
+    this.#options.methods.close()
   }
 
   /** Rejects with API_KEY_INVALID, API_KEY_EXPIRED, NO_TABLE, and as `UserCallers` does. */
   async authenticate(authorization: string | undefined, method?: DescMethod): Promise<KeyCaller> {
     const secret = secretOf(authorization)
-    if (secret?.startsWith(botKeyPrefix)) return await this.#botCallers.authenticate(secret)
     if (secret && isToken(secret)) {
       const isConnected =
         method === ServerApi.method.sync && this.#ports.devices.isConnectedWith(secret)
       return await this.#userCallers.authenticate(secret, isConnected)
     }
+    const keys = await this.#ports.userKeys()
+    if (keys && secret?.startsWith(keys.prefix))
+      return await this.#botCallers.authenticate(keys, secret)
     await this.#options.confirmKeys()
     return this.#keyCallers.authenticate(authorization)
   }
@@ -278,8 +280,9 @@ export class Dispatcher {
   async #authorize(incoming: Incoming, caller: KeyCaller, work: CallWork): Promise<Answered> {
     const { method: described } = incoming
     const { actsAs }: Caller = caller
-    requirePermission(caller, described)
-    const field = ownFieldOf(described)
+    const { users } = this.#options.methods.get(described)
+    requirePermission(caller, described, users)
+    const field = users?.ownField
     const defaults = actsAs && field ? { [field]: actsAs } : {}
     const body = await caller.receive(classOf(described), meter =>
       incoming.receive(work, meter, caller)
@@ -291,17 +294,17 @@ export class Dispatcher {
     const request = admitted.convert(defaults)
     const idempotencyKey = incoming.header(idempotencyHeader)
     if (actsAs !== undefined) {
-      checkAsUser(actsAs, principalOf(caller), described, request, idempotencyKey)
+      checkAsUser(actsAs, principalOf(caller), described, users, request, idempotencyKey)
     }
     const authorization = incoming.header('authorization')
     const verify = async () =>
-      requirePermission(await this.authenticate(authorization, described), described)
+      requirePermission(await this.authenticate(authorization, described), described, users)
     // The key may have been revoked, or have lost a scope, while a slow request arrived.
     await verify()
     // `Sync` uses a connection to a gateway, which confines a guest itself.
     const mayBeGuest = actsAs && principalOf(caller) === 'user' && classOf(described) !== 'sync'
     if (mayBeGuest && (await this.#userCallers.isGuest(actsAs))) {
-      const sessions = sessionsOfGuest(actsAs, described, request)
+      const sessions = sessionsOfGuest(actsAs, described, users, request)
       await this.#ports.guestScopes.requireReadable(actsAs, sessions)
     }
     const origin = { secret: secretOf(authorization)!, connection: incoming.connection, verify }
@@ -317,7 +320,8 @@ export class Dispatcher {
     idempotencyKey: string | undefined,
     origin?: Origin
   ): Promise<Answered> {
-    const method = methods[described.localName as MethodName] as Method<object, object>
+    const { methods } = this.#options
+    const method = methods.get(described)
     const request = method.resolve?.(given) ?? given
     refuseOwn(caller, method, request)
     const { actsAs } = caller
@@ -330,12 +334,20 @@ export class Dispatcher {
     const idempotency = idempotencyOf(described, request, idempotencyKey)
     const { asUser, asBackend } = this.#ports
     const actor = actsAs === undefined ? asBackend() : asUser(actsAs)
-    const call: Call = { ...this.#ports, caller, actor, idempotency, origin, isPartial: false }
+    const call: Call = {
+      ...this.#ports,
+      caller,
+      actor,
+      idempotency,
+      origin,
+      isPartial: false,
+      textSender: phone => methods.textSender(phone, call, this.#ports)
+    }
     const run = async (): Promise<object> => {
       const isExact = 'exact' in request && request.exact === true
       if (method.targets && !isExact) await refuseMistakenUids(call, method.targets(request))
       await refuseCreator(call, method, request)
-      return await method.run(request, call)
+      return await method.run(request, call, methods.stateFor(described, this.#ports))
     }
     const title = this.#auditTitle(method, request, caller)
     if (title === undefined) return await this.#once(call, described, run)
@@ -403,10 +415,10 @@ const hashOf = (parts: readonly unknown[]): string =>
 const principalOf = ({ bot }: Caller) => (bot === undefined ? 'user' : 'bot')
 
 /** Throws SCOPE_MISSING. */
-function requirePermission(caller: Caller, method: DescMethod): void {
+function requirePermission(caller: Caller, method: DescMethod, users: UserRule | undefined): void {
   if (caller.actsAs !== undefined) {
     const principal = principalOf(caller)
-    if (principalsOf(method).includes(principal)) return
+    if (users?.principals.includes(principal)) return
     throw new RingsetError('SCOPE_MISSING', `a ${principal} cannot call ${method.name}`)
   }
   const needed = getOption(method, scope)

@@ -4,9 +4,6 @@ import type { FileRecord } from '@ringset/core/protocol/records/file-records.ts'
 import { groupSession, namesOfSession, p2pSession } from '@ringset/core/protocol/session.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import type { ApiRequest, ApiResponse, MethodName } from '@ringset/net/rpc/api-calls.ts'
-import type { SmsGateway } from '../adapters/sms/sms-gateway.ts'
-import type { CallStore } from '../features/calls/call-store.ts'
-import type { DialOuts } from '../features/calls/dial-outs.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import type { NodeBackend } from '../foundation/context/node-backend.ts'
 import type { UserRequest } from '../foundation/context/user-gateway.ts'
@@ -33,9 +30,6 @@ export interface ApiPorts extends ServiceContext {
   /** The accepted cluster secrets. The first one signs. */
   readonly tokenKeys: Current<readonly Buffer[]>
   files(): Promise<ApiFiles>
-  readonly calls: CallStore
-  readonly dialOuts: DialOuts
-  readonly sms: SmsGateway
   readonly devices: SyncDevices
   /** One attempt of a request to a handler, at a gateway of the user's set. */
   askGateway(
@@ -67,6 +61,8 @@ export interface Call extends ApiPorts {
   readonly idempotency: Idempotency | undefined
   /** Undefined for an operator. */
   readonly origin: Origin | undefined
+  /** Throws unless the caller may send texts to this number, and UNSUPPORTED if nobody can. */
+  textSender(phone: string): SendText
   /** Set by a method whose answer must not be returned to a retry. */
   isPartial: boolean
 }
@@ -107,7 +103,24 @@ export interface Confirmation<Request, Response> {
   result(response: Response, request: Request): string
 }
 
-export interface Method<Request, Response> {
+/** The holder of a connect token, or of the key of a bot. */
+export type Principal = 'user' | 'bot'
+
+/** Opens a method to callers who act as a user (`Call.actor`). */
+export interface UserRule {
+  readonly principals: readonly Principal[]
+  /** The field of the request that names the acting user; empty if it has none. */
+  readonly ownField: 'from' | 'uid' | 'owner' | ''
+  /**
+   * Guests may call it too. The conversation that a request names must then be within the scope of
+   * the guest, and the method must show no other names (ADR 370).
+   */
+  readonly admitsGuests?: boolean
+}
+
+export interface Method<Request, Response, State = unknown> {
+  /** Without it, only API keys and operators can call the method. */
+  readonly users?: UserRule | undefined
   /**
    * Every uid, group and room whose data the call reads or changes. A key with a tenant must own
    * all. Data that the request does not name must be filtered with `call.caller.owns`.
@@ -122,12 +135,26 @@ export interface Method<Request, Response> {
   resolve?(request: Request): Request
   /** The uids for which a mistake would look like a success: see `refuseMistakenUids`. */
   targets?(request: Request): readonly string[]
-  run(request: Request, call: Call): Promise<Response>
+  /** @param state see `ApiExtension.open`. */
+  run(request: Request, call: Call, state: State): Promise<Response>
 }
 
 /** An implementation for each method of api.proto. */
-export type Methods = {
-  readonly [Name in MethodName]: Method<ApiRequest<Name>, ApiResponse<Name>>
+export type Methods<State = unknown> = {
+  readonly [Name in MethodName]: Method<ApiRequest<Name>, ApiResponse<Name>, State>
+}
+
+/** Sends a text to one telephone. */
+export type SendText = (text: string) => Promise<unknown>
+
+/** What a feature adds to the server API. */
+export interface ApiExtension<State = unknown> {
+  readonly methods: Partial<Methods<State>>
+  /** Creates what the calls at one node share, when the first of them needs it. */
+  open?(context: ServiceContext): State
+  close?(state: State): void
+  /** Implements `Call.textSender`. Only one feature can provide this. */
+  textSender?(phone: string, call: Call, state: State): SendText
 }
 
 /** A key that can act as a user could reach the other tenants. Throws TENANT_NOT_ISOLATED. */

@@ -1,4 +1,5 @@
 import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { featureApiStatuses } from '@ringset/core/base/error-codes/feature-errors.gen.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Problem } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
@@ -38,8 +39,7 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
     'ACCOUNT_NOT_FOUND',
     'GROUP_NOT_FOUND',
     'MESSAGE_NOT_FOUND',
-    'FILE_NOT_FOUND',
-    'SCHEDULED_NOT_FOUND'
+    'FILE_NOT_FOUND'
   ],
   409: [
     'IDEMPOTENCY_KEY_IN_USE',
@@ -66,7 +66,9 @@ const defaultRetryMs = 1_000
 
 function statusOf(code: ErrorCode): number {
   const { retry, outcome } = errorCodes[code]
-  return statuses.get(code) ?? (retry || outcome === 'unknown' ? 503 : 409)
+  return (
+    statuses.get(code) ?? featureApiStatuses[code] ?? (retry || outcome === 'unknown' ? 503 : 409)
+  )
 }
 
 /** Anything that was thrown, as callers see it. */

@@ -2,19 +2,16 @@ import type { DescMethod } from '@bufbuild/protobuf'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
 import type { MethodName } from '@ringset/net/rpc/api-calls.ts'
-import type { ConversationFields } from './method.ts'
-
-/** The holder of a connect token, or of the key of a bot. */
-type Principal = 'user' | 'bot'
-/** The field that names the acting user; empty if a method has none. */
-type OwnField = 'from' | 'uid' | 'owner' | ''
+import type { ConversationFields, Principal, UserRule } from './method.ts'
 
 const both = ['user', 'bot'] as const
 const user = ['user'] as const
 const bot = ['bot'] as const
 
-/** The methods that users and bots may call. They act as that user (`Call.actor`). */
-const rules: { readonly [Name in MethodName]?: readonly [readonly Principal[], OwnField] } = {
+/** The methods of the core that users and bots may call. They act as that user (`Call.actor`). */
+const rules: {
+  readonly [Name in MethodName]?: readonly [readonly Principal[], UserRule['ownField']]
+} = {
   getKey: [both, ''],
   sync: [both, 'uid'],
   request: [both, 'uid'],
@@ -37,11 +34,6 @@ const rules: { readonly [Name in MethodName]?: readonly [readonly Principal[], O
   leaveGroup: [both, 'uid'],
 
   searchMessages: [user, 'uid'],
-  scheduleMessage: [user, 'from'],
-  createReminder: [user, 'uid'],
-  listScheduled: [user, 'uid'],
-  updateScheduled: [user, 'uid'],
-  cancelScheduled: [user, 'uid'],
   createGroup: [user, 'owner'],
   joinGroup: [user, 'uid'],
   listGroupReaders: [user, ''],
@@ -58,15 +50,10 @@ const rules: { readonly [Name in MethodName]?: readonly [readonly Principal[], O
 
   // Users have routes of the entry point for profiles and uploads.
   getProfiles: [bot, ''],
-  createUpload: [bot, 'from'],
-  streamMessage: [bot, 'from'],
-  setBotCommands: [bot, 'uid']
+  createUpload: [bot, 'from']
 }
 
-/**
- * The methods of users that guests may call too. The conversation that a request names must be
- * within the scope of the guest, and the method must show no other names (ADR 370).
- */
+/** Those that guests may call too: see `UserRule.admitsGuests`. */
 const ofGuests: ReadonlySet<string> = new Set<MethodName>([
   'getKey',
   'sync',
@@ -85,11 +72,6 @@ const ofGuests: ReadonlySet<string> = new Set<MethodName>([
   'markRead',
   'getFileAddress',
   'searchMessages',
-  'scheduleMessage',
-  'createReminder',
-  'listScheduled',
-  'updateScheduled',
-  'cancelScheduled',
   'getGroup',
   'listGroupMembers',
   'listGroupReaders',
@@ -97,8 +79,13 @@ const ofGuests: ReadonlySet<string> = new Set<MethodName>([
 ])
 
 /** The conversations that the request of a guest names. Throws FORBIDDEN, BAD_UID, BAD_SESSION. */
-export function sessionsOfGuest(uid: string, method: DescMethod, request: object): string[] {
-  if (!ofGuests.has(method.localName)) {
+export function sessionsOfGuest(
+  uid: string,
+  method: DescMethod,
+  rule: UserRule | undefined,
+  request: object
+): string[] {
+  if (!rule?.admitsGuests) {
     throw new RingsetError('FORBIDDEN', `a guest cannot call ${method.name}`)
   }
   const { to, group, session }: ConversationFields = request
@@ -107,21 +94,22 @@ export function sessionsOfGuest(uid: string, method: DescMethod, request: object
   )
 }
 
-export const principalsOf = ({ localName }: DescMethod): readonly Principal[] =>
-  rules[localName as MethodName]?.[0] ?? []
-
-export const ownFieldOf = ({ localName }: DescMethod): OwnField =>
-  rules[localName as MethodName]?.[1] ?? ''
+/** Undefined if users and bots cannot call this method of the core. */
+export function coreUserRule(name: string): UserRule | undefined {
+  const rule = rules[name as MethodName]
+  return rule && { principals: rule[0], ownField: rule[1], admitsGuests: ofGuests.has(name) }
+}
 
 /** Throws FORBIDDEN and BAD_REQUEST. */
 export function checkAsUser(
   uid: string,
   principal: Principal,
   method: DescMethod,
+  rule: UserRule | undefined,
   request: object,
   idempotencyKey: string | undefined
 ): void {
-  const field = ownFieldOf(method)
+  const field = rule?.ownField
   if (field && Reflect.get(request, field) !== uid) {
     const secret = principal === 'bot' ? 'key' : 'token'
     throw new RingsetError('FORBIDDEN', `with this ${secret}, ${field} must be ${uid}`)

@@ -238,7 +238,7 @@ export class ControlClient {
     metadata.set(idempotencyHeader, idempotencyKey)
     return await this.#unary(wireOf(method), request, deadline, metadata).catch(error => {
       if (error.code !== 'UNSUPPORTED') throw error
-      const text = `${this.address} runs an older version, whose control port lacks ${method.name}`
+      const text = `${this.address} lacks ${method.name}: it runs an older version, or one without that feature`
       throw new RingsetError('UNSUPPORTED', text, error.facts, error)
     })
   }

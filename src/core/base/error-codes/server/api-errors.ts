@@ -46,39 +46,10 @@ export const apiErrors = {
     'Another call of this device, the limit of devices, or an operator has ended the wait.',
     'Retry the call. If it happens often, give each program its own device name.'
   ),
-  STREAM_ENDED: refusal(
-    830,
-    'The streamed message has ended.',
-    'Begin a stream with another id. Send an empty piece to keep an idle stream open.'
-  ),
-  USER_ERASED: refusal(
-    831,
-    'The sender was erased.',
-    'An import does not restore the messages of an erased user.'
-  ),
-  EXPORT_INVALID: refusal(
-    832,
-    'The file is not a usable export.',
-    'Download the export again, and pass the ZIP file unchanged.'
-  ),
-  IMPORT_STOPPED: entry(
-    833,
-    'unknown',
-    false,
-    'The import has stopped before its end.',
-    'Remove the cause and retry the command, which continues where it has stopped.'
-  ),
-  CONVERSATION_IN_USE: refusal(
-    838,
-    'People have used the conversation, so it takes no more history.',
-    'Call `ImportConversation` again, and continue in the archived group that it returns.'
-  ),
-  IMPORT_INCOMPLETE: entry(
-    839,
-    'unknown',
-    false,
-    'The import has ended, but a part of the history is missing.',
-    'The report lists each part with its reason. Keep the export.'
+  TOO_MANY_MQTT_SESSIONS: refusal(
+    597,
+    'The user has too many persistent MQTT sessions.',
+    'Give each device a fixed client identifier. To delete a session, connect with its identifier and a clean session.'
   ),
   API_KEY_EXISTS: refusal(
     463,

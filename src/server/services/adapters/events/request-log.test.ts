@@ -1,6 +1,7 @@
 import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { events } from '#config/schema/events-schema.ts'
+import { sinkTypes } from '#config/feature-settings.ts'
+import { eventsSection } from '#config/schema/events-schema.ts'
 import type { PublicEvent } from '../../foundation/events/event-format.ts'
 import { RequestLog } from './request-log.ts'
 import type { Sink } from './sink.ts'
@@ -27,7 +28,10 @@ function open() {
   const add = (filter: object, before = async () => {}): PublicEvent[] => {
     const stored: PublicEvent[] = []
     const sink: Pick<Sink, 'log'> = { log: all => before().then(() => void stored.push(...all)) }
-    log.add(events.parse({ sinks: [{ id: 's', ...filter }] }).sinks[0]!, sink as Sink)
+    log.add(
+      eventsSection(sinkTypes()).parse({ sinks: [{ id: 's', ...filter }] }).sinks[0]!,
+      sink as Sink
+    )
     return stored
   }
   return { log, add, state }

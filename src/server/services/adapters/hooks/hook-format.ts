@@ -1,12 +1,15 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { contentHeader, decodeBody, encodeBody } from '@ringset/core/protocol/content/content.ts'
-import type { Content, MessageType } from '@ringset/core/protocol/content/content-types.ts'
+import {
+  type Content,
+  interruptedType,
+  type MessageType
+} from '@ringset/core/protocol/content/content-types.ts'
 import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
 import { fileLimits } from '@ringset/core/protocol/files.ts'
 import type { HookedField, HookedMessage, HookVerdict } from '@ringset/core/protocol/hook.ts'
 import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
-import { interruptedType } from '@ringset/core/protocol/records/bot-records.ts'
 import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 
 /** What a hook gets: see docs/build/hooks.md. */

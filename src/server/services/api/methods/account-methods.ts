@@ -2,17 +2,17 @@ import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import { type Account, voidLink } from '@ringset/core/protocol/records/account-records.ts'
 import { rolesScope } from '@ringset/core/protocol/table/api-keys.ts'
 import { mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
-import { TeamLinks } from '../../features/team/team-links.ts'
+import { maskedNumber } from '#config/schema/phone-numbers.ts'
 import { type AccountGuard, accountUid } from '../../foundation/accounts/accounts.ts'
 import { checkRecipient, type MailedLink, mailLink } from '../../foundation/accounts/link-mail.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { endFormerUser, hasConversations } from '../../foundation/users/known-users.ts'
+import { TeamLinks } from '../../team/team-links.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
-import { invitationTexter, maskedNumber } from './sms-methods.ts'
 
 const linkSecondsMax = 90 * 86_400
 export const nameLength = 256
@@ -264,3 +264,17 @@ export const accountMethods = {
     }
   }
 } satisfies Partial<Methods>
+
+/** Call it before the account changes. The result sends an invitation, and never rejects. */
+function invitationTexter(call: Call, phone: string | undefined) {
+  const send = phone === undefined ? undefined : call.textSender(phone)
+  const page = call.config.entry.publicUrl?.replace(/\/+$/, '')
+  if (send && !page) throw new RingsetError('BAD_REQUEST', 'a link needs `entry.publicUrl`')
+  return async <Link extends Pick<MailedLink, 'code'>>(link: Link) => ({
+    ...link,
+    ...(await send?.(`You are invited: ${page}/#invitation=${link.code}`).then(
+      () => ({ texted: true }),
+      error => ({ texted: false, smsError: reasonOf(error).slice(0, 200) })
+    ))
+  })
+}

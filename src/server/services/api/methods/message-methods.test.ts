@@ -1,6 +1,7 @@
+import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { expect, it } from 'vitest'
-import type { Call, Method } from '../method.ts'
-import { methods } from './methods.ts'
+import type { Call } from '../method.ts'
+import { MethodTable } from './methods.ts'
 
 const place = { uid: 'ann', group: 'team' }
 
@@ -18,6 +19,6 @@ it.each([
   }
   // A call without `asBackend` fails in another way if a method uses that.
   const call = { actor, caller: { actsAs: 'ann' } } as unknown as Call
-  const method = methods[name] as Method<object, object>
-  await expect(method.run(request, call)).rejects.toThrow(`the actor sends ${kind}`)
+  const method = new MethodTable([]).get(ServerApi.method[name])
+  await expect(method.run(request, call, undefined)).rejects.toThrow(`the actor sends ${kind}`)
 })

@@ -1,34 +1,90 @@
-import type { Methods } from '../method.ts'
+import type { DescMethod } from '@bufbuild/protobuf'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { assert, RingsetError } from '@ringset/core/base/errors.ts'
+import { uncharged } from '../../foundation/budgets/call-work.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
+import type { ApiExtension, Call, Method, Methods, SendText } from '../method.ts'
+import { coreUserRule } from '../user-rules.ts'
 import { accountMethods } from './account-methods.ts'
-import { botMethods } from './bot-methods.ts'
-import { callMethods } from './call-methods.ts'
 import { conversationMethods } from './conversation-methods.ts'
 import { groupMethods } from './group-methods.ts'
 import { guestMethods } from './guest-methods.ts'
-import { importMethods } from './import-methods.ts'
 import { messageMethods } from './message-methods.ts'
 import { profileMethods } from './profile-methods.ts'
 import { roomMethods } from './room-methods.ts'
-import { scheduleMethods } from './schedule-methods.ts'
-import { smsMethods } from './sms-methods.ts'
-import { statisticsMethods } from './statistics-methods.ts'
 import { syncMethods } from './sync-methods.ts'
 import { userMethods } from './user-methods.ts'
 
-export const methods: Methods = {
+const coreMethods: Partial<Methods> = {
   ...userMethods,
   ...accountMethods,
   ...guestMethods,
   ...messageMethods,
-  ...scheduleMethods,
   ...conversationMethods,
   ...syncMethods,
-  ...botMethods,
-  ...importMethods,
   ...groupMethods,
-  ...callMethods,
-  ...smsMethods,
-  ...statisticsMethods,
   ...profileMethods,
   ...roomMethods
+}
+
+type AnyMethod = Method<object, object>
+
+/** The methods of the core and of the features, and the state that the latter keep at one node. */
+export class MethodTable {
+  readonly #methods = new Map<string, AnyMethod>()
+  readonly #extensions: readonly ApiExtension[]
+  readonly #states = new Map<ApiExtension, unknown>()
+
+  constructor(extensions: readonly ApiExtension[]) {
+    this.#extensions = extensions
+    for (const [name, method] of Object.entries(coreMethods)) {
+      this.#methods.set(name, { ...(method as AnyMethod), users: coreUserRule(name) })
+    }
+    for (const [name, method] of extensions.flatMap(({ methods }) => Object.entries(methods))) {
+      assert(!this.#methods.has(name), `${name} has one implementation`)
+      this.#methods.set(name, method as AnyMethod)
+    }
+  }
+
+  /** Undefined for a method of api.proto that no feature implements. */
+  find({ localName }: DescMethod): AnyMethod | undefined {
+    return this.#methods.get(localName)
+  }
+
+  /** Like `find`, but throws UNSUPPORTED. */
+  get(method: DescMethod): AnyMethod {
+    const found = this.find(method)
+    if (found !== undefined) return found
+    throw new RingsetError('UNSUPPORTED', `this program does not implement ${method.name}`)
+  }
+
+  /** The last argument of the method's `run`. */
+  stateFor({ localName }: DescMethod, context: ServiceContext): unknown {
+    const extension = this.#extensions.find(({ methods }) => localName in methods)
+    return extension && this.#stateOf(extension, context)
+  }
+
+  /** See `Call.textSender`. */
+  textSender(phone: string, call: Call, context: ServiceContext): SendText {
+    const extension = this.#extensions.find(one => one.textSender)
+    if (extension === undefined)
+      throw new RingsetError('UNSUPPORTED', 'this program cannot send text messages')
+    return extension.textSender!(phone, call, this.#stateOf(extension, context))
+  }
+
+  /** Ends the background work of the features' methods. */
+  close(): void {
+    for (const [extension, state] of this.#states) extension.close?.(state)
+  }
+
+  #stateOf(extension: ApiExtension, context: ServiceContext): unknown {
+    return getOrInsert(this.#states, extension, () => uncharged(() => extension.open?.(context)))
+  }
+}
+
+/** Imports the methods of these features. */
+export async function loadMethods(
+  features: readonly { api?(): Promise<ApiExtension> }[]
+): Promise<MethodTable> {
+  return new MethodTable(await Promise.all(features.flatMap(feature => feature.api?.() ?? [])))
 }

@@ -6,8 +6,6 @@ import { issuedGuestOrigin } from '@ringset/core/protocol/table/access/credentia
 import { signToken } from '@ringset/net/clients/cluster-tokens.ts'
 import { apiOrigin, operatorOrigin } from '@ringset/net/clients/token.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { Bots } from '../../features/bots/bots.ts'
-import { enabledFeatures } from '../../foundation/context/enabled-features.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { KeyCaller } from '../callers.ts'
@@ -56,7 +54,7 @@ function changing(change: UserChange, verb: string, effect: string): Methods['ba
         if (change === 'unban') throw new RingsetError('USER_DEACTIVATED')
         await deactivations.keepBanned(uid)
       }
-      if (change === 'sign-out' && isBotUid(uid)) await new Bots(call).signOut(uid)
+      if (change === 'sign-out' && isBotUid(uid)) await (await call.userKeys())?.revoke(uid)
       return await call.asBackend().changeUser(uid, change)
     }
   }
@@ -143,7 +141,7 @@ function withoutForeignItems(call: Call, user: object): object {
 export const userMethods = {
   getKey: {
     names: () => [],
-    async run(_, { caller, config, table }) {
+    async run(_, { caller, enabledFeatures }) {
       if (!(caller instanceof KeyCaller))
         throw new RingsetError('BAD_REQUEST', 'the call has no key')
       const { key, tenant, callsPerSecond } = caller
@@ -154,7 +152,7 @@ export const userMethods = {
         prefix: tenant?.prefix,
         expiresAtMs: key.expiresAtMs || undefined,
         callsPerSecond,
-        features: enabledFeatures(config, table())
+        features: enabledFeatures()
       }
     }
   },

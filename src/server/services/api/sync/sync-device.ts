@@ -10,10 +10,10 @@ import type { ClientState, ConnectedCluster, DialEvents } from '@ringset/sdk/cli
 import { HighWaterMark } from '@ringset/sdk/client/receiving/high-water-mark.ts'
 import { type Deliver, defaultInboxOptions, Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
 import { defaultOutboxOptions, Outbox } from '@ringset/sdk/client/sending/outbox.ts'
-import { type ReadReceived, readMissed } from '../../features/bots/missed-messages.ts'
 import { uncharged } from '../../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Forwarder } from '../../foundation/devices/forwarder.ts'
+import { type ReadReceived, readMissed } from '../../foundation/devices/missed-messages.ts'
 import {
   checkPoller,
   cursorBytes,

@@ -1,10 +1,12 @@
 import type { Instruments } from '@ringset/core/base/ports.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Feature } from '@ringset/core/protocol/records/profile.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Accounts } from '../accounts/accounts.ts'
 import type { Budgets } from '../budgets/budgets.ts'
 import type { GuestScopes } from '../callers/guest-scopes.ts'
+import type { UserKeys } from '../callers/user-keys.ts'
 import type { Directory } from '../directory/directory.ts'
 import type { Records } from '../records/records.ts'
 import type { NodeBackend } from './node-backend.ts'
@@ -20,6 +22,10 @@ export interface ServiceContext extends Instruments {
   readonly accounts: Accounts
   readonly guestScopes: GuestScopes
   table(): TableView
+  /** The features that are on, as clients learn them. */
+  enabledFeatures(): Feature[]
+  /** Undefined if the program has no feature that issues such keys. */
+  userKeys(): Promise<UserKeys | undefined>
   /** Whether this node is in a drained zone. It should then give up the leases that it has. */
   isDrained(): boolean
   /**

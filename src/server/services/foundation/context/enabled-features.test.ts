@@ -1,5 +1,6 @@
 import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
 import { featureLevels, highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { sampleTable } from '@ringset/test/support/sample-table.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { parseConfig } from '#config/config.ts'
@@ -16,7 +17,7 @@ const nodes = [{ id: 'n1', peerPort: 7000, controlPort: 7001, roles }]
 
 function featuresOf(settings: object, level = highestLevel) {
   const config = parseConfig({ cluster: { name: 'a' }, sets: [{ id: set }], nodes, ...settings })
-  return enabledFeatures(config, compileTable({ ...sampleTable(1), level }))
+  return enabledFeatures(config, compileTable({ ...sampleTable(1), level }), nodeFeatures)
 }
 
 it.each([

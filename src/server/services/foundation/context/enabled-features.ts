@@ -4,21 +4,25 @@ import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { missingFileStore } from '#config/rules/file-rules.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 
+type Switches = Partial<Record<Feature, boolean>>
+
 /**
  * The features that are on, as clients learn them. A feature whose name is also in `featureLevels`
  * is off until the upgrade that brings it is finalized.
  */
-export function enabledFeatures(config: ClusterConfig, { table }: TableView): Feature[] {
-  const isConfigured: Record<Feature, boolean> = {
-    calls: config.calls.enabled,
+export function enabledFeatures(
+  config: ClusterConfig,
+  { table }: TableView,
+  features: readonly { offers?(config: ClusterConfig): Switches }[]
+): Feature[] {
+  const isConfigured: Switches = {
     directorySearch: config.directory.search,
     disappearingMessages: config.retention.usersMaySet,
-    files: config.files.enabled && missingFileStore(config) === undefined,
-    linkPreviews: config.linkPreviews.enabled,
-    push: config.push.enabled
+    files: config.files.enabled && missingFileStore(config) === undefined
   }
+  for (const feature of features) Object.assign(isConfigured, feature.offers?.(config))
   const levels: Partial<Record<string, number>> = featureLevels
-  return (Object.keys(isConfigured) as Feature[]).filter(
+  return (Object.keys(isConfigured).sort() as Feature[]).filter(
     name => isConfigured[name] && hasLevel(table, levels[name] ?? oldestLevel)
   )
 }

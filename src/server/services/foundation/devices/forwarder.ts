@@ -1,7 +1,7 @@
 import { type Duplex, duplexPair } from 'node:stream'
 import { connect } from 'node:tls'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { isMqtt, schemeOf } from '@ringset/core/base/host-port.ts'
+import { isTranslated, schemeOf } from '@ringset/core/base/host-port.ts'
 import { gatewayRank } from '@ringset/core/limits'
 import type { TransferEntry } from '@ringset/core/protocol/table/table.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
@@ -22,13 +22,13 @@ const keepAliveMs = 30_000
 
 /**
  * What a forwarded connection carries. `client`: the frames of the client protocol. `polling`: the
- * requests of many clients.
+ * requests of many clients. `translated`: a foreign protocol.
  */
-export type ForwardedProtocol = 'mqtt' | 'client' | 'polling'
+export type ForwardedProtocol = 'translated' | 'client' | 'polling'
 
 /**
- * The protocols whose name and a tab precede the id of the gateway. For MQTT the id stands alone,
- * as in version 1.1.0.
+ * The protocols whose name and a tab precede the id of the gateway. For `translated` the id
+ * stands alone, as in version 1.1.0.
  */
 const namedProtocols = ['client', 'polling'] as const
 
@@ -89,8 +89,8 @@ export class Forwarder {
       const end = first.indexOf('\n')
       socket.pause().unshift(first.subarray(end + 1))
       const line = first.toString('utf8', 0, end)
-      const protocol = namedProtocols.find(name => line.startsWith(`${name}\t`)) ?? 'mqtt'
-      const gatewayId = protocol === 'mqtt' ? line : line.slice(protocol.length + 1)
+      const protocol = namedProtocols.find(name => line.startsWith(`${name}\t`)) ?? 'translated'
+      const gatewayId = protocol === 'translated' ? line : line.slice(protocol.length + 1)
       if (end < 0 || !this.#options.adopt(gatewayId, socket, protocol)) socket.destroy()
     })
   }
@@ -132,7 +132,7 @@ export class Forwarder {
     return gateways
       .filter(
         ({ clientAddresses }) =>
-          protocol === 'client' || clientAddresses.some(address => isMqtt(schemeOf(address)))
+          protocol === 'client' || clientAddresses.some(address => isTranslated(schemeOf(address)))
       )
       .map(gateway => {
         const rank = gatewayRank(view.table, gateway, { isStandby: standbys.includes(gateway.id) })
@@ -159,7 +159,7 @@ export class Forwarder {
       }
       socket.on('error', () => socket.destroy()).once('close', () => done())
       socket.once('secureConnect', () => {
-        const line = protocol === 'mqtt' ? id : `${protocol}\t${id}`
+        const line = protocol === 'translated' ? id : `${protocol}\t${id}`
         socket.setNoDelay().setKeepAlive(true, keepAliveMs).write(`${line}\n`)
         done(socket)
       })

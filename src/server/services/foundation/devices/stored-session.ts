@@ -7,8 +7,8 @@ import { type RecordChange, recordLimits } from '@ringset/core/protocol/packets/
 import type { ValueOfCollection } from '@ringset/core/protocol/records/declaration.ts'
 import {
   type MqttSubscription,
-  mqttRecords,
-  type SessionValue
+  type SessionValue,
+  storedSessionRecords
 } from '@ringset/core/protocol/records/device-records.ts'
 import { prices } from '@ringset/core/protocol/work/work.ts'
 import type { ConnectedCluster } from '@ringset/sdk/client/core-env.ts'
@@ -46,7 +46,7 @@ export function checkPoller({ pollers = [] }: SessionHistory, poller: string | u
 export class SessionStore {
   readonly records: Records
   readonly sessions: Collection<SessionValue>
-  readonly chunks: Collection<ValueOfCollection<typeof mqttRecords.cursors>>
+  readonly chunks: Collection<ValueOfCollection<typeof storedSessionRecords.cursors>>
   readonly wallMs: () => number
   /** The end of the newest call of `keepLimit`, by uid. */
   readonly #counting = new Map<string, Promise<void>>()
@@ -54,8 +54,8 @@ export class SessionStore {
   constructor(records: Records, wallMs: () => number) {
     this.records = records
     this.wallMs = wallMs
-    this.sessions = records.collection(mqttRecords.session)
-    this.chunks = records.collection(mqttRecords.cursors)
+    this.sessions = records.collection(storedSessionRecords.session)
+    this.chunks = records.collection(storedSessionRecords.cursors)
   }
 
   /** For entry points: deletes the cursors of expired sessions. */

@@ -5,11 +5,11 @@ import { FairQueue } from '@ringset/core/base/collections/fair-queue.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
 import { Limiter, type LimiterEnv } from '@ringset/core/limits'
-import type { parsers } from './parsers.ts'
+import { packagePath } from '#config/package-path.ts'
 import type { ParseAnswer, ParserTable } from './serve-parsers.ts'
 
-/** The build defines it. */
-declare const PARSER_WORKER_FILE: string | undefined
+/** The built file of each feature's parsers, by its name. The build defines it. */
+declare const PARSER_FILES: Readonly<Record<string, string>> | undefined
 
 /** See docs/reference/limits.md. */
 export const parsingLimits = {
@@ -44,7 +44,7 @@ type ArgumentsOf<F> = F extends (input: Buffer, ...args: infer A) => unknown ? A
  * with the first job, and ends when it is idle or has exceeded a limit. A parser can need far more
  * time or memory than its input suggests, and the event loop also runs Raft.
  */
-export class ParserThread<P extends ParserTable = typeof parsers> {
+export class ParserThread<P extends ParserTable> {
   readonly #limits: typeof parsingLimits
   readonly #file: string
   readonly #queue = new FairQueue<Job>(16 * jobBytes)
@@ -58,8 +58,8 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
   #idleTimer: NodeJS.Timeout | undefined
   #isDraining = false
 
-  /** @param file a module that calls `serveParsers`. */
-  constructor(env: LimiterEnv, limits = parsingLimits, file = defaultFile()) {
+  /** @param file a module that calls `serveParsers`: see `parserProgram`. */
+  constructor(file: string, env: LimiterEnv, limits = parsingLimits) {
     this.#debts = new Limiter('contentParsing', env, 1_000)
     this.#limits = limits
     this.#file = file
@@ -174,9 +174,10 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
   }
 }
 
-function defaultFile(): string {
-  const name = typeof PARSER_WORKER_FILE === 'string' ? PARSER_WORKER_FILE : 'parsers.ts'
-  return join(import.meta.dirname, name)
+/** The path of a feature's `parsers.ts`, which the build bundles as a program of its own. */
+export function parserProgram(feature: string): string {
+  if (typeof PARSER_FILES === 'object') return join(import.meta.dirname, PARSER_FILES[feature]!)
+  return packagePath('src', 'features', feature, 'parsers.ts')
 }
 
 /** A thread does not inherit the loader of TypeScript from tsx or vitest. */

@@ -1,6 +1,6 @@
 import { silentLog } from '@ringset/core/base/ports.ts'
 import { erasureTask } from '@ringset/core/protocol/packets/record-kinds.ts'
-import { botRecords, webhooksPerGroup } from '@ringset/core/protocol/records/bot-records.ts'
+import { collections } from '@ringset/core/protocol/records/collections.ts'
 import { scheduleRecords } from '@ringset/core/protocol/records/schedule-records.ts'
 import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
 import { defaultRouterLimits } from '@ringset/core/roles/router'
@@ -52,9 +52,10 @@ class RoutedRecords extends UserWorld {
 
 it('an owner cannot exceed the quota of a collection, but can always change and delete', async () => {
   const { records } = new RoutedRecords()
-  const webhooks = records.collection({ ...botRecords.incoming, schema })
+  const declared = collections.find(({ name }) => name === 'incoming-webhook')!
+  const webhooks = records.collection({ ...declared, schema })
   const refusal = 'STORAGE_QUOTA_EXCEEDED'
-  const keys = Array.from({ length: webhooksPerGroup }, (_, i) => `${i}`)
+  const keys = Array.from({ length: declared.quota! }, (_, i) => `${i}`)
   const putting = (key: string) => webhooks.putting(key, 1)
   await expect(records.write('team', [...keys, 'more'].map(putting))).rejects.toThrow(refusal)
   expect((await webhooks.list('team')).items).toEqual([])

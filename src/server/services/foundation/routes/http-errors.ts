@@ -1,4 +1,5 @@
 import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { featureRouteStatuses } from '@ringset/core/base/error-codes/feature-errors.gen.ts'
 import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
 import { clientErrorCodes } from '@ringset/core/protocol/packets/client-errors.ts'
 import type { FastifyError } from 'fastify'
@@ -37,11 +38,6 @@ const statuses = {
   NOT_IN_PRODUCTION: 409,
   FILE_STORE_NOT_OWNED: 507,
   FILE_STORE_FAILED: 507,
-  PUSH_DISABLED: 403,
-  CALL_NOT_ALLOWED: 403,
-  CALL_OVER: 409,
-  CALL_FULL: 409,
-  MEDIA_FAILED: 502,
   USER_BLOCKED: 403,
   NOT_MEMBER: 403,
   MEMBER_MUTED: 403,
@@ -64,8 +60,7 @@ const statuses = {
   HANDLE_TAKEN: 409,
   ACCOUNT_EXISTS: 409,
   USER_DEACTIVATED: 409,
-  SCHEDULED_NOT_FOUND: 404,
-  ALREADY_SENT: 409,
+  ...featureRouteStatuses,
   UNSUPPORTED: 404,
   INTERNAL: 500,
   DISK_NEARLY_FULL: 503,

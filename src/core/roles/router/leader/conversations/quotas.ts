@@ -1,4 +1,5 @@
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { limitTable } from '#limits/limit-table.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import { isGroup } from '#protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
@@ -57,7 +58,8 @@ export class Quotas {
     const count = (this.#counts.get(counter) ?? 0) + keys.length
     if (count > limit) {
       this.#env.metrics.count('router_quota_refusals_total')
-      this.#env.metrics.limited(ofGroup ? 'newGroups' : 'newConversations', uid, 'refused')
+      const name = ofGroup ? 'newGroups' : 'newConversations'
+      this.#env.metrics.limited({ name, ...limitTable[name] }, uid, 'refused')
       return ofGroup ? 'TOO_MANY_NEW_GROUPS' : 'TOO_MANY_NEW_CONVERSATIONS'
     }
     this.#counts.set(counter, count)

@@ -1,10 +1,10 @@
 import { struct, uint } from '#base/fields.ts'
 import { keyIn, recordFields } from '#protocol/records/declaration.ts'
-import { statisticsRecords } from '#protocol/records/statistics-records.ts'
+import { fileRecords } from '#protocol/records/file-records.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { GroupTable, type RowReader } from '../rows/row-table.ts'
 
-export const countedFilesKey = keyIn(statisticsRecords.countedFiles)
+export const countedFilesKey = keyIn(fileRecords.countedFiles)
 
 /**
  * For each partition, the sum of the records `countedFiles` in this set. It follows each write of
@@ -33,7 +33,7 @@ export class FileBytes {
   }
 
   #add(rows: RowReader, value: Buffer, sign: 1 | -1): void {
-    const { partition, sizeBytes = 0 } = recordFields(statisticsRecords.countedFiles, value) ?? {}
+    const { partition, sizeBytes = 0 } = recordFields(fileRecords.countedFiles, value) ?? {}
     if (typeof partition !== 'string' || !Number.isSafeInteger(sizeBytes)) return
     const row = this.#table.ofGroup(rows, partition)
     row.sizeBytes = Math.min(Math.max(row.sizeBytes + sign * sizeBytes, 0), 2 ** 53 - 1)

@@ -302,22 +302,6 @@ extension type const ErrorCode(String name) {
   /// The search has no word, or an invalid position.
   static const badSearch = ErrorCode('BAD_SEARCH');
 
-  /// The user has no reminder or scheduled message with this id.
-  static const scheduledNotFound = ErrorCode('SCHEDULED_NOT_FOUND');
-
-  /// The reminder or scheduled message has already been sent.
-  static const alreadySent = ErrorCode('ALREADY_SENT');
-
-  /// The scheduled message could not be sent within a day after its time.
-  static const scheduleMissed = ErrorCode('SCHEDULE_MISSED');
-
-  /// The scheduled message is from a backup or a recovered set, and may have been sent, changed or
-  /// cancelled since.
-  static const scheduleRestored = ErrorCode('SCHEDULE_RESTORED');
-
-  /// The message was scheduled on a device that has been signed out since.
-  static const scheduleSignedOut = ErrorCode('SCHEDULE_SIGNED_OUT');
-
   /// The link was already used, has expired, or was replaced by a newer one.
   static const invitationInvalid = ErrorCode('INVITATION_INVALID');
 
@@ -402,8 +386,23 @@ extension type const ErrorCode(String name) {
   /// Another system could not be reached, or its answer was too late or too large.
   static const httpFailed = ErrorCode('HTTP_FAILED');
 
-  /// The cluster sends no push notifications of this kind.
-  static const pushDisabled = ErrorCode('PUSH_DISABLED');
+  /// No running instance handles this request for this user.
+  static const noHandler = ErrorCode('NO_HANDLER');
+
+  /// The handler has refused the request.
+  static const handlerRefused = ErrorCode('HANDLER_REFUSED');
+
+  /// The handler has ended with an unexpected error.
+  static const handlerFailed = ErrorCode('HANDLER_FAILED');
+
+  /// The connection to the handler was lost, and the result of the request is unknown.
+  static const handlerLost = ErrorCode('HANDLER_LOST');
+
+  /// Instances were lost repeatedly while they ran this request, so it is not retried.
+  static const handlerCrashed = ErrorCode('HANDLER_CRASHED');
+
+  /// The streamed message has ended.
+  static const streamEnded = ErrorCode('STREAM_ENDED');
 
   /// The cluster does not offer this call to this user.
   static const callNotAllowed = ErrorCode('CALL_NOT_ALLOWED');
@@ -420,20 +419,45 @@ extension type const ErrorCode(String name) {
   /// The user already has a call to telephones.
   static const lineBusy = ErrorCode('LINE_BUSY');
 
-  /// No running instance handles this request for this user.
-  static const noHandler = ErrorCode('NO_HANDLER');
+  /// The sender was erased.
+  static const userErased = ErrorCode('USER_ERASED');
 
-  /// The handler has refused the request.
-  static const handlerRefused = ErrorCode('HANDLER_REFUSED');
+  /// The file is not a usable export.
+  static const exportInvalid = ErrorCode('EXPORT_INVALID');
 
-  /// The handler has ended with an unexpected error.
-  static const handlerFailed = ErrorCode('HANDLER_FAILED');
+  /// The import has stopped before its end.
+  static const importStopped = ErrorCode('IMPORT_STOPPED');
 
-  /// The connection to the handler was lost, and the result of the request is unknown.
-  static const handlerLost = ErrorCode('HANDLER_LOST');
+  /// People have used the conversation, so it takes no more history.
+  static const conversationInUse = ErrorCode('CONVERSATION_IN_USE');
 
-  /// Instances were lost repeatedly while they ran this request, so it is not retried.
-  static const handlerCrashed = ErrorCode('HANDLER_CRASHED');
+  /// The import has ended, but a part of the history is missing.
+  static const importIncomplete = ErrorCode('IMPORT_INCOMPLETE');
+
+  /// The MQTT topic or topic filter is not one of those that ringset has.
+  static const badTopic = ErrorCode('BAD_TOPIC');
+
+  /// The MQTT session has too many subscriptions, or their filters are too long.
+  static const tooManySubscriptions = ErrorCode('TOO_MANY_SUBSCRIPTIONS');
+
+  /// The cluster sends no push notifications of this kind.
+  static const pushDisabled = ErrorCode('PUSH_DISABLED');
+
+  /// The user has no reminder or scheduled message with this id.
+  static const scheduledNotFound = ErrorCode('SCHEDULED_NOT_FOUND');
+
+  /// The reminder or scheduled message has already been sent.
+  static const alreadySent = ErrorCode('ALREADY_SENT');
+
+  /// The scheduled message could not be sent within a day after its time.
+  static const scheduleMissed = ErrorCode('SCHEDULE_MISSED');
+
+  /// The scheduled message is from a backup or a recovered set, and may have been sent, changed or
+  /// cancelled since.
+  static const scheduleRestored = ErrorCode('SCHEDULE_RESTORED');
+
+  /// The message was scheduled on a device that has been signed out since.
+  static const scheduleSignedOut = ErrorCode('SCHEDULE_SIGNED_OUT');
 
   /// One side of a connection does not accept the certificate of the other.
   static const unauthenticated = ErrorCode('UNAUTHENTICATED');
@@ -723,23 +747,8 @@ extension type const ErrorCode(String name) {
   /// Another call of this device, the limit of devices, or an operator has ended the wait.
   static const syncInterrupted = ErrorCode('SYNC_INTERRUPTED');
 
-  /// The streamed message has ended.
-  static const streamEnded = ErrorCode('STREAM_ENDED');
-
-  /// The sender was erased.
-  static const userErased = ErrorCode('USER_ERASED');
-
-  /// The file is not a usable export.
-  static const exportInvalid = ErrorCode('EXPORT_INVALID');
-
-  /// The import has stopped before its end.
-  static const importStopped = ErrorCode('IMPORT_STOPPED');
-
-  /// People have used the conversation, so it takes no more history.
-  static const conversationInUse = ErrorCode('CONVERSATION_IN_USE');
-
-  /// The import has ended, but a part of the history is missing.
-  static const importIncomplete = ErrorCode('IMPORT_INCOMPLETE');
+  /// The user has too many persistent MQTT sessions.
+  static const tooManyMqttSessions = ErrorCode('TOO_MANY_MQTT_SESSIONS');
 
   /// Another API key has this name.
   static const apiKeyExists = ErrorCode('API_KEY_EXISTS');
@@ -818,15 +827,6 @@ extension type const ErrorCode(String name) {
 
   /// The configuration has no archive.
   static const archiveNotConfigured = ErrorCode('ARCHIVE_NOT_CONFIGURED');
-
-  /// The MQTT topic or topic filter is not one of those that ringset has.
-  static const badTopic = ErrorCode('BAD_TOPIC');
-
-  /// The MQTT session has too many subscriptions, or their filters are too long.
-  static const tooManySubscriptions = ErrorCode('TOO_MANY_SUBSCRIPTIONS');
-
-  /// The user has too many persistent MQTT sessions.
-  static const tooManyMqttSessions = ErrorCode('TOO_MANY_MQTT_SESSIONS');
 
   /// A supervisor such as systemd runs the nodes of this data folder.
   static const supervised = ErrorCode('SUPERVISED');

@@ -1,0 +1,213 @@
+import { randomBytes } from 'node:crypto'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import {
+  botSuffix,
+  isBotUid,
+  isUid,
+  p2pSession,
+  parseSession
+} from '@ringset/core/protocol/session.ts'
+import { requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
+import { hashOfApiKey } from '@ringset/net/clients/token.ts'
+import { PublicHttpClient } from '@ringset/net/http-client.ts'
+import type { UserKeys } from '@ringset/server/services/foundation/callers/user-keys.ts'
+import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import type { UserCalls } from '@ringset/server/services/foundation/context/user-calls.ts'
+import { checkedName, checkedStatus } from '@ringset/server/services/foundation/directory/names.ts'
+import type { Collection, Item } from '@ringset/server/services/foundation/records/collection.ts'
+import {
+  compareAndSet,
+  conflict
+} from '@ringset/server/services/foundation/records/compare-and-set.ts'
+import { conversationsOf } from '@ringset/server/services/foundation/users/known-users.ts'
+import { type BotCommand, type BotDelivery, botRecords, type StoredBot } from './records.ts'
+
+/** See docs/reference/limits.md. */
+export const botLimits = {
+  commands: 25,
+  descriptionBytes: 100,
+  urlBytes: 1_000
+} as const
+
+const botKeyPrefix = 'rsb_'
+
+export interface BotChange {
+  readonly newKey: boolean
+  /** Empty removes the webhook. */
+  readonly webhookUrl?: string | undefined
+  readonly isTrusted: boolean
+}
+
+/** The accounts of bots: see docs/build/bots.md. Methods also reject with the errors of routers. */
+export class Bots {
+  readonly #context: ServiceContext
+  readonly #bots: Collection<StoredBot>
+  readonly #commands: Collection<readonly BotCommand[]>
+  readonly #deliveries: Collection<BotDelivery>
+
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#bots = context.records.collection(botRecords.bot)
+    this.#commands = context.records.collection(botRecords.commands)
+    this.#deliveries = context.records.collection(botRecords.delivery)
+  }
+
+  /** Undefined also for a bot that is banned or deactivated. */
+  async active(uid: string): Promise<StoredBot | undefined> {
+    requireOpen(this.#context.table().table, uid)
+    const bot = await this.#bots.get(uid, uid)
+    return bot === undefined || (await this.#context.asBackend().isBanned(uid))
+      ? undefined
+      : bot.value
+  }
+
+  /** Returns the secrets. Rejects with ACCOUNT_EXISTS, BANNED and BAD_PROFILE. */
+  async create(uid: string, name: string | undefined, change: Omit<BotChange, 'newKey'>) {
+    const { directory } = this.#context
+    this.#checkUrl(change)
+    const exists = new RingsetError('ACCOUNT_EXISTS', `${uid} exists already`)
+    if (await this.#bots.get(uid, uid)) throw exists
+    if (await this.#context.asBackend().isBanned(uid)) throw new RingsetError('BANNED')
+    const userName = uid.slice(directory.prefixOf(uid).length, -botSuffix.length)
+    await directory.ensureBot({ uid, userName, name: name && checkedName(name) }, true)
+    const secrets = await this.#write(uid, undefined, { ...change, newKey: true })
+    if (secrets === conflict) throw exists
+    return secrets
+  }
+
+  /** Returns the new secrets. Rejects with ACCOUNT_NOT_FOUND. */
+  update(uid: string, change: BotChange) {
+    this.#checkUrl(change)
+    return compareAndSet(async () => this.#write(uid, await this.#existing(uid), change))
+  }
+
+  /**
+   * Ends the key, which is the sign-in of a bot. Rejects with BAD_REQUEST for the member of an
+   * incoming webhook, whose address only its removal or a ban ends.
+   */
+  async signOut(uid: string): Promise<void> {
+    if (/hook:[^:]+:bot$/.test(uid)) {
+      throw new RingsetError('BAD_REQUEST', 'an incoming webhook has no sign-in: remove or ban it')
+    }
+    // The new key is discarded.
+    const change = { newKey: true, isTrusted: false }
+    await this.update(uid, change).catch(ignoring('ACCOUNT_NOT_FOUND'))
+  }
+
+  /** The record is deleted last, so that a failed call can be retried. */
+  async delete(uid: string): Promise<void> {
+    const { asBackend, directory, records } = this.#context
+    await this.update(uid, { newKey: true, webhookUrl: '', isTrusted: false })
+    for await (const { session, role } of conversationsOf(this.#context, uid, true)) {
+      if (role) await asBackend().group(parseSession(session).routingKey, { uid }).leave()
+    }
+    await directory.update(uid, { isListed: false })
+    await records.write(uid, [this.#bots.deleting(uid), this.#commands.deleting('')])
+  }
+
+  /** Ascending by uid. @param prefix of a tenant. */
+  async list(after: string | undefined, prefix = '') {
+    const { items, ...page } = await this.#bots.find({
+      after,
+      prefix,
+      tenant: prefix || undefined,
+      limit: 50
+    })
+    const bots = items.map(async ({ owner: uid, value }) => ({
+      uid,
+      createdAtMs: value.createdAtMs,
+      // The rest of an address may be a secret.
+      webhookOrigin: value.webhook && new URL(value.webhook.url).origin,
+      webhookError: (await this.#deliveries.get(uid))?.value.error,
+      commands: await this.commands(uid)
+    }))
+    return { ...page, bots: await Promise.all(bots) }
+  }
+
+  async commands(uid: string): Promise<readonly BotCommand[]> {
+    return (await this.#commands.get(uid))?.value ?? []
+  }
+
+  /** Rejects with BAD_REQUEST and ACCOUNT_NOT_FOUND. @param author the bot, unless a back end. */
+  async setCommands(
+    uid: string,
+    commands: readonly BotCommand[],
+    author?: UserCalls
+  ): Promise<void> {
+    const { commands: count, descriptionBytes } = botLimits
+    const isValid = ({ name, description }: BotCommand): boolean =>
+      /^[a-z][a-z0-9_-]{0,31}$/.test(name) && Buffer.byteLength(description) <= descriptionBytes
+    const isUnique = new Set(commands.map(({ name }) => name)).size === commands.length
+    if (commands.length > count || !isUnique || !commands.every(isValid)) {
+      const text = `a bot has up to ${count} commands, each with its own name of up to 32 of a-z, 0-9, _ and -, and a description of up to ${descriptionBytes} bytes`
+      throw new RingsetError('BAD_REQUEST', text)
+    }
+    await this.#existing(uid)
+    const cleaned = commands.map(({ name, description }) => ({
+      name,
+      description: checkedStatus(description)
+    }))
+    const text = cleaned.map(({ name, description }) => `/${name} ${description}`).join('\n')
+    const allowed = await author?.examine({
+      field: 'bot.commands',
+      place: p2pSession(uid, uid),
+      text
+    })
+    // A rewritten text cannot be divided into commands again.
+    if ((allowed ?? text) !== text) throw new RingsetError('MESSAGE_REFUSED')
+    await this.#commands.put(uid, '', cleaned)
+  }
+
+  async #existing(uid: string): Promise<Item<StoredBot>> {
+    const bot = await this.#bots.get(uid, uid)
+    if (bot === undefined) throw new RingsetError('ACCOUNT_NOT_FOUND', `there is no bot ${uid}`)
+    return bot
+  }
+
+  #checkUrl({ webhookUrl: url, isTrusted }: Omit<BotChange, 'newKey'>): void {
+    if (!url) return
+    if (!/^https?:\/\/[!-~]+$/.test(url) || !URL.canParse(url) || url.length > botLimits.urlBytes) {
+      throw new RingsetError('BAD_REQUEST', 'the address of a webhook must be an HTTP or HTTPS URL')
+    }
+    if (!isTrusted) new PublicHttpClient(this.#context.config.outbound).check(url)
+  }
+
+  async #write(uid: string, before: Item<StoredBot> | undefined, change: BotChange) {
+    const { newKey, webhookUrl: url, isTrusted } = change
+    const nowMs = Math.floor(this.#context.clock.wallMs())
+    const bot: StoredBot = { keyHash: '', createdAtMs: nowMs, ...before?.value }
+    const keyParts = [Buffer.from(uid), randomBytes(32)].map(part => part.toString('base64url'))
+    const key = newKey ? botKeyPrefix + keyParts.join('.') : undefined
+    if (key !== undefined) bot.keyHash = hashOfApiKey(key)
+    const secret = `whsec_${randomBytes(32).toString('base64')}`
+    const changes: RecordChange[] = []
+    if (url) {
+      bot.webhook = { url, secret, isTrusted, sinceMs: bot.webhook?.sinceMs ?? nowMs }
+      changes.push(this.#deliveries.putting('', { holder: '' }, { dueAtMs: nowMs }))
+    } else if (url === '') {
+      bot.webhook = undefined
+      changes.push(this.#deliveries.deleting(''))
+    }
+    changes.push(this.#bots.putting(uid, bot, { version: before?.version ?? 0 }))
+    if (!(await this.#context.records.write(uid, changes))) return conflict
+    return { uid, key, webhookSecret: url ? secret : undefined }
+  }
+}
+
+/** The bot that a key names. The key is not checked. */
+function uidOfBotKey(key: string): string | undefined {
+  const uid = Buffer.from(key.slice(botKeyPrefix.length).split('.')[0]!, 'base64url').toString()
+  return isUid(uid) && isBotUid(uid) ? uid : undefined
+}
+
+/** The keys with which bots call the server API. */
+export function botKeys(context: ServiceContext): UserKeys {
+  const bots = new Bots(context)
+  return {
+    prefix: botKeyPrefix,
+    uidOf: uidOfBotKey,
+    hashOf: async uid => (await bots.active(uid))?.keyHash,
+    revoke: uid => bots.signOut(uid)
+  }
+}

@@ -1,0 +1,64 @@
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
+import { randomIds } from '@ringset/test/support/isolation-calls.ts'
+import { expect } from 'vitest'
+
+export const coverage: FeatureCoverage = {
+  storedKeys: [
+    'u/local-bot/',
+    'u/bot-commands/',
+    'u/bot-delivery/',
+    'u/bot-cursor/',
+    's/incoming-webhook/',
+    's/stream/',
+    's/stream-chunk/',
+    's/stream-digests/',
+    's/stream-end/'
+  ],
+  unmarked: {
+    'They describe the set or its processes. No operation of users or keys returns them.': [
+      'bot-cursor',
+      'bot-delivery'
+    ],
+    'They have only numbers, and names that the outsiders know.': ['stream-digests', 'stream-end'],
+    'They are other forms of marked data: for large sizes, imports, the archive or recovery.': [
+      'stream-chunk'
+    ]
+  },
+  withoutGrant: {
+    'They are content or bookkeeping, and admit nobody.': [
+      'bot-commands',
+      'bot-delivery',
+      'bot-cursor',
+      'stream',
+      'stream-chunk',
+      'stream-digests',
+      'stream-end'
+    ]
+  },
+
+  async duringOutage({ api, atEntry, invited, nameOf }) {
+    const uid = nameOf('robot', ':bot')
+    await api('create-bot', { uid })
+    await api('update-bot', { uid, newKey: true })
+    await api('set-bot-commands', { uid, commands: [{ name: 'help' }] })
+    const to = nameOf('wes')
+    const token = await invited(to)
+    await api('stream-message', { from: uid, to, id: 'a', index: 0, text: 'a', last: true })
+    const session = p2pSession(uid, to)
+    for (const route of ['streams', 'commands']) await atEntry(route, { session }, token)
+    await api('list-bots')
+    await api('delete-bot', { uid })
+
+    const group = nameOf('alerts')
+    await api('create-group', { group, owner: to })
+    for (let i = 0; i < randomIds; i++) {
+      const { id, url } = await atEntry('webhooks/create', { group, name: 'alerts' }, token)
+      for (const address of [url, url.replace(/\/([^/]+)$/, '.$1')]) {
+        expect((await fetch(address, { method: 'POST', body: '{"text":"a"}' })).status).toBe(200)
+      }
+      expect(await atEntry('webhooks/list', { group }, token)).toMatchObject([{ id }])
+      await atEntry('webhooks/remove', { group, id }, token)
+    }
+  }
+}

@@ -1,0 +1,9 @@
+import { refusal } from '@ringset/core/base/error-codes/error-code-entry.ts'
+
+export const errors = {
+  STREAM_ENDED: refusal(
+    830,
+    'The streamed message has ended.',
+    'Begin a stream with another id. Send an empty piece to keep an idle stream open.'
+  )
+}

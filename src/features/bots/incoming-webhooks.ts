@@ -1,0 +1,255 @@
+import { randomBytes } from 'node:crypto'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { botSuffix, groupSession, isBotUid, isUid } from '@ringset/core/protocol/session.ts'
+import { requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
+import { hashOfApiKey } from '@ringset/net/clients/token.ts'
+import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import { checkedName } from '@ringset/server/services/foundation/directory/names.ts'
+import type { Collection, Item } from '@ringset/server/services/foundation/records/collection.ts'
+import { placedId } from '@ringset/server/services/foundation/records/placed-id.ts'
+import type { PostParser } from './parsers.ts'
+import { rateLimits } from './rate-limits.ts'
+import { botRecords, type StoredWebhook, webhooksPerGroup } from './records.ts'
+
+/** See docs/reference/limits.md. The rates apply at each entry point. */
+export const webhookLimits = {
+  creationsPerMinute: 10,
+  postsPerMinute: 60,
+  /** For all webhooks that one user has created. */
+  postsPerMinutePerUser: 300,
+  requestBytes: 256 * 1024
+} as const
+
+const idOf = (secretHash: string): string => secretHash.slice(0, 12)
+
+/** Secret addresses that post to one group. Each has its own member, a bot without a key. */
+export class IncomingWebhooks {
+  readonly #context: ServiceContext
+  readonly #parser: PostParser
+  readonly #webhooks: Collection<StoredWebhook>
+  readonly #creations: Limiter
+  readonly #posts: Limiter
+  readonly #postsOfUser: Limiter
+
+  constructor(context: ServiceContext, parser: PostParser) {
+    this.#context = context
+    this.#parser = parser
+    this.#webhooks = context.records.collection(botRecords.incoming)
+    this.#creations = new Limiter(
+      rateLimits.webhookCreations,
+      limiterEnv(context),
+      webhookLimits.creationsPerMinute
+    )
+    this.#posts = new Limiter(
+      rateLimits.webhookPosts,
+      limiterEnv(context),
+      webhookLimits.postsPerMinute
+    )
+    this.#postsOfUser = new Limiter(
+      rateLimits.creatorPosts,
+      limiterEnv(context),
+      webhookLimits.postsPerMinutePerUser
+    )
+  }
+
+  /**
+   * Lists the incoming webhooks of a group. Like the other calls of admins, it rejects with
+   * FORBIDDEN and OUTSIDE_TENANT.
+   */
+  async list(admin: string, group: string) {
+    await this.#requireAdmin(admin, group)
+    const { items } = await this.#webhooks.list(group)
+    items.sort((a, b) => a.value.createdAtMs - b.value.createdAtMs)
+    return await Promise.all(
+      items.map(async item => {
+        const manager = await this.#managerOf(item)
+        const { key: id, value } = item
+        const managedBy = manager ?? value.managedBy ?? value.createdBy
+        return { ...value, id, managedBy, isActive: manager !== undefined }
+      })
+    )
+  }
+
+  /** The record comes first, so that an admin can remove what a failure leaves. */
+  async create(admin: string, group: string, given: string): Promise<{ id: string; path: string }> {
+    const { asBackend, asUser, clock, directory } = this.#context
+    await this.#requireAdmin(admin, group)
+    await asUser(admin).check(groupSession(group))
+    this.#creations.of(admin).take()
+    if ((await this.#webhooks.list(group)).items.length >= webhooksPerGroup) {
+      throw new RingsetError('FORBIDDEN', `a group has at most ${webhooksPerGroup} webhooks`)
+    }
+    const shown = {
+      field: 'profile.name',
+      place: groupSession(group),
+      text: checkedName(given)
+    } as const
+    const name = checkedName(await asUser(admin).examine(shown))
+    const secret = randomBytes(24).toString('base64url')
+    const secretHash = hashOfApiKey(secret)
+    const id = idOf(secretHash)
+    const uid = this.#newUid(admin, group)
+    await this.#webhooks.put(group, id, {
+      uid,
+      name,
+      secretHash,
+      createdBy: admin,
+      createdAtMs: Math.floor(clock.wallMs())
+    })
+    await directory.ensureBot({ uid, name, userName: `hook-${id.slice(0, 4)}` }, false)
+    await asBackend().group(group, { uid: admin }).add([uid])
+    if ((await asBackend().group(group).info()).posting === 'admins')
+      await asBackend().group(group).setRole([uid], 'admin')
+    return { id, path: `/v1/hooks/${Buffer.from(group).toString('base64url')}/${secret}` }
+  }
+
+  async remove(admin: string, group: string, id: string): Promise<void> {
+    await this.#requireAdmin(admin, group)
+    const webhook = await this.#webhooks.get(group, id)
+    if (webhook === undefined) return
+    await this.#context.asBackend().group(group, { uid: webhook.value.uid }).leave()
+    await this.#webhooks.delete(group, id)
+  }
+
+  /**
+   * @param request is parsed only for a valid address.
+   * @returns the mentions that notify no one. The message is stored without them.
+   */
+  async post(
+    encodedGroup: string,
+    secret: string,
+    request: Buffer,
+    contentType = ''
+  ): Promise<string[]> {
+    const { asUser, config } = this.#context
+    const group = Buffer.from(encodedGroup, 'base64url').toString()
+    const secretHash = hashOfApiKey(secret)
+    requireOpen(this.#context.table().table, group)
+    const webhook = isUid(group) ? await this.#webhooks.get(group, idOf(secretHash)) : undefined
+    if (webhook?.value.secretHash !== secretHash)
+      throw new RingsetError('FORBIDDEN', 'no webhook has this address')
+    const { uid, createdBy } = webhook.value
+    this.#posts.of(uid).take()
+    this.#postsOfUser.of(createdBy).take()
+    const manager = await this.#managerOf(webhook)
+    if (manager === undefined) {
+      throw new RingsetError(
+        'FORBIDDEN',
+        'this webhook is suspended: it or its creator is banned or has left the group or its tenant, or no admin can take it over'
+      )
+    }
+    const session = groupSession(group)
+    const { text, ...wanted } = await this.#parser.parse(
+      createdBy,
+      'slackPostText',
+      request,
+      config.limits.bodyBytes,
+      contentType
+    )
+    const found = await Promise.all(wanted.mentions.map(name => this.#member(group, name, manager)))
+    const mentions = found.filter(member => member !== undefined)
+    const unreached = wanted.mentions.filter((_, i) => found[i] === undefined)
+    const append = (mentionsAll: true | undefined) =>
+      asUser(uid).append(
+        { session, body: { text, mentions, mentionsAll } },
+        { onBehalfOf: manager }
+      )
+    if (wanted.mentionsAll) {
+      if (await append(true).catch(ignoring('NOT_ADMIN'))) return unreached
+      unreached.push('channel')
+    }
+    await append(undefined)
+    return unreached
+  }
+
+  /** The member with this handle, or else this uid. An alert must not fail because of a mention. */
+  async #member(group: string, name: string, viewer: string): Promise<string | undefined> {
+    const { asUser, directory } = this.#context
+    const uid = (await directory.resolve(name, viewer).catch(() => undefined))?.uid ?? name
+    const role =
+      isUid(uid) &&
+      (await asUser(uid)
+        .roleIn(group)
+        .catch(() => undefined))
+    return role ? uid : undefined
+  }
+
+  /** In the slot of the group, so that the two stay in one set. */
+  #newUid(admin: string, group: string): string {
+    const { directory } = this.#context
+    const view = this.#context.table()
+    const prefix = directory.prefixOf(admin)
+    // No bot with a key can have a uid with two colons.
+    const uidOf = (id: string): string => `${prefix}hook:${id}${botSuffix}`
+    const wanted = view.slotOf(directory.prefixOf(group) === prefix ? group : admin)
+    return uidOf(placedId(view.table!.slotCount, id => view.slotOf(uidOf(id)) === wanted))
+  }
+
+  /**
+   * The member with whose permissions the webhook posts: its creator, or the admin who has taken it
+   * over. Undefined while it is suspended. It stores what has changed.
+   */
+  async #managerOf({ owner: group, key, value, version }: Item<StoredWebhook>) {
+    const { uid, createdBy, managedBy = createdBy, isBanned: wasBanned = false } = value
+    const [role, ...states] = await Promise.all([
+      this.#context.asUser(uid).roleIn(group),
+      this.#stateOf(uid),
+      this.#stateOf(managedBy)
+    ])
+    const [ofWebhook, ofManager] = states
+    const hasBan =
+      (ofWebhook !== 'active' && ofWebhook !== 'unknown') ||
+      (ofManager === 'banned' && managedBy === createdBy) ||
+      (wasBanned && states.includes('unknown'))
+    let manager: string | undefined
+    if (role && !hasBan) {
+      const isActive = ofManager === 'active' || ofManager === 'unknown'
+      const mayPost = isActive && !this.#isSeparated(managedBy, group)
+      if (mayPost && (await this.#context.asUser(managedBy).roleIn(group))) manager = managedBy
+      // The creator knows the address. It must not outlast a ban, or the creator's membership.
+      else if (!isActive || managedBy !== createdBy) manager = await this.#activeAdmin(group)
+    }
+    if (hasBan !== wasBanned || (manager ?? managedBy) !== managedBy) {
+      const changed = { ...value, isBanned: hasBan, managedBy: manager ?? managedBy }
+      await this.#webhooks.put(group, key, changed, { version })
+    }
+    return manager
+  }
+
+  /** The owner first. */
+  async #activeAdmin(group: string): Promise<string | undefined> {
+    const { asBackend } = this.#context
+    for (const { uid } of await asBackend().group(group).members({ only: 'admins' })) {
+      if (isBotUid(uid) || this.#isSeparated(uid, group)) continue
+      if (!(await asBackend().isBanned(uid).catch(ignoring('SET_UNAVAILABLE')))) return uid
+    }
+    return undefined
+  }
+
+  /** A deactivation also bans the user, but not for abuse. */
+  async #stateOf(uid: string): Promise<'active' | 'banned' | 'deactivated' | 'unknown'> {
+    const { asBackend, records } = this.#context
+    try {
+      if (!(await asBackend().isBanned(uid))) return 'active'
+      const deactivation = await records.collection(teamRecords.deactivation).get(uid, uid)
+      return deactivation?.value.staysBanned === false ? 'deactivated' : 'banned'
+    } catch (error) {
+      return ignoring('SET_UNAVAILABLE')(error as RingsetError) ?? 'unknown'
+    }
+  }
+
+  /** A member can be of another tenant, if that tenant or its isolation is newer. */
+  #isSeparated(uid: string, group: string): boolean {
+    const { config, directory } = this.#context
+    return config.cluster.isolateTenants && directory.prefixOf(uid) !== directory.prefixOf(group)
+  }
+
+  async #requireAdmin(uid: string, group: string): Promise<void> {
+    if (this.#isSeparated(uid, group)) throw new RingsetError('OUTSIDE_TENANT')
+    const role = (await this.#context.asUser(uid).roleIn(group)) ?? 'member'
+    if (role === 'member')
+      throw new RingsetError('FORBIDDEN', 'only an admin of the group manages its webhooks')
+  }
+}

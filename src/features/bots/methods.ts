@@ -1,0 +1,118 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { botSuffix, isBotUid, isUid } from '@ringset/core/protocol/session.ts'
+import {
+  inRange,
+  type Methods,
+  namesAt,
+  requireIsolation,
+  sessionAt
+} from '@ringset/server/services/api/method.ts'
+import { pageTokenOf, positionOf } from '@ringset/server/services/api/page-token.ts'
+import { Bots } from './bots.ts'
+import { Streams, streamLimits } from './streams.ts'
+
+/** A piece counts as one further call for this number of members. */
+const membersPerCall = 100
+
+const names = ({ uid }: { readonly uid: string }): string[] => [uid]
+
+/** The suffix may be omitted. */
+function resolve<Request extends { readonly uid: string }>(request: Request): Request {
+  const name = isBotUid(request.uid) ? request.uid.slice(0, -botSuffix.length) : request.uid
+  return { ...request, uid: name + botSuffix }
+}
+
+export const botMethods = {
+  createBot: {
+    audit: { of: 'all', title: ({ uid }) => `Create the bot ${uid}` },
+    resolve,
+    names,
+    run({ uid, name, webhookUrl }, call) {
+      requireIsolation(call)
+      if (
+        !isUid(uid) ||
+        !/^[a-z0-9][a-z0-9._-]*:bot$/.test(uid.slice(call.directory.prefixOf(uid).length))
+      ) {
+        throw new RingsetError(
+          'BAD_REQUEST',
+          'the name of a bot has up to 60 of a-z, 0-9 and . _ -'
+        )
+      }
+      return new Bots(call).create(uid, name, {
+        webhookUrl,
+        isTrusted: call.caller.via === 'control'
+      })
+    }
+  },
+  updateBot: {
+    audit: { of: 'all', title: ({ uid }) => `Change the key or the webhook of ${uid}` },
+    resolve,
+    names,
+    run({ uid, ...change }, call) {
+      requireIsolation(call)
+      return new Bots(call).update(uid, { ...change, isTrusted: call.caller.via === 'control' })
+    }
+  },
+  deleteBot: {
+    audit: { of: 'all', title: ({ uid }) => `Delete the bot ${uid}` },
+    resolve,
+    names,
+    run: ({ uid }, call) => new Bots(call).delete(uid).then(() => ({}))
+  },
+  listBots: {
+    names: () => [],
+    async run({ pageToken }, call) {
+      const after = positionOf(call, pageToken, 'bots') || undefined
+      const { bots, next, isPartial } = await new Bots(call).list(after, call.caller.tenant?.prefix)
+      return {
+        bots: bots.filter(({ uid }) => call.caller.owns(uid)),
+        isPartial,
+        nextPageToken: next && pageTokenOf(call, next, 'bots')
+      }
+    }
+  },
+  setBotCommands: {
+    users: { principals: ['bot'], ownField: 'uid' },
+    audit: { of: 'people', title: ({ uid }) => `Set the commands of ${uid}` },
+    resolve,
+    names,
+    async run({ uid, commands }, call) {
+      await new Bots(call).setCommands(
+        uid,
+        commands,
+        call.caller.bot ? call.asUser(uid) : undefined
+      )
+      return {}
+    }
+  },
+  streamMessage: {
+    users: { principals: ['bot'], ownField: 'from' },
+    audit: {
+      of: 'people',
+      title: ({ from, index }) => (index === 0 ? `Stream a message of ${from}` : undefined)
+    },
+    names: request => namesAt(request.from, request),
+    async run(request, call) {
+      const { from, id, text, idleSeconds = streamLimits.idleMs / 1_000 } = request
+      if (!isUid(from) || !isBotUid(from))
+        throw new RingsetError('BAD_REQUEST', 'from must be a bot')
+      if (!/^[ -}]{1,64}$/.test(id))
+        throw new RingsetError('BAD_REQUEST', 'id has 1 to 64 ASCII characters')
+      inRange('the length of text', text.length, 0, streamLimits.pieceLength)
+      const idleMs = inRange('idleSeconds', idleSeconds, 1, 300) * 1_000
+      const piece = {
+        ...request,
+        session: sessionAt(from, request),
+        idleMs
+      }
+      return {
+        sent: await new Streams(call).add(piece, count =>
+          call.caller.charge(
+            Math.floor(Math.min(count, groupLimits.listedMembers) / membersPerCall)
+          )
+        )
+      }
+    }
+  }
+} satisfies Partial<Methods>

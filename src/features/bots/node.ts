@@ -1,0 +1,14 @@
+import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
+import { errors } from './errors.ts'
+import { botRecords } from './records.ts'
+
+/** Bots, incoming webhooks and streamed messages. */
+export const bots: NodeFeature = {
+  name: 'bots',
+  uses: ['slack-format'],
+  errors,
+  records: botRecords,
+  entry: async context => (await import('./bot-service.ts')).botService(context),
+  api: async () => ({ methods: (await import('./methods.ts')).botMethods }),
+  userKeys: async context => (await import('./bots.ts')).botKeys(context)
+}

@@ -1,0 +1,125 @@
+import { isUtf8 } from 'node:buffer'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hasLoneSurrogate } from '@ringset/core/base/parse-json.ts'
+import { textOfBody } from '@ringset/net/body-text.ts'
+import { slackEmoji } from '#slack-format/emoji.ts'
+import { parseSlackJson } from '#slack-format/slack-json.ts'
+import { asFields, cutToBytes, slackMessageText } from '#slack-format/slack-text.ts'
+
+/** For each of `text`, `blocks` and `attachments`. Slack cuts a text at the same length. */
+export const postLimits = { characters: 40_000, values: 5_000, depth: 32, mentions: 20 } as const
+/** Upper bounds of what mentions add to the text of a structured message. */
+const structureBytes = 64
+const mentionBytes = 66
+
+export interface SlackPost {
+  readonly text: string
+  /** Handles or uids. */
+  readonly mentions: readonly string[]
+  readonly mentionsAll: boolean
+}
+
+/** The Markdown for the request of an incoming webhook. Rejects with BAD_REQUEST. */
+export async function slackPostText(
+  request: Buffer,
+  limitBytes: number,
+  contentType = ''
+): Promise<SlackPost> {
+  const { text, blocks, attachments, mrkdwn } = asFields(await payloadOf(request, contentType))
+  const parts = { text: bounded(text), blocks: bounded(blocks), attachments: bounded(attachments) }
+  const targets = new Set<string>()
+  const converted = slackMessageText(
+    {
+      text: parts.text.value,
+      blocks: parts.blocks.value,
+      attachments: parts.attachments.value,
+      mrkdwn
+    },
+    { emoji: await slackEmoji(), onMention: target => targets.add(target) }
+  )
+  if (converted === '')
+    throw new RingsetError(
+      'BAD_REQUEST',
+      'the message has no `text`, `attachments` or `blocks` with a text'
+    )
+  const isCut = Object.values(parts).some(part => part.isCut)
+  const users = [...targets].filter(target => target[0] === '@')
+  const mentions = users.slice(0, postLimits.mentions).map(target => target.slice(1))
+  const reservedBytes = targets.size && structureBytes + mentionBytes * mentions.length
+  return {
+    text: cutToBytes(isCut ? `${converted} […]` : converted, limitBytes - reservedBytes),
+    mentions,
+    mentionsAll: targets.size > users.length
+  }
+}
+
+async function payloadOf(request: Buffer, contentType: string): Promise<unknown> {
+  const field = (await multipartPayload(request, contentType)) ?? formPayload(request)
+  const json = await textOfBody(field ?? request, contentType)
+  let payload: unknown
+  try {
+    payload = unwrapped(parseSlackJson(json))
+  } catch {
+    throw new RingsetError('BAD_REQUEST', 'the body or the form field `payload` must be JSON')
+  }
+  if (!hasLoneSurrogate(payload)) return payload
+  throw new RingsetError('BAD_REQUEST', 'a text has half of a surrogate pair')
+}
+
+/** Some senders encode their form as JSON, so that the message is in its field `payload`. */
+function unwrapped(body: unknown): unknown {
+  const { payload, text, blocks, attachments } = asFields(body)
+  if (!payload || text || blocks || attachments) return body
+  return typeof payload === 'string' ? parseSlackJson(payload) : payload
+}
+
+/** The bytes of the field `payload` of a multipart form (RFC 7578), which may also be a file. */
+async function multipartPayload(request: Buffer, contentType: string): Promise<Buffer | undefined> {
+  if (!/^\s*multipart\/form-data/i.test(contentType)) return undefined
+  const body = new Response(Uint8Array.from(request), { headers: { 'content-type': contentType } })
+  const field = (await body.formData().catch(() => undefined))?.get('payload') ?? undefined
+  if (typeof field !== 'string') return field && Buffer.from(await field.arrayBuffer())
+  // The parser replaces bytes that are not UTF-8, and so would change the text.
+  if (!field.includes('\ufffd') || isUtf8(request)) return Buffer.from(field)
+  throw new RingsetError('BAD_REQUEST', 'the form field `payload` is not UTF-8')
+}
+
+/** The bytes of the field `payload` of a form. `URLSearchParams` would read them as UTF-8. */
+function formPayload(request: Buffer): Buffer | undefined {
+  const bytes = request.toString('latin1')
+  if (/^(?:\xef\xbb\xbf)?\s*\{/.test(bytes)) return undefined
+  const field = /(?:^|&)payload=([^&]*)/.exec(bytes)?.[1]
+  const decoded = field
+    ?.replaceAll('+', ' ')
+    .replace(/%([\da-f]{2})/gi, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)))
+  return decoded === undefined ? undefined : Buffer.from(decoded, 'latin1')
+}
+
+/** The beginning of a JSON value, within `postLimits`. This bounds the work of its conversion. */
+function bounded(whole: unknown): { value: unknown; isCut: boolean } {
+  let characters: number = postLimits.characters
+  let values: number = postLimits.values
+  let isCut = false
+  const copy = (value: unknown, depth: number): unknown => {
+    if (typeof value === 'string') {
+      const kept = value.slice(0, characters).replace(/\p{Cs}$/u, '')
+      characters -= Math.min(value.length, characters)
+      isCut ||= kept.length < value.length
+      return kept
+    }
+    if (typeof value !== 'object' || value === null) return value
+    const entries: [string | number, unknown][] = []
+    for (const [key, item] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
+      // The type may follow the text that has reached the limit.
+      if (key === 'type' && typeof item === 'string') entries.push([key, item])
+      else if (values-- > 0 && depth < postLimits.depth) entries.push([key, copy(item, depth + 1)])
+      else {
+        isCut = true
+        if (Array.isArray(value)) break
+      }
+    }
+    return Array.isArray(value) ? entries.map(([, item]) => item) : Object.fromEntries(entries)
+  }
+  const value = copy(whole, 0)
+  return { value, isCut }
+}

@@ -1,0 +1,19 @@
+import type { ToolFeature } from '@ringset/operations/cli/tool-feature.ts'
+
+export const botTools: ToolFeature = {
+  commands: [
+    {
+      name: 'bot',
+      after: 'key',
+      summary: 'create, list, change or delete bots',
+      load: async () => (await import('./tools/bot-command.ts')).configureBot
+    },
+    {
+      name: 'webhook',
+      after: 'key',
+      summary: 'manage the incoming webhooks of a group',
+      load: async () => (await import('./tools/webhook-command.ts')).configureWebhook
+    }
+  ],
+  access: async () => (await import('./tools/bot-access.ts')).botAccess
+}

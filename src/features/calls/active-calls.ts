@@ -1,0 +1,68 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { callLimits } from '@ringset/core/protocol/calls/call-types.ts'
+import type { ValueOfCollection } from '@ringset/core/protocol/records/declaration.ts'
+import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
+import {
+  compareAndSet,
+  conflict
+} from '@ringset/server/services/foundation/records/compare-and-set.ts'
+import { readAvailable } from '@ringset/server/services/foundation/records/sets.ts'
+import { type CallTarget, callTargetOf } from './call-access.ts'
+import { type Device, isBusyIn } from './call-rules.ts'
+import type { CallStore } from './call-store.ts'
+import { callRecords } from './records.ts'
+
+type ActiveCall = ValueOfCollection<typeof callRecords.active>[number]
+
+/** An entry counts for this time although its call does not have the device yet. */
+const joiningMs = 10_000
+const keptMs = 86_400_000
+
+/** The calls in which each user takes part. Those whose home is down do not count. */
+export class ActiveCalls {
+  readonly #calls: Collection<ActiveCall[]>
+  readonly #store: CallStore
+
+  constructor(records: ServiceContext['records'], store: CallStore) {
+    this.#calls = records.collection(callRecords.active)
+    this.#store = store
+  }
+
+  /** Call it before the device joins. Rejects with CALL_NOT_ALLOWED at the limit of calls. */
+  take({ uid, leg }: Device, { id }: CallTarget): Promise<void> {
+    return compareAndSet<void>(async () => {
+      const { value = [], version = 0 } = (await this.#calls.get(uid)) ?? {}
+      const atMs = this.#store.nowMs()
+      const used = (await this.#withCalls(value, id)).filter(
+        ({ entry, call }) =>
+          call?.members.some(member => member.uid === uid) ||
+          (atMs - entry.atMs < joiningMs && !call?.formerLegs.includes(entry.leg))
+      )
+      if (used.length >= callLimits.perUser)
+        throw new RingsetError(
+          'CALL_NOT_ALLOWED',
+          `a user can be in ${callLimits.perUser} calls at once`
+        )
+      const entries = [...used.map(({ entry }) => entry), { place: id, leg, atMs }]
+      const isStored = await this.#calls.put(uid, '', entries, { version, dueAtMs: atMs + keptMs })
+      return isStored ? undefined : conflict
+    })
+  }
+
+  async isBusy(uid: string, except: CallTarget): Promise<boolean> {
+    const entries = await this.#withCalls((await this.#calls.get(uid))?.value ?? [], except.id)
+    return entries.some(
+      ({ call }) => call && !call.hasEncoder && isBusyIn(call, uid, this.#store.nowMs())
+    )
+  }
+
+  async #withCalls(entries: readonly ActiveCall[], exceptPlace: string) {
+    const others = entries.filter(({ place }) => place !== exceptPlace)
+    const read = async (entry: ActiveCall) => ({
+      entry,
+      call: await this.#store.get(callTargetOf(entry.place))
+    })
+    return (await readAvailable(others, read)).found
+  }
+}

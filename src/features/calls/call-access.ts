@@ -1,0 +1,131 @@
+import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
+import { type CallKind, roomPlacePrefix } from '@ringset/core/protocol/calls/call-types.ts'
+import { checkRoom } from '@ringset/core/protocol/room.ts'
+import { isBotUid, parseSession } from '@ringset/core/protocol/session.ts'
+import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { sameTenant } from '@ringset/core/protocol/table/tenants.ts'
+import { isNumberAllowed } from '@ringset/server/config/schema/phone-numbers.ts'
+import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+
+/** Where a call can be. */
+export interface CallTarget {
+  readonly id: string
+  readonly kind: CallKind
+  /** The routing key of the conversation or the room. */
+  readonly owner: string
+  /** The users, the group or the room. */
+  readonly names: readonly string[]
+}
+
+/** Throws BAD_SESSION and BAD_ROOM. */
+export function callTargetOf(id: string): CallTarget {
+  if (id.startsWith(roomPlacePrefix)) {
+    const owner = id.slice(roomPlacePrefix.length)
+    checkRoom(owner)
+    return { id, kind: 'stream', owner, names: [owner] }
+  }
+  const parts = parseSession(id)
+  const owner = parts.routingKey
+  if (parts.type === 'group') return { id, kind: 'conference', owner, names: [owner] }
+  const names = parts.members
+  return { id, kind: names[0] === names[1] ? 'phone' : 'pair', owner, names }
+}
+
+/** Checks the permissions for calls. Taking part requires permission to send messages. */
+export class CallAccess {
+  readonly #context: ServiceContext
+
+  constructor(context: ServiceContext) {
+    this.#context = context
+  }
+
+  isOffered(uid: string, { kind, names }: CallTarget): boolean {
+    const { config, table } = this.#context
+    const { enabled, mediaServers, streamers, phone } = config.calls
+    if (!enabled) return false
+    if (kind === 'stream')
+      return mediaServers.length > 0 && (streamers.length === 0 || streamers.includes(uid))
+    if (kind === 'phone')
+      return phone.trunk !== undefined && phone.users.includes(uid) && isProduction(table().table)
+    return kind === 'conference' || !names.some(isBotUid)
+  }
+
+  /** Rejects with FORBIDDEN or NOT_MEMBER. Resolves with the version of a group. */
+  async checkReader(
+    uid: string,
+    { id, kind, owner, names }: CallTarget
+  ): Promise<number | undefined> {
+    const { config, table, asBackend } = this.#context
+    const isForeign =
+      config.cluster.isolateTenants && !names.every(name => sameTenant(table().table!, uid, name))
+    if (isForeign) throw new RingsetError('FORBIDDEN')
+    if (kind === 'conference') {
+      const { state, dissolved, version } = await asBackend().request(owner, 'GROUP_INFO', {
+        uid,
+        session: id,
+        invite: ''
+      })
+      if (state === 'member' && !dissolved) return version
+      throw new RingsetError('NOT_MEMBER')
+    }
+    const isAllowed =
+      kind === 'stream'
+        ? !(await asBackend().roomInfo(owner)).banned.includes(uid)
+        : names.includes(uid)
+    if (!isAllowed) throw new RingsetError('FORBIDDEN')
+    return undefined
+  }
+
+  /** Rejects with the refusal that a message would get. */
+  async checkMember(uid: string, place: CallTarget): Promise<void> {
+    const { config, asBackend } = this.#context
+    await this.checkReader(uid, place)
+    if (place.kind !== 'stream') {
+      await this.#context.asUser(uid).check(place.id)
+    } else if (
+      !config.calls.streamers.includes(uid) &&
+      (await asBackend().roomInfo(place.owner)).readOnly
+    ) {
+      throw new RingsetError('CALL_NOT_ALLOWED', 'the room is read-only')
+    }
+  }
+
+  /** Also applies the quotas and the hook. Resolves with false if the callee must not be rung. */
+  async checkStart(uid: string, place: CallTarget, numbers: readonly string[]): Promise<boolean> {
+    const { config } = this.#context
+    if (!this.isOffered(uid, place)) throw new RingsetError('CALL_NOT_ALLOWED')
+    const isAllowed = (number: string) => isNumberAllowed(config.calls.phone, number)
+    if (place.kind === 'phone' && !numbers.every(isAllowed))
+      throw new RingsetError('CALL_NOT_ALLOWED', 'this number may not be called')
+    await this.checkMember(uid, place)
+    if (place.kind !== 'pair' && place.kind !== 'conference') return true
+    const caller = this.#context.asUser(uid)
+    const mayRing = place.kind !== 'pair' || (await this.mayRing(uid, place))
+    await caller.check(place.id, 'Call')
+    // A hook that decides who may write to whom also decides about calls.
+    await caller.examine({ place: place.id, text: 'Call' })
+    return mayRing
+  }
+
+  /** Applies the blocks and privacy settings of the callee. Rejects with USER_UNKNOWN. */
+  async mayRing(uid: string, { names }: CallTarget): Promise<boolean> {
+    const callee = names.find(name => name !== uid)!
+    const { refused, unknown } = await this.#context.asBackend().request(callee, 'MAY_ADD', {
+      by: uid,
+      uids: [callee],
+      isCall: true
+    })
+    if (unknown?.length) throw new RingsetError('USER_UNKNOWN')
+    return refused.length === 0
+  }
+
+  /** Those of these members who have lost their right. Rejects if the home does not answer. */
+  async findExcluded(uids: readonly string[], place: CallTarget): Promise<string[]> {
+    const isRefused = (error: unknown): true => {
+      if (isFinalRefusal(error)) return true
+      throw error
+    }
+    const found = await Promise.all(uids.map(uid => this.checkMember(uid, place).catch(isRefused)))
+    return uids.filter((_, i) => found[i])
+  }
+}

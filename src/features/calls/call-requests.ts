@@ -1,0 +1,67 @@
+import { callLimits } from '@ringset/core/protocol/calls/call-types.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { z } from 'zod'
+import { mediaState } from './records.ts'
+
+/** A telephone number in the format E.164. */
+export const phoneNumber = /^\+[1-9]\d{6,14}$/
+
+const place = z.string().max(hardLimits.sessionBytes).describe('A session, or `room/NAME`.')
+const leg = z
+  .string()
+  .regex(/^[\da-f]{12}$/)
+  .describe('Random for each time that a device joins.')
+const inCall = z.object({ place, leg, id: z.string().max(32) })
+const number = z.int().min(0)
+const chunk = z.object({
+  leg,
+  number: number.min(1),
+  text: z
+    .string()
+    .max(callLimits.pieceLength)
+    .regex(/^[ !#-[\]-~]*$/)
+    .describe('Printable ASCII without quotes and backslashes.')
+})
+
+/** The arguments of the routes of calls. */
+export const callRequests = {
+  status: z.object({ place }),
+  start: z.object({
+    place,
+    leg,
+    hasVideo: z.boolean(),
+    number: z.string().regex(phoneNumber).optional().describe('Of a telephone.'),
+    hasEncoder: z.boolean().optional().describe('The stream comes by SRTP.')
+  }),
+  answer: inCall,
+  leave: inCall.extend({ hasFailed: z.boolean().default(false) }),
+  sync: inCall.extend({
+    media: mediaState,
+    pieces: z.array(chunk).max(8).default([]),
+    received: z
+      .record(z.string().max(12), number)
+      .default({})
+      .describe('By sender: the last chunk without a gap.')
+  }),
+  media: inCall.extend({
+    action: z.enum([
+      'publish',
+      'ingest',
+      'subscribe',
+      'accept',
+      'keep',
+      'dial',
+      'progress',
+      'redirect'
+    ]),
+    generation: number,
+    source: leg.optional().describe('The leg that this link receives.'),
+    feed: mediaState.shape.feed.default(0),
+    handle: number.default(0),
+    sdp: z.string().max(24_000).default('')
+  })
+}
+
+export type CallRequest<Name extends keyof typeof callRequests> = z.output<
+  (typeof callRequests)[Name]
+>

@@ -1,0 +1,280 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  type CallInfo,
+  callLimits,
+  type EndReason,
+  type MediaState
+} from '@ringset/core/protocol/calls/call-types.ts'
+import type { StoredCall, StoredMember } from './records.ts'
+import {
+  applyDialOutTimeouts,
+  applyPoll,
+  type DialOut,
+  endDialOut,
+  isDialOut,
+  type PollEvent
+} from './telephones/dial-out-rules.ts'
+
+/*
+ * The rules of a call, as a pure state machine. The log of the home set orders its events, by
+ * compare-and-set on one record. Each event may be repeated, or arrive late (ADR 202).
+ */
+
+/** The interval of the task of a call, and of the stored heartbeats of a device. */
+export const checkMs = 5_000
+/**
+ * A longer time without the task is an outage of the cluster, in which devices could not report.
+ */
+const outageMs = 20_000
+/** After this silence, a user is not busy, and a new call replaces that of the device. */
+const doubtMs = 15_000
+/** After this time, a device can no longer declare that the call has never connected. */
+const connectingMs = 75_000
+const formerLegsMax = 16
+
+export interface Device {
+  readonly uid: string
+  readonly leg: string
+}
+
+type SignedInDevice = Device & Pick<StoredMember, 'signInId'>
+
+export type NewCall = Pick<
+  StoredCall,
+  'id' | 'place' | 'kind' | 'hasVideo' | 'isSilent' | 'server' | 'hasEncoder' | 'number'
+>
+
+export type CallEvent =
+  /** Begins `call`, or else joins the one that the place has. */
+  | ({
+      readonly type: 'start'
+      readonly call: NewCall
+      readonly isPeerBusy: boolean
+    } & SignedInDevice)
+  /** Begins `call`, unless the place has one. */
+  | { readonly type: 'dial-out'; readonly call: DialOut }
+  | PollEvent
+  | ({ readonly type: 'answer'; readonly id: string } & SignedInDevice)
+  | ({ readonly type: 'decline'; readonly id: string } & Device)
+  | ({ readonly type: 'leave'; readonly id: string; readonly hasFailed: boolean } & Device)
+  | ({ readonly type: 'report'; readonly id: string; readonly media: MediaState } & SignedInDevice)
+  | { readonly type: 'remove'; readonly id: string; readonly uids: readonly string[] }
+  | {
+      readonly type: 'end'
+      readonly id: string
+      readonly reason: EndReason
+      readonly sipStatus?: number | undefined
+    }
+  /** `picked-up`: by a telephone. `check`: the task runs. */
+  | { readonly type: 'picked-up' | 'check'; readonly id: string }
+
+export const memberOf = (call: StoredCall, { uid, leg }: Device): StoredMember | undefined =>
+  call.members.find(member => member.uid === uid && member.leg === leg)
+
+export const isBusyIn = (call: StoredCall, uid: string, nowMs: number): boolean =>
+  call.members.some(member => member.uid === uid && nowMs - member.seenAtMs < doubtMs)
+
+/**
+ * The call of a place after an event. A `start` or `dial-out` may only end a dead call: it is
+ * repeated after that end is announced. Throws CALL_OVER, CALL_FULL and LINE_BUSY.
+ */
+export function applyEvent(
+  before: StoredCall | undefined,
+  event: CallEvent,
+  nowMs: number
+): StoredCall {
+  if (event.type === 'start') return start(before, event, nowMs)
+  if (event.type === 'dial-out') return startDialOut(before, event.call, nowMs)
+  if (before?.id !== event.id) throw new RingsetError('CALL_OVER')
+  const call = applyTimeouts(before, nowMs)
+  if (event.type === 'answer') return answer(call, event, nowMs)
+  if (event.type === 'poll') return isDialOut(call) ? applyPoll(call, event, nowMs) : call
+  if (call.end) return call
+  const isRinging = call.answeredAtMs === undefined
+  switch (event.type) {
+    case 'decline':
+      return isRinging && event.uid !== call.from ? endCall(call, 'declined', nowMs) : call
+    case 'leave': {
+      const isConnecting = nowMs - (call.answeredAtMs ?? nowMs) < connectingMs
+      const reason = event.hasFailed ? (isConnecting ? 'failed' : 'lost') : 'completed'
+      return removeOrEnd(call, one => one === memberOf(call, event), reason, nowMs)
+    }
+    case 'report':
+      return report(call, event, nowMs)
+    case 'remove':
+      return removeOrEnd(call, ({ uid }) => event.uids.includes(uid), 'stopped', nowMs)
+    case 'end':
+      return endCall(call, event.reason, nowMs, event.sipStatus)
+    case 'picked-up':
+      return { ...call, answeredAtMs: call.answeredAtMs ?? nowMs }
+    case 'check':
+      return { ...call, checkedAtMs: nowMs }
+  }
+}
+
+/** Applies the timeouts. */
+export function applyTimeouts(stored: StoredCall, nowMs: number): StoredCall {
+  if (stored.end) return stored
+  if (isDialOut(stored)) return applyDialOutTimeouts(stored, nowMs)
+  const isResumed = nowMs - stored.checkedAtMs > outageMs
+  const call = isResumed ? { ...stored, checkedAtMs: nowMs, resumedAtMs: nowMs } : stored
+  if (call.answeredAtMs === undefined && nowMs - call.startedAtMs >= callLimits.ringMs)
+    return endCall(call, 'missed', nowMs)
+  const lost = call.members.filter(
+    ({ seenAtMs }) => nowMs - Math.max(seenAtMs, call.resumedAtMs) >= callLimits.silenceMs
+  )
+  return removeOrEnd(
+    call,
+    one => lost.includes(one),
+    'lost',
+    Math.max(...lost.map(one => one.seenAtMs))
+  )
+}
+
+function start(
+  before: StoredCall | undefined,
+  event: CallEvent & { type: 'start' },
+  nowMs: number
+): StoredCall {
+  if (before?.formerLegs.includes(event.leg)) {
+    // The answer to the first attempt was lost.
+    if (before.end) return before
+    throw new RingsetError('CALL_OVER')
+  }
+  if (before === undefined || before.end) return createCall(before, event, nowMs)
+  const call = applyTimeouts(before, nowMs)
+  if (call.end || memberOf(call, event)) return call
+  if (isDialOut(call)) throw new RingsetError('CALL_FULL')
+  const others = call.members.filter(({ uid }) => uid !== event.uid)
+  if (call.kind === 'conference' || others.some(({ uid }) => isBusyIn(call, uid, nowMs)))
+    return addMember(call, event, nowMs)
+  return removeOrEnd(
+    call,
+    () => true,
+    'lost',
+    Math.min(...call.members.map(member => member.seenAtMs))
+  )
+}
+
+function startDialOut(before: StoredCall | undefined, wanted: DialOut, nowMs: number): StoredCall {
+  if (before === undefined || before.end) return { ...wanted, formerLegs: before?.formerLegs ?? [] }
+  const call = applyTimeouts(before, nowMs)
+  if (call.end) return call
+  throw new RingsetError('LINE_BUSY')
+}
+
+function createCall(
+  before: StoredCall | undefined,
+  event: CallEvent & { type: 'start' },
+  nowMs: number
+): StoredCall {
+  const { kind, server } = event.call
+  const call: StoredCall = {
+    ...event.call,
+    from: event.uid,
+    startedAtMs: nowMs,
+    answeredAtMs: kind === 'pair' || kind === 'phone' ? undefined : nowMs,
+    members: [newMember(event, nowMs)],
+    formerLegs: before?.formerLegs ?? [],
+    unrevoked: [],
+    announced: 0,
+    checkedAtMs: nowMs,
+    resumedAtMs: 0,
+    generation: server === undefined ? 0 : 1
+  }
+  return event.isPeerBusy ? endCall(call, 'busy', nowMs) : call
+}
+
+function answer(call: StoredCall, device: SignedInDevice, nowMs: number): StoredCall {
+  if (memberOf(call, device)) return call
+  if (call.end || call.answeredAtMs !== undefined || device.uid === call.from)
+    throw new RingsetError('CALL_OVER')
+  return addMember(call, device, nowMs)
+}
+
+/** The device replaces another one of its user. */
+function addMember(call: StoredCall, device: SignedInDevice, nowMs: number): StoredCall {
+  const legs = [...call.members.map(({ leg }) => leg), ...call.formerLegs, ...call.unrevoked]
+  if (legs.includes(device.leg)) throw new RingsetError('CALL_OVER')
+  const rest = removeMembers(call, ({ uid }) => uid === device.uid)
+  const ofConference = call.server ? callLimits.members : callLimits.directMembers
+  const membersMax = { pair: 2, conference: ofConference, stream: 1, phone: 1 }[call.kind]
+  if (rest.members.length >= membersMax || rest.unrevoked.length > formerLegsMax)
+    throw new RingsetError('CALL_FULL')
+  const members = [...rest.members, newMember(device, nowMs)]
+  return { ...rest, members, answeredAtMs: call.answeredAtMs ?? nowMs, isSilent: undefined }
+}
+
+function newMember({ uid, leg, signInId }: SignedInDevice, seenAtMs: number): StoredMember {
+  return { uid, leg, signInId, seenAtMs, isMuted: false, video: 'off', feed: 0 }
+}
+
+function report(
+  call: StoredCall,
+  event: CallEvent & { type: 'report' },
+  nowMs: number
+): StoredCall {
+  const own = memberOf(call, event)
+  if (own === undefined) return call
+  const seenAtMs = nowMs - own.seenAtMs < checkMs ? own.seenAtMs : nowMs
+  return {
+    ...call,
+    members: call.members.map(member =>
+      member === own ? { ...own, ...event.media, signInId: event.signInId, seenAtMs } : member
+    )
+  }
+}
+
+type Filter = (member: StoredMember) => boolean
+
+/** Only a conference continues without a member. */
+function removeOrEnd(
+  call: StoredCall,
+  leaves: Filter,
+  reason: EndReason,
+  atMs: number
+): StoredCall {
+  if (!call.members.some(leaves)) return call
+  if (call.kind === 'conference' && !call.members.every(leaves)) return removeMembers(call, leaves)
+  const isMissed =
+    call.answeredAtMs === undefined && (call.kind === 'pair' || reason === 'completed')
+  return endCall(call, isMissed ? 'missed' : reason, atMs)
+}
+
+function removeMembers(call: StoredCall, leaves: Filter): StoredCall {
+  const legs = call.members.filter(leaves).map(({ leg }) => leg)
+  return {
+    ...call,
+    members: call.members.filter(member => !leaves(member)),
+    formerLegs: [...call.formerLegs, ...legs].slice(-formerLegsMax),
+    unrevoked: call.server ? [...call.unrevoked, ...legs] : []
+  }
+}
+
+function endCall(
+  call: StoredCall,
+  reason: EndReason,
+  atMs: number,
+  sipStatus?: number
+): StoredCall {
+  if (isDialOut(call)) return endDialOut(call, reason, atMs)
+  return { ...removeMembers(call, () => true), end: { reason, atMs, sipStatus } }
+}
+
+/** What clients see of a call. */
+export function infoOf(call: StoredCall, nowMs: number): CallInfo {
+  const { id, place, kind, from, hasVideo, startedAtMs, answeredAtMs, end, generation } = call
+  return {
+    id,
+    place,
+    kind,
+    from,
+    hasVideo,
+    startedAtMs,
+    generation,
+    state: end ? 'ended' : answeredAtMs === undefined ? 'ringing' : 'active',
+    reason: end?.reason,
+    durationMs: answeredAtMs === undefined ? 0 : Math.max((end?.atMs ?? nowMs) - answeredAtMs, 0),
+    members: call.members.map(({ seenAtMs: _, signInId: __, ...member }) => member)
+  }
+}

@@ -1,0 +1,27 @@
+import { createHmac } from 'node:crypto'
+import type { IceServer } from '@ringset/core/protocol/calls/call-types.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { readKeyFile } from '@ringset/server/config/secrets.ts'
+
+/** Makes credentials for the `use-auth-secret` of coturn. The result throws CONFIG_INVALID. */
+export function turnCredentials({
+  urls,
+  secretFile,
+  credentialMs
+}: ClusterConfig['calls']['turn']) {
+  let secret: string | undefined
+  return (uid: string, wallMs: number): IceServer[] => {
+    if (urls.length === 0) return []
+    secret ??= readKeyFile(secretFile!)
+    // TURN sends the name without encryption, so it is a pseudonym.
+    const user = createHmac('sha256', secret).update(uid).digest('hex').slice(0, 16)
+    const username = `${Math.ceil((wallMs + credentialMs) / 1_000)}:${user}`
+    return [
+      {
+        urls: [...urls],
+        username,
+        credential: createHmac('sha1', secret).update(username).digest('base64')
+      }
+    ]
+  }
+}

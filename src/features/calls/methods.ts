@@ -1,0 +1,115 @@
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { callLimits } from '@ringset/core/protocol/calls/call-types.ts'
+import { dialScope } from '@ringset/core/protocol/table/api-keys.ts'
+import { maskedNumber } from '@ringset/server/config/schema/phone-numbers.ts'
+import { type ApiExtension, inRange, type Methods } from '@ringset/server/services/api/method.ts'
+import { pageTokenOf, positionOf } from '@ringset/server/services/api/page-token.ts'
+import { ignoreUnavailable } from '@ringset/server/services/foundation/records/sets.ts'
+import { callTargetOf } from './call-access.ts'
+import { CallStore } from './call-store.ts'
+import { turnCredentials } from './media/turn-credentials.ts'
+import { DialOuts } from './telephones/dial-outs.ts'
+
+const ringSecondsRange = [5, 120] as const
+
+interface CallState {
+  readonly calls: CallStore
+  readonly dialOuts: DialOuts
+}
+
+const methods = {
+  listCalls: {
+    names: () => [],
+    async run({ pageToken }, call, { calls: store }) {
+      const after = positionOf(call, pageToken, 'calls') || undefined
+      const { calls, next, isPartial } = await store.list(after, call.caller.tenant?.prefix)
+      return {
+        calls: calls
+          .filter(({ place }) => callTargetOf(place).names.every(name => call.caller.owns(name)))
+          .map(({ id, place, kind, from, state, startedAtMs, members, server }) => {
+            return {
+              id,
+              place,
+              kind,
+              from,
+              state,
+              startedAtMs,
+              server,
+              uids: kind === 'phone' ? [from] : members.map(({ uid }) => uid)
+            }
+          }),
+        nextPageToken: next && pageTokenOf(call, next, 'calls'),
+        isPartial
+      }
+    }
+  },
+  getCallServers: {
+    names: () => [],
+    async run(_, { caller, config, table }, { calls }) {
+      if (caller.tenant) throw new RingsetError('SCOPE_MISSING', 'it needs a key without a tenant')
+      const [{ urls: turnUrls = [], username = '', credential = '' } = {}] = turnCredentials(
+        config.calls.turn
+      )('', calls.nowMs())
+      const mediaServers = config.calls.mediaServers.map(({ id }) => id)
+      const problems = await Promise.all(mediaServers.map(id => calls.servers.problemOf(id)))
+      const isDialing = table().table?.apiKeys?.some(({ scopes }) => scopes.includes(dialScope))
+      const mixerProblems = await Promise.all(
+        mediaServers.map(async (id, i) => {
+          if (!isDialing || problems[i]) return ''
+          return await calls.servers
+            .get(id)
+            .checkMixer()
+            .then(() => '', reasonOf)
+        })
+      )
+      const trunkRefusals = (await calls.refusals.recent().catch(ignoreUnavailable)) ?? []
+      return {
+        turnUrls,
+        username,
+        credential,
+        mediaServers,
+        problems,
+        mixerProblems,
+        trunkRefusals
+      }
+    }
+  },
+  dialConference: {
+    audit: {
+      of: 'all',
+      title: ({ uid, numbers }) => `Dial ${numbers.map(maskedNumber).join(', ')} for ${uid}`
+    },
+    names: ({ uid }) => [uid],
+    async run(request, { idempotency, config }, { dialOuts }) {
+      if (idempotency === undefined)
+        throw new RingsetError('BAD_REQUEST', 'DialConference needs an Idempotency-Key')
+      const longestSeconds = Math.floor(config.calls.phone.maxDurationMs / 1_000)
+      const { uid, numbers, maxDurationSeconds = longestSeconds } = request
+      const { ringSeconds = callLimits.ringMs / 1_000 } = request
+      const ringMs = 1_000 * inRange('ringSeconds', ringSeconds, ...ringSecondsRange)
+      const limitMs = 1_000 * inRange('maxDurationSeconds', maxDurationSeconds, 1, longestSeconds)
+      return await dialOuts.start({ uid, numbers, ringMs, limitMs, idempotency })
+    }
+  },
+  endCall: {
+    audit: { of: 'all', title: ({ place }) => `End the call in ${place}` },
+    names: ({ place }) => callTargetOf(place).names,
+    async run(request, _, { calls }) {
+      const place = callTargetOf(request.place)
+      const found = await calls.get(place)
+      if (!found || found.end || (request.id ?? found.id) !== found.id) return { changed: false }
+      await calls.apply(place, { type: 'end', id: found.id, reason: 'stopped' })
+      return { changed: true }
+    }
+  }
+} satisfies Partial<Methods<CallState>>
+
+export const callApi: ApiExtension<CallState> = {
+  methods,
+  open(context) {
+    const calls = new CallStore(context)
+    return { calls, dialOuts: new DialOuts(context, calls) }
+  },
+  // Other nodes take the dial-outs over.
+  close: ({ dialOuts }) => dialOuts.close()
+}

@@ -1,0 +1,122 @@
+import { callKinds, callLimits, endReasons } from '@ringset/core/protocol/calls/call-types.ts'
+import { collection } from '@ringset/core/protocol/records/declaration.ts'
+import { z } from 'zod'
+
+export const mediaState = z.object({
+  isMuted: z.boolean(),
+  video: z.enum(['off', 'camera', 'screen']),
+  feed: z.int().min(0).max(9_999)
+})
+
+const member = mediaState.extend({
+  uid: z.string(),
+  leg: z.string(),
+  seenAtMs: z.number(),
+  /** Of its last request. The device is removed when this sign-in ends. */
+  signInId: z.number()
+})
+export type StoredMember = z.output<typeof member>
+
+const end = z.object({
+  reason: z.enum(endReasons),
+  atMs: z.number(),
+  /** The status with which the trunk has refused a call to a telephone. */
+  sipStatus: z.number().optional()
+})
+
+const telephone = z.object({
+  number: z.string(),
+  /**
+   * The handles of the telephone at the media server. They are missing until the number is dialed.
+   */
+  handles: z.object({ phone: z.number(), mixer: z.number() }).optional(),
+  answeredAtMs: z.number().optional(),
+  /** How often the trunk has refused the session timer as too short. */
+  timerRefusals: z.number().optional(),
+  /** The sound of the telephone has reached the mixer. */
+  isMixed: z.boolean().optional(),
+  end: end.optional()
+})
+export type Telephone = z.output<typeof telephone>
+
+const dialOut = z.object({
+  telephones: z.array(telephone),
+  /** The answers and ends of the telephones, in the order of their notices. */
+  steps: z.array(z.object({ leg: z.number(), step: z.enum(['answered', 'ended']) })),
+  ringsUntilMs: z.number(),
+  /** No telephone is connected from this time on. */
+  limitAtMs: z.number(),
+  /** The media server hangs up this long after the last request for a telephone. */
+  linkTimeoutMs: z.number(),
+  /** The loop that has the lease to poll the media server. It renews `checkedAtMs`. */
+  poller: z.string()
+})
+
+const call = z.object({
+  id: z.string(),
+  place: z.string(),
+  kind: z.enum(callKinds),
+  from: z.string(),
+  hasVideo: z.boolean(),
+  startedAtMs: z.number(),
+  answeredAtMs: z.number().optional(),
+  end: end.optional(),
+  members: z.array(member),
+  /** The newest legs that have left this place. A late request cannot bring them back. */
+  formerLegs: z.array(z.string()),
+  /** Legs that have left, and may still have connections to the media server. */
+  unrevoked: z.array(z.string()),
+  /** The number of its notices that the conversation has. */
+  announced: z.number(),
+  /** The last run of its task, and the end of the last outage of the cluster. */
+  checkedAtMs: z.number(),
+  resumedAtMs: z.number(),
+  /** The callee's devices do not ring, because of a block or a privacy setting. */
+  isSilent: z.boolean().optional(),
+  /** The id of the media server. */
+  server: z.string().optional(),
+  generation: z.number(),
+  /** The version of the group for which all members were checked. */
+  groupVersion: z.number().optional(),
+  /** The stream comes from an encoder, by SRTP. */
+  hasEncoder: z.boolean().optional(),
+  number: z.string().optional(),
+  isDialed: z.boolean().optional(),
+  /** A conference of telephones, which has no members. */
+  dialOut: dialOut.optional()
+})
+export type StoredCall = z.output<typeof call>
+
+const passing = { erasure: 'kept', export: 'operational' } as const
+
+/** The collections of calls. The first two expire within minutes after their call. */
+export const callRecords = {
+  /** By place, at the home of the place: its newest call. */
+  call: collection({ name: 'local-call', schema: call, hasTasks: true, ...passing }),
+  /** At the same owner, until the receiver acknowledges it. */
+  chunk: collection({
+    name: 'call-piece',
+    schema: z.object({ leg: z.string(), number: z.number(), text: z.string() }),
+    ...passing
+  }),
+  /** One record: the calls that a user has joined. Each counts only while the call confirms it. */
+  active: collection({
+    name: 'call-line',
+    schema: z.array(z.object({ place: z.string(), leg: z.string(), atMs: z.number() })),
+    erasure: 'owner',
+    export: 'operational'
+  }),
+  /** By SIP status: when the trunk last refused a call with it. It expires after an hour. */
+  trunkRefusal: collection({ name: 'trunk-refusal', schema: z.number(), ...passing }),
+  /**
+   * A dial-out of the user, without its numbers. It is kept for a day, under the hash of its
+   * `Idempotency-Key`.
+   */
+  receipt: collection({
+    name: 'dial-receipt',
+    schema: z.object({ id: z.string(), limitAtMs: z.number(), contentId: z.string() }),
+    quota: callLimits.dialOutsPerDay,
+    erasure: 'owner',
+    export: 'operational'
+  })
+}

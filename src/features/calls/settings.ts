@@ -1,0 +1,156 @@
+import type { FeatureSettings } from '@ringset/server/config/feature-settings.ts'
+import {
+  file,
+  id,
+  line,
+  listOf,
+  milliseconds,
+  webAddress,
+  word,
+  yesOrNo
+} from '@ringset/server/config/schema/fields.ts'
+import { numberPrefix } from '@ringset/server/config/schema/phone-numbers.ts'
+import { z } from 'zod'
+
+const hourMs = 3_600_000
+const keepPrivate = 'Only the user of the node should be able to read it.'
+const uid = z.string().min(1).max(64)
+
+const turn = z.strictObject({
+  urls: listOf(
+    z.string().regex(/^turns?:[\w.:[\]-]+(\?transport=(udp|tcp))?$/, {
+      error: 'must be like turn:HOST:3478'
+    }),
+    16,
+    {
+      about:
+        'Address of a [TURN server](../operate/calls.md#turn), such as `turn:chat.example.com:3478?transport=tcp`.',
+      tradeOff: 'Without any, devices connect only within one network.'
+    }
+  ),
+  secretFile: file({
+    about: 'File on each node with the `static-auth-secret` of coturn.',
+    tradeOff: keepPrivate
+  }),
+  credentialMs: milliseconds({
+    range: { initial: 600_000, min: 60_000, max: 24 * hourMs },
+    about: 'How long a credential can create allocations. Existing ones continue.',
+    tradeOff:
+      'It must exceed the difference between the clocks of the nodes and of the TURN servers.'
+  })
+})
+
+const mediaServer = z.strictObject({
+  id: id({
+    about: 'Name of the [media server](../operate/calls.md#media-servers).',
+    tradeOff: 'The calls of a renamed server reconnect.'
+  }),
+  url: webAddress({
+    about: 'The HTTP interface of Janus, such as `http://10.0.0.5:8088/janus`. Required.',
+    tradeOff: 'Only the nodes should reach it.'
+  }),
+  secretFile: file({
+    about: 'File on each node with the `api_secret` of Janus. Required.',
+    tradeOff: keepPrivate
+  }),
+  publicHost: line(253, {
+    about: 'The name or address at which encoders such as ffmpeg reach it.',
+    tradeOff: 'Without it, only pages can publish streams there.'
+  })
+})
+
+const phone = z.strictObject({
+  trunk: line(260, {
+    about: '`HOST` or `HOST:PORT` of the [SIP trunk](../operate/calls.md#telephones).',
+    tradeOff: 'Calls to telephones cost money. They are off without it.'
+  }),
+  user: line(64, {
+    about: 'The account at the trunk, which is usually the number that the callee sees.',
+    tradeOff: 'All users share it.'
+  }),
+  passwordFile: file({
+    about: 'File on each node with the password of that account, if it has one.',
+    tradeOff: keepPrivate
+  }),
+  allowedPrefixes: listOf(numberPrefix, 256, {
+    about: 'The beginning of the numbers that may be called, such as `"+49"`.',
+    tradeOff: '`"+"` allows all, including expensive ones.'
+  }),
+  deniedPrefixes: listOf(numberPrefix, 256, {
+    about: 'An exception to `allowedPrefixes`, such as `"+49900"` for premium numbers.',
+    tradeOff: 'A denied prefix wins over every allowed one.'
+  }),
+  users: listOf(uid, 1_000, {
+    about: 'The uid of a user who may call telephones, and for whom back ends may dial them.',
+    tradeOff: 'Each has one such call at a time.',
+    isSettable: true
+  }),
+  maxDurationMs: milliseconds({
+    range: { initial: 2 * hourMs, min: 60_000, max: 24 * hourMs },
+    about: 'A call to a telephone ends after this time.',
+    tradeOff: 'It limits the cost of a forgotten call.'
+  }),
+  codec: word(['pcma', 'pcmu'], 'pcma', {
+    about: 'The variant of G.711 that conferences of telephones offer to the trunk.',
+    tradeOff: 'Trunks in North America and Japan may accept only `pcmu`.'
+  })
+})
+
+/** Voice and video: see docs/operate/calls.md. */
+export const calls = z.strictObject({
+  enabled: yesOrNo(true, {
+    about: 'Whether users can start [calls](../use/calls.md).',
+    tradeOff: 'Running calls continue.',
+    isSettable: true
+  }),
+  streamers: listOf(uid, 1_000, {
+    about: 'The uid of a user who may publish live streams, also in read-only rooms.',
+    tradeOff: 'Without any, all users who may write to a room may publish there.',
+    isSettable: true
+  }),
+  turn: turn.prefault({}),
+  mediaServers: z.array(mediaServer).max(64).default([]),
+  phone: phone.prefault({})
+})
+
+declare module '@ringset/server/config/schema/schema.ts' {
+  interface FeatureSections {
+    calls: typeof calls
+  }
+}
+
+export const settings: FeatureSettings = {
+  sections: { calls },
+  rules: {
+    'calls-complete': ({ calls: { turn, mediaServers, phone } }, report) => {
+      if (turn.urls.length > 0 && !turn.secretFile)
+        report(['calls', 'turn'], 'must have secretFile')
+      for (const [i, { id, url, secretFile }] of mediaServers.entries()) {
+        const isFirst = mediaServers.findIndex(other => other.id === id) === i
+        if (!url || !secretFile || !isFirst)
+          report(['calls', 'mediaServers', i], 'must have url, secretFile and an id of its own')
+      }
+      if (
+        phone.trunk &&
+        !(phone.user && phone.allowedPrefixes.length > 0 && mediaServers.length > 0)
+      ) {
+        report(['calls', 'phone'], 'needs user, allowedPrefixes and `calls.mediaServers`')
+      }
+    }
+  },
+  prerequisites: [
+    {
+      field: 'calls.streamers',
+      missing: ({ calls }) => calls.mediaServers.length === 0 && 'the cluster has no media server'
+    },
+    {
+      field: 'calls.phone.',
+      missing: ({ calls }) => !calls.phone.trunk && '`calls.phone.trunk` is not set'
+    }
+  ],
+  titles: {
+    'calls.enabled': 'Calls',
+    'calls.streamers': 'Users who may stream',
+    'calls.phone.users': 'Users who may call telephones'
+  }
+}

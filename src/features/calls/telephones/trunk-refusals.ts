@@ -1,0 +1,46 @@
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
+import type { PhoneProgress } from '../media/media-server.ts'
+import { callRecords } from '../records.ts'
+
+const owner = 'trunk'
+const keptMs = 3_600_000
+/** These statuses say that a number is wrong, which is no problem of the trunk. */
+const wrongNumber = [404, 410, 484, 604]
+
+/**
+ * Tells the operator why the SIP trunk refuses calls. The refusals are stored because `doctor` may
+ * ask another node than the one that has dialed.
+ */
+export class TrunkRefusals {
+  readonly #context: ServiceContext
+  readonly #stored: Collection<number>
+  readonly #log: FailureLog
+
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#stored = context.records.collection(callRecords.trunkRefusal)
+    this.#log = new FailureLog(context.log, 'trunk_refused')
+  }
+
+  /** Logs and stores the refusal in `progress`, if there is one. The call does not wait for it. */
+  note(callId: string, { end, sipStatus }: PhoneProgress): void {
+    if (end !== 'failed' || sipStatus === undefined) return
+    const { clock, table } = this.#context
+    this.#log.warn(`${sipStatus}`, { call: callId, sipStatus })
+    if (wrongNumber.includes(sipStatus) || !hasLevel(table().table, featureLevels.trunkRefusals))
+      return
+    const atMs = Math.floor(clock.wallMs())
+    // If the write fails, the log and the event still have the status.
+    this.#stored.put(owner, `${sipStatus}`, atMs, { dueAtMs: atMs + keptMs }).catch(() => {})
+  }
+
+  /** The last refusal with each status within the last hour. */
+  async recent(): Promise<{ sipStatus: number; atMs: number }[]> {
+    if (this.#context.config.calls.phone.trunk === undefined) return []
+    const { items } = await this.#stored.list(owner)
+    return items.map(({ key, value }) => ({ sipStatus: Number(key), atMs: value }))
+  }
+}

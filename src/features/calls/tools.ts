@@ -1,0 +1,13 @@
+import type { ToolFeature } from '@ringset/operations/cli/tool-feature.ts'
+
+export const callTools: ToolFeature = {
+  commands: [
+    {
+      name: 'call',
+      after: 'group',
+      summary: 'list or end calls, or publish a live stream',
+      load: async () => (await import('./tools/call-command.ts')).configureCall
+    }
+  ],
+  doctor: async () => ({ probe: (await import('./tools/call-checks.ts')).callChecks })
+}

@@ -1,0 +1,9 @@
+import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
+import { settings } from './settings.ts'
+
+/** Exports events to a table of ClickHouse. */
+export const clickHouseSink: NodeFeature = {
+  name: 'clickhouse-sink',
+  settings,
+  sink: async config => new (await import('./clickhouse-sink.ts')).ClickHouseSink(config)
+}

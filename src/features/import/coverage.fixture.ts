@@ -1,0 +1,51 @@
+import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
+import { randomIds, refused } from '@ringset/test/support/isolation-calls.ts'
+import { expect } from 'vitest'
+
+export const coverage: FeatureCoverage = {
+  storedKeys: [
+    's/import-user/',
+    's/import-conversation/',
+    's/import-progress/',
+    's/import-member/',
+    's/import-index/',
+    's/import-root/',
+    's/import-write/'
+  ],
+  unmarked: {
+    'They are other forms of marked data: for large sizes, imports, the archive or recovery.': [
+      'import-user',
+      'import-conversation',
+      'import-progress',
+      'import-member',
+      'import-index',
+      'import-root',
+      'import-write'
+    ]
+  },
+  withoutGrant: {
+    'They are content or bookkeeping, and admit nobody.': [
+      'import-user',
+      'import-conversation',
+      'import-progress',
+      'import-member',
+      'import-index',
+      'import-root',
+      'import-write'
+    ]
+  },
+
+  /** An import is a task of an operator that may need each set. It must fail, and not hang. */
+  async duringOutage({ api }) {
+    const place = { source: 'slack', id: 'C1' }
+    const messages = [{ position: 1, from: 'sam', atMs: 1_000, text: 'a' }]
+    const users = Array.from({ length: 2 * randomIds }, (_, i) => ({ id: `U${i}` }))
+    await refused(api('import-users', { source: 'slack', users, dryRun: true }), 'SET_UNAVAILABLE')
+    for (const [method, request] of [
+      ['import-conversation', { ...place, members: ['sam'], name: 'old' }],
+      ['import-messages', { ...place, session: 'group/old', messages }]
+    ] as const) {
+      await expect(api(method, request)).rejects.toMatchObject({ outcome: 'not-done' })
+    }
+  }
+}

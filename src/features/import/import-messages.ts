@@ -1,0 +1,284 @@
+import { randomInt } from 'node:crypto'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { fileIdsOf } from '@ringset/core/protocol/content/attachments.ts'
+import { type Encoded, encodeBody } from '@ringset/core/protocol/content/content.ts'
+import type { Body } from '@ringset/core/protocol/content/content-types.ts'
+import { conversationLimits } from '@ringset/core/protocol/packets/conversation-layouts.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import {
+  type MessageHeader,
+  messageKinds,
+  plainHeader
+} from '@ringset/core/protocol/packets/message-header.ts'
+import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { isGroup } from '@ringset/core/protocol/session.ts'
+import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import {
+  compareAndSet,
+  conflict
+} from '@ringset/server/services/foundation/records/compare-and-set.ts'
+import pMap from 'p-map'
+import { ErasedUsers } from './erased-users.ts'
+import { finishPart } from './import-conversation.ts'
+import { ImportPart } from './import-part.ts'
+import { originKey, requestsAtOnce } from './origin.ts'
+import { importRecords } from './records.ts'
+
+type Request = ApiRequest<'importMessages'>
+type Given = Request['messages'][number]
+type Loss = ApiResponse<'importMessages'>['losses'][number]
+
+/** See docs/reference/limits.md. */
+export const importLimits = {
+  messages: 2_000,
+  /** Reactions and leaving members of one message. */
+  additions: 2_000,
+  /** One command ends at these limits, so that other messages of the set wait only briefly. */
+  stepMessages: 400,
+  stepBytes: 128 * 1024
+} as const
+
+/** The entries of one record of the index fit into its value. */
+const indexEntries = 100
+
+/** The content of one IMPORT. */
+interface Step {
+  readonly messages: Message[]
+  /** For each message: what is lost if the router refuses it. */
+  readonly parts: Omit<Loss, 'code'>[]
+  /** By position: the msgid of the message, or for a reply, of its root. */
+  readonly index: Map<number, number>
+  /** By the position of a missing root: the msgid of its first reply. */
+  readonly roots: Map<number, number>
+  readonly erased: ErasedUsers
+  readonly losses: Loss[]
+  sizeBytes: number
+}
+
+export const uidsOf = ({ from, reactions, leaving }: Given): string[] => [
+  from,
+  ...reactions.flatMap(reaction => reaction.uids),
+  ...leaving
+]
+
+/** Stores the messages after the conversation's position. See `ImportMessages`. */
+export async function importMessages(
+  context: ServiceContext,
+  request: Request
+): Promise<ApiResponse<'importMessages'>> {
+  const { messages } = request
+  const key = originKey(context, request)
+  const stored = (await context.records.collection(importRecords.conversation).get(key))?.value
+  if (stored?.session !== request.session || !stored.isComplete)
+    throw new RingsetError(
+      'BAD_REQUEST',
+      'session must be from ImportConversation, for the same id'
+    )
+  const fileIds = messages.flatMap(({ files }) => fileIdsOf(files))
+  const isValid = (one: Given, i: number): boolean =>
+    one.position > (messages[i - 1]?.position ?? 0) &&
+    uidsOf(one).length <= importLimits.additions + 1
+  if (!messages.every(isValid) || new Set(fileIds).size < fileIds.length) {
+    const text = `positions must ascend, a file belongs to one message, and a message has at most ${importLimits.additions} reactions`
+    throw new RingsetError('BAD_REQUEST', text)
+  }
+  // The members of a released group are no longer the concern of the import.
+  const mayRemove = stored.releaseAs !== undefined
+  const batch = new Batch(context, new ImportPart(context, key, stored), mayRemove)
+  while (await compareAndSet(() => batch.step(messages)));
+  if (request.last) await finishPart(context, key, stored)
+  let missing = request.skipped
+  for (const [part, session] of [...(stored.earlier ?? []), stored.session].entries()) {
+    missing = await new ImportPart(context, key, { session, part }).lacking(missing)
+  }
+  const code = 'MESSAGE_NOT_FOUND'
+  const unsent = missing.map(position => ({ position, part: 'message', code }) as const)
+  return { losses: [...batch.losses, ...unsent] }
+}
+
+/** Predicts the msgids, because replies and reactions contain those of their targets. */
+class Batch {
+  readonly losses: Loss[] = []
+  readonly #context: ServiceContext
+  readonly #part: ImportPart
+  readonly #mayRemove: boolean
+  /** By position, for the roots of earlier steps. */
+  readonly #msgids = new Map<number, number>()
+  #latest = 0
+
+  constructor(context: ServiceContext, part: ImportPart, mayRemove: boolean) {
+    this.#context = context
+    this.#part = part
+    this.#mayRemove = mayRemove
+  }
+
+  /** False if no message was left. */
+  async step(all: readonly Given[]): Promise<boolean | typeof conflict> {
+    const part = this.#part
+    const { position, msgid, isOpen, version } = await part.progress()
+    const left = all.filter(given => given.position > position).slice(0, importLimits.stepMessages)
+    if (left.length === 0) return false
+    await this.#loadRoots(left, position)
+    this.#latest ||= (await this.#context.asBackend().latest([part.session]))[0]!.msgid
+    // The router applies the step only if no further message has arrived.
+    if (!isOpen || (await part.isUsedBetween(msgid, this.#latest)))
+      throw new RingsetError('CONVERSATION_IN_USE')
+    const erased = new ErasedUsers(this.#context, left.flatMap(uidsOf))
+    return await erased.around(() => this.#write(left, version, erased))
+  }
+
+  async #write(left: readonly Given[], version: number, erased: ErasedUsers) {
+    const { records, asBackend } = this.#context
+    const { key, session, owner } = this.#part
+    const step: Step = {
+      messages: [],
+      parts: [],
+      index: new Map(),
+      roots: new Map(),
+      erased,
+      losses: [],
+      sizeBytes: 0
+    }
+    const rootsMax = recordLimits.changes - 1 - importLimits.stepMessages / indexEntries
+    let position = 0
+    for (const given of left) {
+      const isFull =
+        step.messages.length >= importLimits.stepMessages ||
+        step.sizeBytes >= importLimits.stepBytes
+      if (isFull || step.roots.size === rootsMax) break
+      this.#add(step, given)
+      position = given.position
+    }
+    const { messages } = step
+    const latest = this.#latest
+    const id = randomInt(1, 2 ** 48)
+    const progress = { position, msgid: latest + messages.length, isRead: false, isOpen: true }
+    const changes = [records.collection(importRecords.progress).putting(key, progress, { version })]
+    for (const [at, msgid] of step.roots)
+      changes.push(records.collection(importRecords.root).putting(`${key}/${at}`, msgid))
+    for (const rest = [...step.index]; rest.length > 0; ) {
+      const entries = rest.splice(0, indexEntries)
+      const index = records.collection(importRecords.index)
+      changes.push(index.putting(this.#part.indexKey(entries.at(-1)![0]), entries))
+    }
+    const answer = await asBackend().request(owner, 'IMPORT', {
+      session,
+      latest,
+      messages,
+      id,
+      changes
+    })
+    this.#latest = answer.latest
+    // The answer may be that of a retried packet.
+    if (!answer.isApplied && (await this.#part.progress()).version !== id) return conflict
+    for (const [at, msgid] of [...step.index, ...step.roots]) this.#msgids.set(at, msgid)
+    this.losses.push(...step.losses)
+    for (const { msgid, code } of answer.refused) {
+      const { position, part } = step.parts[msgid - latest - 1]!
+      this.losses.push({
+        position,
+        part: part === 'message' && code !== 'NOT_MEMBER' ? 'thread' : part,
+        code
+      })
+    }
+    return true
+  }
+
+  async #loadRoots(messages: readonly Given[], upTo: number): Promise<void> {
+    const { records } = this.#context
+    const { key, owner } = this.#part
+    const wanted = messages.flatMap(({ thread }) =>
+      thread && thread <= upTo && !this.#msgids.has(thread) ? thread : []
+    )
+    await pMap(
+      [...new Set(wanted)],
+      async position => {
+        const range = { prefix: `${key}/`, after: this.#part.indexKey(position - 1), limit: 1 }
+        const { items } = await records.collection(importRecords.index).list(owner, range)
+        const msgid =
+          items[0]?.value.find(([at]) => at === position)?.[1] ||
+          (await records.collection(importRecords.root).get(owner, `${key}/${position}`))?.value
+        if (msgid) this.#msgids.set(position, msgid)
+      },
+      requestsAtOnce
+    )
+  }
+
+  #add(step: Step, given: Given): void {
+    const { position, from, text, files, mentions, thread } = given
+    const atMs = Math.min(given.atMs, Math.floor(this.#context.records.wallMs()))
+    const push = (
+      part: Loss['part'],
+      from: string,
+      body: Body,
+      header: Partial<MessageHeader>
+    ): number | undefined => {
+      const encoded = step.erased.has(from)
+        ? 'USER_ERASED'
+        : this.#encode(body, part === 'reaction')
+      if (typeof encoded === 'string')
+        return void step.losses.push({ position, part, code: encoded })
+      const msgid = this.#latest + step.parts.push({ position, part })
+      step.messages.push({
+        msgid,
+        from,
+        deviceId: '',
+        clientMsgId: 0,
+        atMs,
+        ...encoded,
+        header: { ...plainHeader, ...header }
+      })
+      step.sizeBytes += encoded.body.length
+      return msgid
+    }
+    const root = thread
+      ? step.index.get(thread) || step.roots.get(thread) || this.#msgids.get(thread)
+      : undefined
+    const link =
+      root && isGroup(this.#part.session)
+        ? { root, broadcast: given.broadcast, author: '' }
+        : undefined
+    const content = {
+      text,
+      files,
+      mentions,
+      replyTo: root,
+      thread: link?.root,
+      broadcast: link?.broadcast || undefined
+    }
+    // Mentions are only in the body, so they are shown but not counted.
+    const target = push('message', from, content, { thread: link, files: fileIdsOf(files) })
+    if (target === undefined) step.index.set(position, 0)
+    else {
+      // Without its root, a thread continues at its first reply.
+      if (thread && !root) {
+        step.losses.push({ position, part: 'thread', code: 'MESSAGE_NOT_FOUND' })
+        step.roots.set(thread, target)
+      }
+      step.index.set(position, root ?? target)
+      for (const { emoji, uids } of given.reactions) {
+        for (const uid of uids)
+          push('reaction', uid, emoji, { kind: messageKinds.reaction, target })
+      }
+      if (given.pinned) push('pin', from, '', { kind: messageKinds.pin, target })
+    }
+    for (const uid of this.#mayRemove ? given.leaving : []) {
+      if (!step.erased.has(uid)) push('leave', uid, '', { kind: messageKinds.membership })
+    }
+  }
+
+  #encode(body: Body, isEmoji: boolean): Encoded | ErrorCode {
+    try {
+      const encoded = encodeBody(body, 'message')
+      const limitBytes = isEmoji
+        ? conversationLimits.emojiBytes
+        : this.#context.config.limits.bodyBytes
+      return encoded.body.length > limitBytes ? 'BODY_TOO_LARGE' : encoded
+    } catch (error) {
+      if (error instanceof RingsetError) return error.code
+      throw error
+    }
+  }
+}

@@ -1,0 +1,223 @@
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { isBreak, isGap, isNext } from '@ringset/core/protocol/eras.ts'
+import { decodeGroupEvent, groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
+import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import {
+  compareAndSet,
+  conflict
+} from '@ringset/server/services/foundation/records/compare-and-set.ts'
+import pMap from 'p-map'
+import { requestsAtOnce } from './origin.ts'
+import { importRecords } from './records.ts'
+
+const pageMessages = 500
+
+/**
+ * A session that receives history. A conversation of the source gets a further part when its last
+ * one cannot take more without an effect on what people have. Msgids never change, so history would
+ * follow the live messages, and retention by count would delete those first.
+ */
+export class ImportPart {
+  /** Names its records. */
+  readonly key: string
+  readonly session: string
+  /** The owner of its records, and the name of a group. */
+  readonly owner: string
+  readonly #context: ServiceContext
+
+  constructor(
+    context: ServiceContext,
+    origin: string,
+    { session, part }: { readonly session: string; readonly part?: number | undefined }
+  ) {
+    this.#context = context
+    this.key = partKey(origin, part ?? 0)
+    this.session = session
+    this.owner = parseSession(session).routingKey
+  }
+
+  /** `version` is 0 before the first write. */
+  async progress() {
+    const stored = await this.#progresses.get(this.owner, this.key)
+    const value = stored?.value ?? { position: 0, msgid: 0, isRead: true, isOpen: true }
+    return { ...value, version: stored?.version ?? 0 }
+  }
+
+  indexKey(position: number): string {
+    return `${this.key}/${`${position}`.padStart(16, '0')}`
+  }
+
+  /** Those of these ascending positions that no run has sent to this part. */
+  async lacking(positions: readonly number[]): Promise<readonly number[]> {
+    const index = this.#context.records.collection(importRecords.index)
+    const prefix = `${this.key}/`
+    if (positions.length === 0) return positions
+    if ((await index.list(this.owner, { prefix, limit: 1 })).items.length === 0) {
+      // An import of 1.1.0 has no index.
+      const { position: last } = await this.progress()
+      return positions.filter(position => position > last)
+    }
+    const lacking = new Set(positions)
+    let after: string | undefined = this.indexKey(positions[0]! - 1)
+    while (after !== undefined && after < this.indexKey(positions.at(-1)!)) {
+      const { items, next } = await index.list(this.owner, { prefix, after, limit: 20 })
+      for (const { value } of items) for (const [position] of value) lacking.delete(position)
+      after = next
+    }
+    return [...lacking]
+  }
+
+  /** Whether a message in this range is from the use of the session, or cannot be examined. */
+  async isUsedBetween(after: number, latest: number): Promise<boolean> {
+    if (latest <= after) return false
+    const { owner, session } = this
+    const { asBackend } = this.#context
+    const uid = isGroup(session) ? (await asBackend().group(owner).info()).owner : owner
+    if (!uid) return true
+    let followsBreak = false
+    for (let from = after + 1; from <= latest; ) {
+      const range = { uid, session, from, limit: pageMessages, copy: false }
+      const { messages } = await asBackend().request(owner, 'HISTORY_READ', range)
+      if (messages.length === 0) return true
+      for (const message of messages) {
+        // A break in a group is followed by its roster, which users see as hidden messages.
+        const isRoster: boolean = followsBreak && message.header?.kind === messageKinds.hidden
+        if (!isNext(message, from - 1) || (!isRoster && isUse(message))) return true
+        followsBreak = isRoster || isBreak(message)
+        from = message.msgid + 1
+      }
+    }
+    return false
+  }
+
+  /** All users that the import has added, or those of them who had left in the source. */
+  async added(which: 'all' | 'former' = 'all'): Promise<Set<string>> {
+    const prefix = this.#prefixOf(which)
+    const uids = new Set<string>()
+    const members = this.#context.records.collection(importRecords.member)
+    for await (const { key } of members.all(this.owner, prefix)) uids.add(key.slice(prefix.length))
+    return uids
+  }
+
+  async noteAdded(which: 'all' | 'former', uids: readonly string[]): Promise<void> {
+    const { records } = this.#context
+    const members = records.collection(importRecords.member)
+    const changes = uids.map(uid => members.putting(this.#prefixOf(which) + uid, 0))
+    while (changes.length > 0)
+      await records.write(this.owner, changes.splice(0, recordLimits.changes))
+  }
+
+  /** Stops at one more member than an import can have. */
+  async present(): Promise<readonly string[]> {
+    const parts = parseSession(this.session)
+    if (parts.type === 'p2p') return parts.members
+    return await this.#members({ limit: groupLimits.listedMembers + 1 })
+  }
+
+  /** Those of the users who are members of the group. */
+  async presentAmong(users: Iterable<string>): Promise<Set<string>> {
+    const present = new Set<string>()
+    for (const rest = [...users]; rest.length > 0; ) {
+      const uids = rest.splice(0, groupLimits.changeUsers)
+      for (const uid of await this.#members({ uids })) present.add(uid)
+    }
+    return present
+  }
+
+  async #members(query: { limit: number } | { uids: string[] }): Promise<string[]> {
+    const members = this.#context.asBackend().group(this.owner).members(query)
+    return ((await members.catch(ignoring('GROUP_DISSOLVED'))) ?? []).map(({ uid }) => uid)
+  }
+
+  /** Ends the first import of a group: former members leave, and then people may write. */
+  async release(staysArchived: boolean): Promise<void> {
+    const { asBackend } = this.#context
+    const { owner } = await asBackend().group(this.owner).info()
+    if (!owner) return
+    for (const uid of await this.presentAmong(await this.added('former'))) {
+      if (uid !== owner) await asBackend().group(this.owner, { uid }).leave()
+    }
+    if (!staysArchived) await asBackend().group(this.owner).update({ status: 'active' })
+  }
+
+  /** Marks the imported messages as read. Rejects with ROUTER_BEHIND while a copy lacks some. */
+  async markRead(): Promise<void> {
+    const { owner, session } = this
+    const { asBackend } = this.#context
+    const { version, ...progress } = await this.progress()
+    if (progress.isRead || !progress.isOpen) return
+    const { msgid } = progress
+    const read = async (uid: string, to: number): Promise<void> => {
+      const { latest } = await asBackend().request(uid, 'READ', { uid, session, msgid: to })
+      if (latest < to) throw new RingsetError('ROUTER_BEHIND')
+    }
+    const former = await this.added()
+    await pMap(
+      await this.present(),
+      uid => {
+        former.delete(uid)
+        return read(uid, msgid)
+      },
+      requestsAtOnce
+    )
+    await pMap(
+      [...former],
+      async uid => {
+        const range = { uid, session, from: msgid, limit: 1, copy: false }
+        const atHome = await asBackend()
+          .request(owner, 'HISTORY_READ', range)
+          .catch(ignoring('NOT_MEMBER'))
+        await read(uid, Math.min(atHome?.latest ?? 0, msgid))
+      },
+      requestsAtOnce
+    )
+    await this.#progresses.put(owner, this.key, { ...progress, isRead: true }, { version })
+  }
+
+  /** Makes it continue at the position of the previous part. */
+  async begin(position: number): Promise<void> {
+    const progress = { position, msgid: 0, isRead: true, isOpen: true }
+    await this.#progresses.put(this.owner, this.key, progress, { version: 0 })
+  }
+
+  /** Returns the final position. A concurrent import cannot add to it afterwards. */
+  close(): Promise<number> {
+    return compareAndSet(async () => {
+      const { version, ...progress } = await this.progress()
+      const closed = { ...progress, isOpen: false }
+      const isWritten = await this.#progresses.put(this.owner, this.key, closed, { version })
+      return isWritten ? progress.position : conflict
+    })
+  }
+
+  get #progresses() {
+    return this.#context.records.collection(importRecords.progress)
+  }
+
+  #prefixOf(which: 'all' | 'former'): string {
+    return which === 'all' ? `${this.key}/` : `${this.key}#former/`
+  }
+}
+
+export const partKey = (origin: string, part: number): string =>
+  part === 0 ? origin : `${origin}~${part}`
+
+/** Erasures and retention write these too. */
+const harmlessKinds: readonly number[] = [
+  messageKinds.recall,
+  messageKinds.unreaction,
+  messageKinds.expiry
+]
+
+function isUse(message: Message): boolean {
+  // After a restore, every session continues with a break, also a new one.
+  if (isBreak(message)) return isGap(message)
+  const { header = plainHeader, body } = message
+  if (header.importedAtMs || harmlessKinds.includes(header.kind)) return false
+  // An import must not bring back a user whom an admin has removed.
+  return header.kind !== messageKinds.membership || decodeGroupEvent(body).action === 'remove'
+}

@@ -1,0 +1,97 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { withAsciiDomain } from '@ringset/core/base/host-port.ts'
+import { botSuffix, isBotUid } from '@ringset/core/protocol/session.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { accountUid } from '@ringset/server/services/foundation/accounts/accounts.ts'
+import { userOfAddress } from '@ringset/server/services/foundation/accounts/verified-addresses.ts'
+import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import { nameFrom } from '@ringset/server/services/foundation/directory/names.ts'
+import { Deactivations } from '@ringset/server/services/foundation/users/deactivations.ts'
+import { Guests } from '@ringset/server/services/foundation/users/guests.ts'
+import { isTaken } from '@ringset/server/services/foundation/users/known-users.ts'
+import { ErasedUsers } from './erased-users.ts'
+import { type Origin, originKey, uniqueName } from './origin.ts'
+import { importRecords } from './records.ts'
+
+type Person = ApiRequest<'importUsers'>['users'][number] & Origin
+type Outcome = ApiResponse<'importUsers'>['users'][number]
+
+/** Finds or creates the user for a person. It never changes a user that it has not created. */
+export async function importUser(
+  context: ServiceContext,
+  person: Person,
+  dryRun: boolean
+): Promise<Outcome> {
+  const users = context.records.collection(importRecords.user)
+  const owner = originKey(context, person)
+  const known = (await users.get(owner))?.value
+  const chosen = known ?? (await chooseUser(context, person))
+  const { uid, isComplete } = dryRun
+    ? chosen
+    : await users.update(owner, '', first => first ?? chosen)
+  if (person.uid !== undefined && person.uid !== uid) {
+    throw new RingsetError('BAD_REQUEST', `${person.id} was already imported as ${uid}`)
+  }
+  const erased = new ErasedUsers(context, [uid])
+  const create = async (): Promise<void> => {
+    if (erased.has(uid)) return
+    await createUser(context, uid, person)
+    await users.put(owner, '', { uid, isComplete: true })
+  }
+  await (isComplete || dryRun ? erased.check() : erased.around(create))
+  if (erased.has(uid)) return { uid, handle: '', state: 'erased', role: 'none' }
+  const handle = (await context.directory.fullProfile(uid))?.handle ?? ''
+  const isGuest = isComplete ? await new Guests(context).has(uid) : becomesGuest(context, person)
+  const role = isGuest ? 'guest' : ((await context.accounts.get(uid))?.role ?? 'none')
+  return { uid, handle, role, state: !isComplete ? 'new' : known ? 'known' : 'matched' }
+}
+
+/** Only an administrator can create an account whose name has an `@`, so that name is verified. */
+async function chooseUser(context: ServiceContext, person: Person) {
+  const { config, directory, records } = context
+  const { prefix, source, handle } = person
+  const email = person.email && withAsciiDomain(person.email)
+  const isUsable = (uid: string | undefined): uid is string =>
+    uid !== undefined && directory.prefixOf(uid) === prefix
+  if (person.uid !== undefined)
+    return { uid: person.uid, isComplete: await isTaken(context, person.uid) }
+  if (person.bot) return { uid: `${prefix}:${uniqueName(person)}${botSuffix}`, isComplete: false }
+  if (email !== undefined && /^(?=[!-~]{5,254}$).+@.+\..+$/.test(email)) {
+    const uid =
+      config.entry.signIn === 'oidc'
+        ? await userOfAddress(records, email)
+        : accountUid(prefix + email)
+    if (isUsable(uid)) return { uid, isComplete: await isTaken(context, uid) }
+  }
+  const named = accountUid(`${prefix}${handle}@${source}`)
+  const isFree = isUsable(named) && !(await isTaken(context, named))
+  return { uid: isFree ? named : `${prefix}${uniqueName(person)}@${source}`, isComplete: false }
+}
+
+function becomesGuest({ table }: ServiceContext, { guest = false, bot }: Person): boolean {
+  return guest && !bot && hasLevel(table().table, featureLevels.guestRole)
+}
+
+async function createUser(context: ServiceContext, uid: string, person: Person): Promise<void> {
+  const { accounts, config, directory } = context
+  const hints = { uid, name: nameFrom(person.name), userName: person.handle }
+  if (isBotUid(uid)) {
+    await directory.ensureBot(hints, false)
+    return
+  }
+  const guests = new Guests(context)
+  const isGuest = becomesGuest(context, person)
+  // Before the account, so that a crash cannot leave an ordinary member.
+  if (isGuest && !(await guests.has(uid))) {
+    await guests.create(uid, { untilMs: 0, invitedBy: person.source }, false)
+  }
+  // The link is discarded: an administrator sends a new one.
+  if (config.entry.signIn === 'accounts' && accountUid(uid) === uid && !(await accounts.get(uid))) {
+    await accounts.invite(uid, { name: hints.name }, config.entry.accounts.linkMs)
+  }
+  await directory.ensure(hints, true)
+  if (isGuest) await directory.label(uid, 'isGuest', true)
+  if (person.deactivated || (person.guest && !isGuest))
+    await new Deactivations(context).deactivate(uid)
+}

@@ -1,0 +1,46 @@
+import { namesOfSession } from '@ringset/core/protocol/session.ts'
+import { inRange, type Methods } from '@ringset/server/services/api/method.ts'
+import { importConversation } from './import-conversation.ts'
+import { importLimits, importMessages, uidsOf } from './import-messages.ts'
+import { importUser } from './import-user.ts'
+
+export const importMethods = {
+  importUsers: {
+    audit: {
+      of: 'all',
+      title: ({ dryRun, users, source }) =>
+        dryRun ? undefined : `Import ${users.length} users from ${source.slice(0, 16)}`
+    },
+    names: ({ prefix, users }) => [prefix, ...users.flatMap(({ uid }) => uid ?? [])],
+    async run({ prefix, source, dryRun, users: people }, call) {
+      const users = []
+      // One after the other, because two people may want the same name.
+      for (const person of people)
+        users.push(await importUser(call, { ...person, prefix, source }, dryRun))
+      return { users, signIn: call.config.entry.signIn }
+    }
+  },
+  importConversation: {
+    audit: {
+      of: 'all',
+      title: ({ dryRun, id, source }) =>
+        dryRun ? undefined : `Import conversation ${id.slice(0, 40)} from ${source.slice(0, 16)}`
+    },
+    names: ({ prefix, members }) => [prefix, ...members],
+    run: (request, call) => importConversation(call, request)
+  },
+  importMessages: {
+    // It continues `ImportConversation`.
+    audit: { of: 'all', title: () => undefined },
+    names: ({ prefix, session, messages }) => [
+      prefix,
+      ...namesOfSession(session),
+      ...messages.flatMap(uidsOf)
+    ],
+    run(request, call) {
+      const count = request.messages.length + request.skipped.length
+      inRange('the number of messages', count, 0, importLimits.messages)
+      return importMessages(call, request)
+    }
+  }
+} satisfies Partial<Methods>

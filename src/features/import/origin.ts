@@ -1,0 +1,31 @@
+import { createHash } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+
+/** Names a person or a conversation of another system. */
+export interface Origin {
+  /** Of the tenant into which it is imported. */
+  readonly prefix: string
+  readonly source: string
+  readonly id: string
+}
+
+/** Names the records of an origin. Throws BAD_REQUEST. */
+export function originKey(context: ServiceContext, { prefix, source, id }: Origin): string {
+  if (context.directory.prefixOf(prefix) !== prefix)
+    throw new RingsetError('BAD_REQUEST', 'prefix must be that of a tenant')
+  if (/^[a-z][a-z0-9]{0,15}$/.test(source) && /^[\w-]{1,40}$/.test(id))
+    return `${prefix}#import/${source}/${id}`
+  throw new RingsetError(
+    'BAD_REQUEST',
+    'source has up to 16 of a-z and 0-9, and an id up to 40 letters, digits, _ and -'
+  )
+}
+
+/** A short name that no other origin has. */
+export function uniqueName({ source, id }: Origin): string {
+  return `${source}-${createHash('sha256').update(id).digest('hex').slice(0, 12)}`
+}
+
+/** For `pMap`. */
+export const requestsAtOnce = { concurrency: 200 } as const

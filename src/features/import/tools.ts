@@ -1,0 +1,12 @@
+import type { ToolFeature } from '@ringset/operations/cli/tool-feature.ts'
+
+export const importTools: ToolFeature = {
+  commands: [
+    {
+      name: 'import',
+      after: 'key',
+      summary: 'import people and history from Slack',
+      load: async () => (await import('./tools/import-command.ts')).configureImport
+    }
+  ]
+}

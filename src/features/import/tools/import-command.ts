@@ -1,0 +1,148 @@
+import { appendFileSync, readFileSync } from 'node:fs'
+import { basename } from 'node:path'
+import { createInterface } from 'node:readline/promises'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
+import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
+import { withApi } from '@ringset/operations/cli/target.ts'
+import { clean, note, printJson, printText } from '@ringset/operations/cli/terminal.ts'
+import type { Command } from 'commander'
+import type { ImportCounts } from './slack-conversation.ts'
+import { type ImportPlan, importSlack } from './slack-import.ts'
+
+interface ImportOptions extends ClusterOptions {
+  readonly yes?: true
+  readonly files: boolean
+  readonly prefix?: string
+  readonly users?: string
+  readonly report?: string
+}
+
+const barColumns = 20
+
+export function configureImport(command: Command): void {
+  withExample(command, 'ringset import slack export.zip')
+  const slack = command
+    .command('slack <file>')
+    .description('show the plan for an export of Slack, and import it; a retry continues')
+    .option('--yes', 'do not ask')
+    .option('--no-files', 'link to the files at Slack instead of copying them')
+    .option('--users <file>', 'lines with a name or id of Slack, a space, and its uid')
+    .option('--prefix <prefix>', 'import into the tenant with this prefix')
+    .option('--report <file>', 'gets all that is not converted (default: FILE.report.txt)')
+  withCluster(slack, 'ringset import slack export.zip --yes').action(run)
+}
+
+async function run(path: string, options: ImportOptions): Promise<void> {
+  const { files, json, prefix = '', report = `${basename(path)}.report.txt` } = options
+  const uids = readUids(options.users)
+  const losses: Record<string, number> = {}
+  const line = new ProgressLine('after Ctrl-C, retry the command')
+  let shownMs = 0
+  const { plan, counts, dropped } = await withApi(options, api =>
+    importSlack({
+      api,
+      path,
+      prefix,
+      files,
+      uids,
+      token: process.env.SLACK_TOKEN,
+      confirm: plan => {
+        line.end()
+        append(report, '')
+        return confirm(plan, options)
+      },
+      onLoss: (kind, where, isDropped) => {
+        const what = isDropped ? `DROPPED ${kind}` : kind
+        if (Object.keys(losses).length === 0) append(report, `# ${new Date().toISOString()}\n`)
+        losses[what] = (losses[what] ?? 0) + 1
+        append(report, `${what}\t${clean(where)}\n`)
+      },
+      onProgress: (step, done, total) => {
+        if (performance.now() < shownMs + 100) return
+        shownMs = performance.now()
+        line.show(
+          `${step} [${'#'.repeat((barColumns * done) / total).padEnd(barColumns)}] ${done}/${total}`
+        )
+      }
+    })
+  ).finally(() => line.end())
+  if (json) printJson({ plan, imported: counts ?? null, losses, dropped, report })
+  else printResult(plan, counts, losses, report)
+  if (counts !== undefined && dropped > 0)
+    throw new RingsetError('IMPORT_INCOMPLETE', `see the lines with DROPPED in ${report}`)
+}
+
+function printResult(
+  plan: ImportPlan,
+  counts: ImportCounts | undefined,
+  losses: Record<string, number>,
+  report: string
+): void {
+  if (counts === undefined) {
+    printText('Nothing was changed. Add --yes to import without the question.')
+    return
+  }
+  const { skipped, ...imported } = counts
+  printText(`Imported: ${listed(imported)}.`)
+  if (skipped > 0) printText(`Skipped ${skipped} messages that an earlier run has imported.`)
+  if (Object.keys(losses).length > 0) printText(`Not converted (each is listed in ${report}):`)
+  for (const [what, count] of Object.entries(losses)) printText(`  ${what}: ${count}`)
+  if (plan.people.new)
+    printText(
+      'No one was notified. With built-in accounts, `ringset user invite UID` makes the link for a new person.'
+    )
+}
+
+const listed = (counts: Record<string, number>): string =>
+  Object.entries(counts)
+    .map(([name, count]) => `${name} ${count}`)
+    .join(', ') || 'none'
+
+async function confirm(plan: ImportPlan, { yes, json }: ImportOptions): Promise<boolean> {
+  const show = json ? note : printText
+  show(`People and bots: ${listed(plan.people)}`)
+  show(
+    `Conversations: ${
+      Object.entries(plan.conversations)
+        .map(([kind, count]) => counted(count, kind))
+        .join(', ') || 'none'
+    }`
+  )
+  show(
+    `Messages: ${plan.messages}, with ${counted(plan.files.count, 'file')} of ${(plan.files.sizeBytes / 1e6).toFixed(1)} MB`
+  )
+  show('Public channels become open groups. An import cannot be undone.')
+  for (const warning of plan.warnings) show(`Warning: ${clean(warning)}`)
+  if (yes || !process.stdin.isTTY) return yes === true
+  const input = createInterface({ input: process.stdin, output: process.stderr, terminal: false })
+  return /^y(es)?$/i.test(
+    (await input.question('Import? [y/N] ').finally(() => input.close())).trim()
+  )
+}
+
+function append(file: string, text: string): void {
+  try {
+    appendFileSync(file, text, { mode: 0o600 })
+  } catch (error) {
+    throw new RingsetError('USAGE', `cannot write ${file}: ${reasonOf(error)}; use --report`)
+  }
+}
+
+function readUids(file: string | undefined): Map<string, string> {
+  try {
+    const lines = file === undefined ? [] : readFileSync(file, 'utf8').split('\n')
+    return new Map(
+      lines
+        .filter(line => line.trim() !== '')
+        .map(line => {
+          const [, name, uid] = /^(\S+)\s+(.+)$/.exec(line.trim()) ?? []
+          if (uid === undefined) throw new Error('each line needs a name and a uid')
+          return [name!, uid]
+        })
+    )
+  } catch (error) {
+    throw new RingsetError('USAGE', `cannot read ${file}: ${reasonOf(error)}`)
+  }
+}

@@ -1,0 +1,291 @@
+import { hasLoneSurrogate } from '@ringset/core/base/parse-json.ts'
+import type { Attachment } from '@ringset/core/protocol/content/content-types.ts'
+import { fileLimits } from '@ringset/core/protocol/files.ts'
+import { headerLimits } from '@ringset/core/protocol/packets/message-header.ts'
+import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import type { EmojiOf } from '#slack-format/emoji.ts'
+import {
+  asFields,
+  asList,
+  asText,
+  cutToBytes,
+  type JsonFields,
+  slackMessageText
+} from '#slack-format/slack-text.ts'
+import {
+  type OnLoss,
+  positionOfTs,
+  reactorsOf,
+  type SlackConversation,
+  type SlackExport,
+  type SlackMessage,
+  slackFilesOf
+} from './slack-export.ts'
+import type { SlackFiles } from './slack-files.ts'
+
+type SourceMessage = ApiRequest<'importMessages'>['messages'][number]
+
+export interface ImportCounts {
+  messages: number
+  replies: number
+  reactions: number
+  pins: number
+  files: number
+  /** Imported by an earlier run. */
+  skipped: number
+}
+
+/** What the conversations of one run share. */
+export interface ImportRun {
+  readonly source: SlackExport
+  readonly users: ReadonlyMap<string, ApiResponse<'importUsers'>['users'][number]>
+  readonly files: SlackFiles
+  readonly emoji: EmojiOf
+  readonly counts: ImportCounts
+  readonly onLoss: OnLoss
+  onDone(messages: number): void
+  send(
+    request: Omit<ApiRequest<'importMessages'>, 'source' | 'prefix'>
+  ): Promise<ApiResponse<'importMessages'>>
+}
+
+/** A call ends at one of these. Uploads expire, and are retried after a crash. */
+const batchLimits = { messages: 1_000, sizeBytes: 512 * 1024, files: 20 }
+/** The parts of a body other than its text: the rest, each mention, and each file. */
+const reservedBytes = { rest: 100, mention: 70, file: 550 }
+const reactorsMax = 1_000
+const countOfPart: Readonly<Record<string, keyof ImportCounts>> = {
+  thread: 'replies',
+  reaction: 'reactions',
+  pin: 'pins'
+}
+
+/** The uids of those who have left a conversation, with the position of their last activity. */
+export function formerMembers(
+  { kind, isArchived, members, lastActivity }: SlackConversation,
+  users: ImportRun['users']
+): Map<string, number> {
+  const former = new Map<string, number>()
+  // No one can join an archived group, and Slack lists no members for it.
+  if (kind === 'channel' && isArchived) return former
+  // Two accounts of Slack can be one user.
+  for (const [id, position] of lastActivity) {
+    const { uid } = users.get(id)!
+    former.set(uid, Math.max(position, former.get(uid) ?? 0))
+  }
+  for (const id of members) former.delete(users.get(id)!.uid)
+  return former
+}
+
+/** Converts and sends the messages of one conversation. */
+export class ConversationImport {
+  readonly #run: ImportRun
+  readonly #conversation: SlackConversation
+  readonly #target: ApiResponse<'importConversation'>
+  /** By position: former members leave after their last message or reaction. */
+  readonly #leaving = new Map<number, string[]>()
+  #batch = { messages: [] as SourceMessage[], sizeBytes: 0, files: 0 }
+
+  constructor(
+    run: ImportRun,
+    conversation: SlackConversation,
+    target: ApiResponse<'importConversation'>
+  ) {
+    this.#run = run
+    this.#conversation = conversation
+    this.#target = target
+    for (const [uid, position] of formerMembers(conversation, run.users))
+      this.#leaving.set(position, [...(this.#leaving.get(position) ?? []), uid])
+  }
+
+  async run(): Promise<void> {
+    const { source, onDone } = this.#run
+    const { gaps } = this.#target
+    const skipped: number[] = []
+    let previous: SlackMessage | undefined
+    for await (const messages of source.messages(this.#conversation)) {
+      for (const message of messages) {
+        const { position, sender, fields } = message
+        if (position === previous?.position) {
+          const isCopy = sender === previous.sender && fields.text === previous.fields.text
+          if (!isCopy) this.#drop('messages with the time of another one', position)
+          continue
+        }
+        previous = message
+        if (position > this.#target.position) await this.#add(await this.#convert(message))
+        else if (gaps.some(({ after, before }) => after < position && position < before))
+          this.#drop('messages that are older than those of an earlier run', position)
+        else skipped.push(position)
+      }
+      while (skipped.length >= batchLimits.messages) await this.#confirm(skipped)
+      onDone(messages.length)
+    }
+    if (skipped.length > 0) await this.#confirm(skipped)
+    await this.#flush()
+    // This is sent alone, because the answer to a retry would lack the losses.
+    await this.#run.send({
+      id: this.#conversation.id,
+      session: this.#target.session,
+      messages: [],
+      last: true,
+      skipped: []
+    })
+  }
+
+  /** Removes the first of these positions, and reports those that the cluster does not have. */
+  async #confirm(positions: number[]): Promise<void> {
+    const skipped = positions.splice(0, batchLimits.messages)
+    const place = { id: this.#conversation.id, session: this.#target.session }
+    const { losses } = await this.#run.send({ ...place, messages: [], last: false, skipped })
+    this.#run.counts.skipped += skipped.length - losses.length
+    for (const { position } of losses)
+      this.#drop('messages that are older than those of an earlier run', position)
+  }
+
+  #lose(what: string, position: number, detail = '', isDropped = false): void {
+    const time = new Date(position / 1_000).toISOString()
+    this.#run.onLoss(what, `${this.#conversation.name} ${time} ${detail}`.trim(), isDropped)
+  }
+
+  #drop(what: string, position: number): void {
+    this.#lose(what, position, '', true)
+  }
+
+  async #add(message: SourceMessage): Promise<void> {
+    const batch = this.#batch
+    batch.messages.push(message)
+    batch.sizeBytes += Buffer.byteLength(JSON.stringify(message))
+    batch.files += message.files.length
+    if (
+      batch.messages.length >= batchLimits.messages ||
+      batch.sizeBytes >= batchLimits.sizeBytes ||
+      batch.files >= batchLimits.files
+    )
+      await this.#flush()
+  }
+
+  async #flush(): Promise<void> {
+    const { messages } = this.#batch
+    const { counts, send } = this.#run
+    if (messages.length === 0) return
+    this.#batch = { messages: [], sizeBytes: 0, files: 0 }
+    const { losses } = await send({
+      id: this.#conversation.id,
+      session: this.#target.session,
+      messages,
+      last: false,
+      skipped: []
+    })
+    const lost = new Set(losses.filter(({ part }) => part === 'message').map(loss => loss.position))
+    for (const { position, part, code } of losses) {
+      const what =
+        part === 'thread' ? 'replies outside their thread' : `${part}s that the cluster has refused`
+      this.#lose(`${what} (${code})`, position, '', part === 'message' && code !== 'USER_ERASED')
+      const name = countOfPart[part]
+      if (name && !lost.has(position)) counts[name]--
+    }
+    for (const { thread, reactions, pinned, files } of messages.filter(
+      message => !lost.has(message.position)
+    )) {
+      counts.messages++
+      counts.replies += Number(thread !== undefined)
+      counts.pins += Number(pinned)
+      counts.files += files.length
+      for (const { uids } of reactions) counts.reactions += uids.length
+    }
+  }
+
+  async #convert({ position, sender, fields }: SlackMessage): Promise<SourceMessage> {
+    const { source, users, emoji } = this.#run
+    const { uid: from, state } = users.get(sender)!
+    const mentions = new Set<string>()
+    const converted = slackMessageText(fields, {
+      emoji,
+      user: id => {
+        const { uid, handle } = users.get(id) ?? {}
+        if (handle && mentions.size < headerLimits.mentions) mentions.add(uid!)
+        return handle || undefined
+      },
+      channel: id => {
+        const other = source.conversations.get(id)
+        return other?.kind === 'channel' ? other.name : undefined
+      },
+      onUnknown: type => this.#lose('interactive or unknown blocks', position, type)
+    })
+    const { files, links } = await this.#copyFiles(
+      state === 'erased' ? [] : slackFilesOf(fields),
+      from,
+      position
+    )
+    let whole = [converted, ...links].filter(Boolean).join('\n')
+    if (whole === '' && files.length === 0) {
+      this.#lose(
+        'messages without a text, shown as […]',
+        position,
+        asText(fields.subtype).slice(0, 40)
+      )
+      whole = '[…]'
+    }
+    const { rest, mention, file } = reservedBytes
+    const text = cutToBytes(
+      whole,
+      Math.max(this.#target.bodyBytes - rest - mention * mentions.size - file * files.length, rest)
+    )
+    if (text.includes('\ufffd') && hasLoneSurrogate(fields))
+      this.#lose('halves of characters, shown as \ufffd', position, '')
+    if (text !== whole) this.#drop('ends of texts above limits.bodyBytes', position)
+    const root = positionOfTs(fields.thread_ts)
+    return {
+      position,
+      from,
+      text,
+      files,
+      atMs: Math.floor(position / 1_000),
+      mentions: [...mentions],
+      hasReplies: false,
+      thread: root > 0 && root < position ? root : undefined,
+      broadcast: fields.subtype === 'thread_broadcast',
+      pinned:
+        this.#conversation.pins.has(position) ||
+        asList(fields.pinned_to).includes(this.#conversation.id),
+      reactions: this.#reactions(fields, position),
+      leaving: this.#leaving.get(position) ?? []
+    }
+  }
+
+  async #copyFiles(given: readonly JsonFields[], from: string, position: number) {
+    const files: Attachment[] = []
+    const links: string[] = []
+    for (const file of given) {
+      const copy =
+        files.length < fileLimits.filesPerMessage
+          ? await this.#run.files.copy(file, from, this.#target)
+          : { refusal: 'too many in one message' }
+      if (!('refusal' in copy)) files.push(copy)
+      else {
+        const name = asText(file.name).slice(0, 200).toWellFormed() || 'file'
+        this.#lose(`files that have become links (${copy.refusal})`, position, name)
+        // The address for downloads contains a token for all files of the export.
+        links.push(`📎 ${name} ${asText(file.external_url ?? file.permalink)}`.trim())
+      }
+    }
+    return { files, links }
+  }
+
+  #reactions(fields: JsonFields, position: number): SourceMessage['reactions'] {
+    let room = reactorsMax
+    return asList(fields.reactions).flatMap(reaction => {
+      const name = asText(asFields(reaction).name).slice(0, 100).toWellFormed()
+      const emoji = this.#run.emoji(name)
+      const uids = reactorsOf(reaction)
+        .slice(0, room)
+        .map(id => this.#run.users.get(id)!.uid)
+      room -= uids.length
+      if (emoji === undefined)
+        this.#lose('reactions with a custom emoji, shown by its name', position, name)
+      if (Number(asText(asFields(reaction).count)) > uids.length)
+        this.#lose('reactions of which some users are missing', position, name)
+      return uids.length > 0 ? { emoji: emoji ?? `:${name}:`, uids } : []
+    })
+  }
+}

@@ -1,0 +1,252 @@
+import { createHash } from 'node:crypto'
+import { asFields, asList, asText, type JsonFields } from '#slack-format/slack-text.ts'
+import { invalidExport, type ZipArchive } from './zip-archive.ts'
+
+export interface SlackUser {
+  readonly id: string
+  readonly name: string
+  readonly handle: string
+  readonly email?: string | undefined
+  readonly bot: boolean
+  readonly deactivated: boolean
+  readonly isGuest?: boolean
+  /** Names the user of an app in messages that have no `user`. */
+  readonly botId?: string
+}
+
+const lists = {
+  channels: 'channel',
+  groups: 'private channel',
+  mpims: 'group conversation',
+  dms: 'direct conversation'
+} as const
+
+export interface SlackConversation {
+  readonly id: string
+  /** That of its folder. */
+  readonly name: string
+  readonly kind: (typeof lists)[keyof typeof lists]
+  readonly description: string
+  readonly isArchived: boolean
+  /** The creator first. */
+  readonly members: ReadonlySet<string>
+  readonly pins: ReadonlySet<number>
+  /** The position of the last message or reaction of each user. */
+  readonly lastActivity: Map<string, number>
+  /** Ascending by their first position. */
+  readonly days: { readonly file: string; readonly first: number }[]
+  count: number
+  last: number
+}
+
+export interface SlackMessage {
+  /** Its time in microseconds, which Slack uses as its id. */
+  readonly position: number
+  readonly sender: string
+  readonly fields: JsonFields
+}
+
+/**
+ * Reports something that is not imported as it was. `what` is one of a few texts.
+ * @param isDropped history is missing, so the import fails at its end.
+ */
+export type OnLoss = (what: string, where: string, isDropped?: boolean) => void
+
+/** Bound the memory for hostile input. */
+const usersMax = 200_000
+const waitingMax = 100_000
+
+const isId = (text: string): boolean => /^[\w-]{1,40}$/.test(text)
+const shortText = (value: unknown): string => asText(value).slice(0, 254).toWellFormed()
+
+/** 0 unless the value is a timestamp of Slack. */
+export function positionOfTs(ts: unknown): number {
+  const [, seconds, fraction = ''] = /^(\d{1,10})(?:\.(\d{1,6}))?$/.exec(asText(ts)) ?? []
+  const isPast = Number(seconds) > 0 && Number(seconds) < Date.now() / 1_000 + 86_400
+  return isPast ? Number(seconds + fraction.padEnd(6, '0')) : 0
+}
+
+export const slackFilesOf = ({ files, file, subtype }: JsonFields): JsonFields[] =>
+  (subtype === 'file_share' && file ? [file] : asList(files)).map(asFields)
+
+export const reactorsOf = (reaction: unknown): string[] =>
+  asList(asFields(reaction).users).map(asText).filter(isId)
+
+/** An export of Slack. Only people, conversations and about one day of messages are in memory. */
+export class SlackExport {
+  readonly zip: ZipArchive
+  readonly users = new Map<string, SlackUser>()
+  readonly conversations = new Map<string, SlackConversation>()
+  /** By the id of a file: its name in the archive, where a tool has added it. */
+  readonly uploads = new Map<string, string>()
+  readonly files = { count: 0, sizeBytes: 0 }
+  readonly #byBotId = new Map<string, SlackUser>()
+
+  constructor(zip: ZipArchive) {
+    this.zip = zip
+  }
+
+  /**
+   * Reads everything once, so that damage is found before any change. Rejects with EXPORT_INVALID.
+   */
+  async scan(onLoss: OnLoss, onProgress: (done: number, total: number) => void): Promise<void> {
+    const names = this.zip.names()
+    const [userFile] = names
+      .filter(name => /^([^/]+\/)?(org_)?users\.json$/.test(name))
+      .sort((a, b) => a.length - b.length)
+    if (userFile === undefined)
+      throw invalidExport('the archive has no users.json, so it is not an export of Slack')
+    const root = userFile.slice(0, userFile.indexOf('/') + 1)
+    for (const user of await this.zip.readList(userFile)) this.#addUser(userOf(asFields(user)))
+    for (const user of this.users.values()) if (user.botId) this.#byBotId.set(user.botId, user)
+    const byFolder = await this.#readLists(root)
+    const known = new Set([userFile, ...Object.keys(lists).map(list => `${root}${list}.json`)])
+    for (const [i, file] of names.entries()) {
+      onProgress(i, names.length)
+      const [folder = '', name = '', upload] = file.startsWith(root)
+        ? file.slice(root.length).split('/')
+        : []
+      const isDay = /(^|\/)\d{4}-\d\d-\d\d[^/]*\.json$/i.test(file)
+      const conversation = isDay && upload === undefined ? byFolder.get(folder) : undefined
+      if (conversation !== undefined) await this.#scanDay(conversation, file, onLoss)
+      else if (folder === '__uploads' && upload) this.uploads.set(name, file)
+      else if (isDay) onLoss('files of messages that belong to no listed conversation', file, true)
+      else if (!known.has(file)) onLoss('other parts of the archive', file)
+    }
+    for (const { days } of byFolder.values()) days.sort((a, b) => a.first - b.first)
+  }
+
+  /** Ascending. Some tools put a reply into the file of its root, so files may overlap. */
+  async *messages({ days }: SlackConversation): AsyncGenerator<SlackMessage[]> {
+    let waiting: SlackMessage[] = []
+    for (const [i, { file }] of days.entries()) {
+      const all = waiting.concat(await this.#readDay(file)).sort((a, b) => a.position - b.position)
+      const end = all.findIndex(({ position }) => position >= (days[i + 1]?.first ?? Infinity))
+      waiting = end < 0 ? [] : all.splice(end)
+      if (waiting.length > waitingMax)
+        throw invalidExport(`too many messages in ${JSON.stringify(file)} are of later days`)
+      yield all
+    }
+  }
+
+  async #readLists(root: string): Promise<Map<string, SlackConversation>> {
+    const byFolder = new Map<string, SlackConversation>()
+    for (const [list, kind] of Object.entries(lists)) {
+      for (const fields of await this.zip.readList(`${root}${list}.json`)) {
+        const one = conversationOf(asFields(fields), kind)
+        // A shared folder would give the messages of a private channel to another one.
+        if (!isId(one.id) || this.conversations.has(one.id) || byFolder.has(one.name)) {
+          throw invalidExport(`${list}.json has a conversation without an id and a name of its own`)
+        }
+        byFolder.set(one.name, one)
+        this.conversations.set(one.id, one)
+        for (const id of one.members) this.#noteUser(id)
+      }
+    }
+    return byFolder
+  }
+
+  async #scanDay(conversation: SlackConversation, file: string, onLoss: OnLoss): Promise<void> {
+    const { lastActivity } = conversation
+    let first = Number.POSITIVE_INFINITY
+    for (const { position, sender, fields } of await this.#readDay(file, onLoss)) {
+      first = Math.min(first, position)
+      conversation.last = Math.max(conversation.last, position)
+      conversation.count++
+      this.#noteUser(sender, fields)
+      for (const id of [sender, ...asList(fields.reactions).flatMap(reactorsOf)]) {
+        this.#noteUser(id)
+        lastActivity.set(id, Math.max(position, lastActivity.get(id) ?? 0))
+      }
+      for (const { size } of slackFilesOf(fields)) {
+        this.files.count++
+        this.files.sizeBytes += Number(asText(size)) || 0
+      }
+    }
+    if (Number.isFinite(first)) conversation.days.push({ file, first })
+  }
+
+  async #readDay(file: string, onLoss?: OnLoss): Promise<SlackMessage[]> {
+    return (await this.zip.readList(file)).map(asFields).flatMap(fields => {
+      const position = positionOfTs(fields.ts)
+      const subtype = asText(fields.subtype)
+      const sender = this.#senderOf(fields)
+      let loss: string | undefined
+      if (/^(channel|group)_(join|leave)$/.test(subtype))
+        loss = 'notes that a member has joined or left'
+      else if (/^message_(changed|deleted)$/.test(subtype))
+        loss = 'earlier versions of edited or deleted messages'
+      const where = `${file} ${shortText(fields.ts)}`
+      if (loss !== undefined) onLoss?.(loss, where)
+      else if (position > 0 && isId(sender)) return { position, sender, fields }
+      else onLoss?.('messages without a valid time or sender', where, true)
+      return []
+    })
+  }
+
+  /** An integration can post under any name, for example for the people of a bridged system. */
+  #senderOf(fields: JsonFields): string {
+    const botId = asText(fields.bot_id)
+    const given = asText(asFields(fields.comment).user ?? fields.user)
+    const user = given ? this.users.get(given) : this.#byBotId.get(botId)
+    const id = given || user?.id || botId || 'USLACKBOT'
+    const name = shortText(fields.username)
+    const isPerson = given !== '' && given !== 'USLACKBOT' && !user?.bot
+    if (isPerson || name === '' || name === user?.name || name === user?.handle) return id
+    return `B-${createHash('sha256').update(`${id}/${name}`).digest('hex').slice(0, 24)}`
+  }
+
+  /** users.json lacks integrations, and the people of other organisations. */
+  #noteUser(id: string, message: JsonFields = {}): void {
+    const name = shortText(
+      (id.startsWith('B-') && message.username) ||
+        (asFields(message.user_profile).real_name ?? asFields(message.bot_profile).name)
+    )
+    const known = this.users.get(id)
+    if (known && (known.name !== id || name === '')) return
+    const bot = id === 'USLACKBOT' || id.startsWith('B')
+    const shown = id === 'USLACKBOT' ? 'Slackbot' : name || (bot ? 'Integration' : id)
+    this.#addUser({ id, bot, deactivated: !bot, ...known, name: shown, handle: shown })
+  }
+
+  #addUser(user: SlackUser): void {
+    if (!isId(user.id)) throw invalidExport('users.json has a user without a valid id')
+    if (this.users.set(user.id, user).size > usersMax)
+      throw invalidExport(`it has more than ${usersMax} users`)
+  }
+}
+
+function userOf(user: JsonFields): SlackUser {
+  const profile = asFields(user.profile)
+  return {
+    id: asText(user.id),
+    name: shortText(profile.real_name || user.real_name || profile.display_name || user.name),
+    handle: shortText(user.name),
+    email: (user.is_email_confirmed !== false && shortText(profile.email)) || undefined,
+    bot: user.is_bot === true || user.id === 'USLACKBOT',
+    botId: asText(profile.bot_id),
+    deactivated: user.deleted === true,
+    isGuest: user.is_restricted === true || user.is_ultra_restricted === true
+  }
+}
+
+function conversationOf(fields: JsonFields, kind: SlackConversation['kind']): SlackConversation {
+  const members = asList(fields.members).map(asText).filter(isId)
+  const texts =
+    kind === 'group conversation'
+      ? []
+      : [fields.purpose, fields.topic].map(one => asText(asFields(one).value))
+  return {
+    id: asText(fields.id),
+    name: shortText(kind === 'direct conversation' ? fields.id : fields.name).normalize(),
+    kind: kind === 'channel' && fields.is_private === true ? 'private channel' : kind,
+    description: [...new Set(texts)].filter(Boolean).join('\n'),
+    isArchived: fields.is_archived === true,
+    members: new Set([...members.filter(id => id === fields.creator), ...members]),
+    pins: new Set(asList(fields.pins).map(pin => positionOfTs(asFields(pin).id))),
+    lastActivity: new Map(),
+    days: [],
+    count: 0,
+    last: 0
+  }
+}

@@ -1,0 +1,129 @@
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Attachment } from '@ringset/core/protocol/content/content-types.ts'
+import { fileLimits } from '@ringset/core/protocol/files.ts'
+import { HttpClient } from '@ringset/net/http-client.ts'
+import type { ApiCalls, ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { asText, cutToBytes, type JsonFields } from '#slack-format/slack-text.ts'
+import { retried } from './retried.ts'
+import type { SlackExport } from './slack-export.ts'
+
+/** Why a file is not copied, for the report. */
+interface Refusal {
+  readonly refusal: string
+}
+
+export interface FileOptions {
+  readonly api: ApiCalls
+  /** False: all files become links. */
+  readonly files: boolean
+  /** A token of Slack with the scope `files:read`. */
+  readonly token?: string | undefined
+  /** The only origin from which files are downloaded. Default: that of Slack. */
+  readonly fileOrigin?: string
+  readonly signal?: AbortSignal | undefined
+}
+
+const timeoutMs = 600_000
+
+/** Copies files from the archive or from Slack into the cluster. */
+export class SlackFiles {
+  readonly #source: SlackExport
+  readonly #options: FileOptions
+  readonly #http = new HttpClient()
+
+  constructor(source: SlackExport, options: FileOptions) {
+    this.#source = source
+    this.#options = options
+  }
+
+  /**
+   * Returns the reason if the file can never be copied. Other failures reject with IMPORT_STOPPED,
+   * because a message cannot get its file later.
+   */
+  async copy(
+    file: JsonFields,
+    from: string,
+    target: ApiResponse<'importConversation'>
+  ): Promise<Attachment | Refusal> {
+    const { files, signal } = this.#options
+    if (!files) return { refusal: '--no-files' }
+    const name = cutToBytes(asText(file.name) || 'file', fileLimits.nameBytes)
+    const type =
+      /^[\w.+-]{1,30}\/[\w.+-]{1,90}$/.exec(asText(file.mimetype))?.[0] ??
+      'application/octet-stream'
+    const [width, height] = [file.original_w, file.original_h].map(
+      one => Number(/^\d{1,5}$/.exec(asText(one))) || undefined
+    )
+    try {
+      const body = await retried(() => this.#read(file, target.fileBytes), signal)
+      if (typeof body === 'string') return { refusal: body }
+      const about = { name, type, sizeBytes: body.length }
+      const id = await retried(
+        () => this.#upload({ ...about, from, session: target.session }, body),
+        signal
+      )
+      return { id, ...about, width, height }
+    } catch (error) {
+      if ((error as RingsetError).code === 'FILE_TYPE_REFUSED')
+        return { refusal: 'refused by files.types' }
+      if (signal?.aborted) throw error
+      throw new RingsetError(
+        'IMPORT_STOPPED',
+        `cannot copy the file ${JSON.stringify(name)}: ${reasonOf(error)}; with --no-files, files become links`
+      )
+    }
+  }
+
+  close(): void {
+    this.#http.close()
+  }
+
+  async #read(file: JsonFields, limitBytes: number): Promise<Buffer | string> {
+    const { zip, uploads } = this.#source
+    const { token, signal, fileOrigin = 'https://files.slack.com' } = this.#options
+    const included = uploads.get(asText(file.id))
+    if ((included ? zip.sizeBytes(included)! : Number(asText(file.size))) > limitBytes)
+      return 'above files.maxBytes'
+    if (included) return await zip.read(included)
+    const url = asText(file.url_private_download ?? file.url_private)
+    // The archive must not choose where this machine sends requests and the token.
+    if (!URL.canParse(url) || new URL(url).origin !== fileOrigin) return 'not stored at Slack'
+    const headers = token ? { authorization: `Bearer ${token}` } : {}
+    const {
+      status,
+      body,
+      headers: given
+    } = await this.#http.request(url, {
+      headers,
+      timeoutMs,
+      answerBytes: limitBytes,
+      ...(signal && { signal })
+    })
+    if (status === 404 || status === 410) return 'not stored at Slack'
+    if (status === 429 || status >= 500)
+      throw new RingsetError('HTTP_FAILED', `Slack answers with status ${status}`)
+    const isSignInPage =
+      given['content-type']?.startsWith('text/html') && !/html|slack/.test(asText(file.mimetype))
+    if (status === 200 && !isSignInPage) return body
+    throw new Error(
+      'Slack refuses the download; set SLACK_TOKEN to a token with the scope files:read'
+    )
+  }
+
+  async #upload(file: ApiRequest<'createUpload'>, body: Buffer): Promise<string> {
+    const { id, url } = await this.#options.api.createUpload(file)
+    const headers = { 'content-type': 'application/octet-stream', 'content-length': body.length }
+    const { status } = await this.#http.request(url, {
+      method: 'PUT',
+      headers,
+      body,
+      timeoutMs,
+      answerBytes: 'ignored'
+    })
+    if (status === 204) return id
+    throw new RingsetError(
+      status === 415 ? 'FILE_TYPE_REFUSED' : 'HTTP_FAILED',
+      `${new URL(url).origin} answers with status ${status}`
+    )
+  }
+}

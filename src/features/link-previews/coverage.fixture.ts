@@ -1,0 +1,14 @@
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
+
+export const coverage: FeatureCoverage = {
+  async duringOutage({ api, atEntry, invited, nameOf }) {
+    const uid = nameOf('lia')
+    const to = nameOf('lou')
+    const [token] = await Promise.all([invited(uid), invited(to)])
+    const session = p2pSession(uid, to)
+    const { msgid } = await api('send-message', { from: uid, to, text: 'cranes' })
+    await atEntry('add-preview', { session, msgid, link: 'https://example.org' }, token)
+    await atEntry('link-preview', { url: 'https://example.org' }, token)
+  }
+}

@@ -1,0 +1,10 @@
+import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
+import { settings } from './settings.ts'
+
+/** Adds the title and description of a linked page to a message. */
+export const linkPreviews: NodeFeature = {
+  name: 'link-previews',
+  settings,
+  offers: config => ({ linkPreviews: config.linkPreviews.enabled }),
+  entry: async context => (await import('./routes.ts')).previewService(context)
+}

@@ -1,0 +1,73 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { LinkPreview } from '@ringset/core/protocol/content/content-types.ts'
+import { PublicHttpClient } from '@ringset/net/http-client.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { PageParser } from './parsers.ts'
+
+/** See docs/reference/limits.md. They apply at each entry point. */
+export const previewLimits = {
+  requestsPerMinute: 60,
+  /** A preview changes a message without the mark of an edit. */
+  messageAgeMs: 600_000,
+  pageBytes: 1024 * 1024,
+  timeoutMs: 5_000,
+  fetches: 32,
+  fetchesOfUser: 2
+} as const
+
+/** The user who asks for a preview. */
+export interface Requester {
+  readonly uid: string
+  readonly isGuest: boolean
+}
+
+/** Fetches web pages for previews. It keeps no results. */
+export class PageFetcher {
+  readonly #parser: PageParser
+  readonly #http: PublicHttpClient
+  /** The HTTP client for guests, who must not read the pages of `linkPreviews.allowedNetworks`. */
+  readonly #publicHttp: PublicHttpClient
+  /** The user of each running fetch. */
+  readonly #running: string[] = []
+
+  constructor(config: Pick<ClusterConfig, 'linkPreviews' | 'outbound'>, parser: PageParser) {
+    this.#parser = parser
+    this.#http = new PublicHttpClient({
+      ...config.outbound,
+      allowedNetworks: config.linkPreviews.allowedNetworks
+    })
+    this.#publicHttp = new PublicHttpClient({ ...config.outbound, allowedNetworks: [] })
+  }
+
+  /** All failures of a fetch have the result undefined: their causes would reveal private names. */
+  async previewOf({ uid, isGuest }: Requester, url: string): Promise<LinkPreview | undefined> {
+    const own = this.#running.filter(user => user === uid)
+    if (this.#running.length >= previewLimits.fetches || own.length >= previewLimits.fetchesOfUser)
+      throw new RingsetError('RATE_LIMITED')
+    this.#running.push(uid)
+    return await this.#fetch(isGuest ? this.#publicHttp : this.#http, uid, url)
+      .catch(() => undefined)
+      .finally(() => this.#running.splice(this.#running.indexOf(uid), 1))
+  }
+
+  close(): void {
+    this.#http.close()
+    this.#publicHttp.close()
+  }
+
+  async #fetch(http: PublicHttpClient, uid: string, url: string): Promise<LinkPreview | undefined> {
+    const { status, headers, body } = await http.request(url, {
+      headers: { accept: 'text/html', 'user-agent': 'ringset link preview' },
+      timeoutMs: previewLimits.timeoutMs,
+      answerBytes: previewLimits.pageBytes,
+      truncates: true,
+      redirects: 3
+    })
+    const type = headers['content-type'] ?? ''
+    if (status !== 200 || !/html/i.test(type)) return undefined
+    // Some servers compress although the request does not offer it.
+    const coding = headers['content-encoding'] ?? ''
+    const summary = await this.#parser.parse(uid, 'answerSummary', body, type, coding)
+    return summary && { url, ...summary }
+  }
+}

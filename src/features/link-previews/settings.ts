@@ -1,0 +1,27 @@
+import type { FeatureSettings } from '@ringset/server/config/feature-settings.ts'
+import { listOf, networkText, yesOrNo } from '@ringset/server/config/schema/fields.ts'
+import { z } from 'zod'
+export const linkPreviews = z.strictObject({
+  enabled: yesOrNo(true, {
+    about:
+      'Whether entry points fetch [previews of links](../reference/rules.md#link-previews) for senders.',
+    tradeOff: 'The linked site learns the address of the node, and when the link was sent.',
+    isSettable: true
+  }),
+  allowedNetworks: listOf(networkText, 64, {
+    about:
+      'An IP address or network whose pages get previews although it is not public, also without TLS. `outbound.allowedNetworks` does not apply to previews.',
+    tradeOff: 'Each user can request every page there, and read its title and description.'
+  })
+})
+
+declare module '@ringset/server/config/schema/schema.ts' {
+  interface FeatureSections {
+    linkPreviews: typeof linkPreviews
+  }
+}
+
+export const settings: FeatureSettings = {
+  sections: { linkPreviews },
+  titles: { 'linkPreviews.enabled': 'Link previews' }
+}

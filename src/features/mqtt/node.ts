@@ -1,0 +1,14 @@
+import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
+import { errors } from './errors.ts'
+import { settings } from './settings.ts'
+
+/** MQTT 3.1.1 and 5 at the gateways. */
+export const mqtt: NodeFeature = {
+  name: 'mqtt',
+  settings,
+  errors,
+  protocol: {
+    schemes: ['mqtt', 'mqtts'],
+    start: async node => (await import('./mqtt.ts')).createMqttService(node)
+  }
+}

@@ -1,0 +1,28 @@
+import type { FeatureSettings } from '@ringset/server/config/feature-settings.ts'
+import { text } from '@ringset/server/config/schema/fields.ts'
+
+declare module '@ringset/server/config/schema/events-schema.ts' {
+  interface FeatureSinkFields {
+    stream: string
+    subject: string
+  }
+}
+
+export const settings: FeatureSettings = {
+  sinkType: {
+    name: 'nats',
+    about:
+      'a stream of NATS JetStream, at `nats://…` or `tls://…` (several with commas); `secretFile` is a credentials file, if the server needs one',
+    schemes: ['nats', 'tls'],
+    fields: {
+      stream: text('RINGSET', 64, {
+        about: 'For NATS: name of the stream. It is created if it does not exist.',
+        tradeOff: 'Create it yourself to choose its replicas and limits.'
+      }),
+      subject: text('ringset', 128, {
+        about: 'For NATS: an event is published to this subject, followed by a dot and its type.',
+        tradeOff: 'The stream must include these subjects.'
+      })
+    }
+  }
+}

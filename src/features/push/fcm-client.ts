@@ -1,0 +1,128 @@
+import { createPrivateKey } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
+import type { Subscription } from '@ringset/core/protocol/records/device-records.ts'
+import { type HttpAnswer, HttpClient } from '@ringset/net/http-client.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { readKeyFile } from '@ringset/server/config/secrets.ts'
+import {
+  collapseKeyOf,
+  fittedAlert,
+  lifetimeMsOf
+} from '@ringset/server/services/foundation/events/push-payload.ts'
+import { z } from 'zod'
+import {
+  BearerToken,
+  type Delivery,
+  deliveryOf,
+  type PushClient,
+  requestLimits,
+  wordIn
+} from './push-client.ts'
+
+const serviceAccount = z.object({
+  project_id: z.string(),
+  client_email: z.string(),
+  private_key: z.string().transform(pem => createPrivateKey(pem)),
+  token_uri: z.url()
+})
+const scope = 'https://www.googleapis.com/auth/firebase.messaging'
+
+/** Sends notifications through the HTTP v1 interface of Firebase Cloud Messaging. */
+export class FcmClient implements PushClient {
+  readonly payloadBytes = Number.POSITIVE_INFINITY
+  readonly #config: ClusterConfig['push']
+  readonly #clock: Clock
+  readonly #http = new HttpClient()
+  readonly #token = new BearerToken(() => this.#authenticate())
+  #project = ''
+
+  /** @param config changes in place. */
+  constructor(config: ClusterConfig['push'], clock: Clock) {
+    this.#config = config
+    this.#clock = clock
+  }
+
+  async send({ address }: Subscription, payload: PushPayload): Promise<Delivery> {
+    const { fcm } = this.#config
+    const ttlMs = lifetimeMsOf(payload, this.#config.ttlMs, this.#clock.wallMs())
+    const tag = collapseKeyOf(payload)
+    const message = fittedAlert(payload, (notification, facts) => ({
+      notification,
+      data: { ringset: JSON.stringify(facts) },
+      android: {
+        priority: payload.type === 'withdrawn' && !payload.call ? 'normal' : 'high',
+        ttl: `${Math.floor(ttlMs / 1_000)}s`,
+        notification: { tag }
+      },
+      apns: { headers: { 'apns-collapse-id': tag } }
+    }))
+    const token = this.#token.get(this.#clock.wallMs())
+    const headers = { authorization: `Bearer ${await token}`, 'content-type': 'application/json' }
+    const url = new URL(
+      `/v1/projects/${this.#project}/messages:send`,
+      fcm.url ?? 'https://fcm.googleapis.com'
+    )
+    const answer = await this.#post(
+      url,
+      headers,
+      JSON.stringify({ message: { token: address, ...message } })
+    )
+    const reason = wordIn(answer, 'errorCode') || wordIn(answer, 'status')
+    // Status 404 alone ends nothing: it may mean the project.
+    const delivery = deliveryOf(answer, reason === 'UNREGISTERED', reason)
+    if (reason !== 'UNAUTHENTICATED') return delivery
+    this.#token.discard(token)
+    return { ...delivery, retryAfterMs: 0 }
+  }
+
+  close(): void {
+    this.#http.close()
+  }
+
+  /** Exchanges a signed assertion for an access token (RFC 7523). */
+  async #authenticate(): Promise<string> {
+    const account = readAccount(this.#config.fcm.keyFile!)
+    this.#project = account.project_id
+    const { SignJWT } = await import('jose')
+    const iat = Math.floor(this.#clock.wallMs() / 1_000)
+    const claims = {
+      iss: account.client_email,
+      aud: account.token_uri,
+      scope,
+      iat,
+      exp: iat + 3_600
+    }
+    const assertion = await new SignJWT(claims)
+      .setProtectedHeader({ alg: 'RS256', typ: 'JWT' })
+      .sign(account.private_key)
+    const form = new URLSearchParams({
+      grant_type: 'urn:ietf:params:oauth:grant-type:jwt-bearer',
+      assertion
+    })
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' }
+    const answer = await this.#post(account.token_uri, headers, `${form}`)
+    if (answer.status === 200) return JSON.parse(answer.body.toString()).access_token
+    throw new RingsetError(
+      'HTTP_FAILED',
+      `no access token: status ${answer.status} ${wordIn(answer, 'error')}`
+    )
+  }
+
+  #post(url: string | URL, headers: Record<string, string>, body: string): Promise<HttpAnswer> {
+    return this.#http.request(url, {
+      method: 'POST',
+      headers,
+      body: Buffer.from(body),
+      ...requestLimits
+    })
+  }
+}
+
+function readAccount(path: string) {
+  const { data } = serviceAccount.safeParse(parseJson(readKeyFile(path)))
+  if (data !== undefined) return data
+  throw new RingsetError('CONFIG_INVALID', '`push.fcm.keyFile` is not the key of a service account')
+}

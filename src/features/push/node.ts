@@ -1,0 +1,30 @@
+import { pushEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
+import { errors } from './errors.ts'
+import { senderRecords } from './records.ts'
+import { settings } from './settings.ts'
+
+/** Notifications by Web Push, APNs and FCM. */
+export const push: NodeFeature = {
+  name: 'push',
+  settings,
+  errors,
+  records: senderRecords,
+  metrics: {
+    push_notifications_total: 'On a leader: push notifications that it has made.',
+    push_sent_total: 'Notifications that a push service has accepted.',
+    push_failed_total: 'Requests that a push service has refused, or has not answered.',
+    push_ended_total: 'Subscriptions that a push service has declared as ended.',
+    push_dropped_total: 'Notifications that were given up: at a limit, or after the last attempt.',
+    push_waiting: 'Notifications that wait for their push service.'
+  },
+  offers: config => ({ push: config.push.enabled }),
+  entry: async (context, node) => (await import('./push-service.ts')).pushService(context, node),
+  notifications: config => ({
+    ...config.push,
+    services: (['apns', 'fcm'] as const).filter(service => config.push[service].keyFile),
+    senders: config.nodes
+      .filter(({ roles }) => roles.some(({ role }) => role === 'entry'))
+      .map(({ id }) => pushEndpoint(id))
+  })
+}

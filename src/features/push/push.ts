@@ -1,0 +1,247 @@
+import { ECDH } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Notification } from '@ringset/core/protocol/push/notification-kinds.ts'
+import type { Subscription } from '@ringset/core/protocol/records/device-records.ts'
+import { PublicHttpClient } from '@ringset/net/http-client.ts'
+import { sinksOf } from '@ringset/server/config/schema/events-schema.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { Caller } from '@ringset/server/services/foundation/callers/callers.ts'
+import type { EntryContext } from '@ringset/server/services/foundation/routes/service.ts'
+import { z } from 'zod'
+import { ApnsClient } from './apns-client.ts'
+import { FcmClient } from './fcm-client.ts'
+import type { PushClients } from './push-client.ts'
+import { PushSender, type SenderOptions } from './push-sender.ts'
+import { rateLimits } from './rate-limits.ts'
+import { Subscriptions } from './subscriptions.ts'
+import { WebPushClient } from './web-push-client.ts'
+
+/** Of an endpoint, or a token of APNs or FCM. */
+export const addressLength = 2_048
+export const testsPerMinute = 6
+
+const base64url = (sizeBytes: number) =>
+  z
+    .string()
+    .regex(/^[\w-]{1,100}={0,2}$/)
+    .refine(
+      text => Buffer.from(text, 'base64url').length === sizeBytes,
+      `must have ${sizeBytes} bytes`
+    )
+const address = z
+  .string()
+  .max(addressLength)
+  .regex(/^[!#-[\]-~]+$/)
+const showsText = z.boolean().default(true).describe('Whether notifications contain the message.')
+const newSubscription = z.union([
+  z.object({
+    endpoint: address.describe('Of Web Push or UnifiedPush: a public HTTPS address.'),
+    keys: z.object({
+      p256dh: base64url(65).refine(isPublicKey, 'must be a point of P-256'),
+      auth: base64url(16)
+    }),
+    showsText
+  }),
+  z.object({ service: z.enum(['apns', 'fcm']), token: address, showsText })
+])
+const ofDevice = z.object({
+  deviceId: z
+    .string()
+    .min(1)
+    .refine(
+      id => id.isWellFormed() && Buffer.byteLength(id) <= hardLimits.deviceIdBytes,
+      'is too long'
+    )
+})
+const described = z.object({
+  deviceId: z.string(),
+  service: z.enum(['web', 'apns', 'fcm']),
+  host: z.string().describe('Of the endpoint; empty for APNs and FCM.'),
+  showsText: z.boolean(),
+  expiresAtMs: z.number()
+})
+const tested = described.extend({
+  result: z.enum(['sent', 'ended', 'failed', 'skipped']),
+  detail: z.string()
+})
+
+function isPublicKey(text: string): boolean {
+  try {
+    return ECDH.convertKey(text, 'prime256v1', 'base64url').length > 0
+  } catch {
+    return false
+  }
+}
+
+function describe({ deviceId, service, address, showsText, expiresAtMs }: Subscription) {
+  const host = service === 'web' ? new URL(address).host : ''
+  return { deviceId, service, host, showsText, expiresAtMs }
+}
+
+export interface PushOptions
+  extends Pick<SenderOptions, 'reread' | 'isProduction' | 'nameOf' | 'clock' | 'log' | 'metrics'> {
+  readonly config: Pick<ClusterConfig, 'push' | 'cluster' | 'outbound' | 'events'>
+}
+
+/**
+ * The subscriptions of devices and their sender, once for each node: see
+ * docs/reference/rules.md.
+ */
+export class PushService {
+  readonly #options: PushOptions
+  readonly #callers: EntryContext['callers']
+  readonly #http: PublicHttpClient
+  readonly #subscriptions: Subscriptions
+  readonly #client: WebPushClient
+  readonly #clients: PushClients
+  readonly #sender: PushSender
+  readonly #tests: Limiter
+
+  constructor(options: PushOptions, { records, callers }: EntryContext) {
+    const { config, clock } = options
+    const http = new PublicHttpClient(config.outbound)
+    const subscriptions = new Subscriptions(records, () => options.clock.wallMs())
+    const client = new WebPushClient({ config, records, http, clock })
+    this.#options = options
+    this.#callers = callers
+    this.#http = http
+    this.#subscriptions = subscriptions
+    this.#client = client
+    this.#clients = {
+      web: client,
+      apns: config.push.apns.keyFile ? new ApnsClient(config.push, clock) : undefined,
+      fcm: config.push.fcm.keyFile ? new FcmClient(config.push, clock) : undefined
+    }
+    this.#sender = new PushSender({ ...options, clients: this.#clients, subscriptions })
+    this.#tests = new Limiter(rateLimits.pushTests, limiterEnv(options), () => testsPerMinute)
+  }
+
+  /** Takes the items of a WEB_PUSH, and returns the `backlog` of its answer. */
+  notify(notifications: readonly Notification[]): number {
+    for (const notification of notifications) this.#sender.add(notification)
+    return this.#sender.backlog
+  }
+
+  /** Adds the routes to an entry point. */
+  serve({ routes, signIns }: EntryContext): void {
+    const subscriptions = this.#subscriptions
+    const access = 'guest'
+    const ofOne = { path: '/push/subscriptions/:deviceId', access, params: ofDevice } as const
+    signIns.onEnd(({ uid, signInId }) =>
+      subscriptions.remove(uid, one => one.signInId === signInId)
+    )
+    routes.app.addHook('onClose', async () => {
+      this.#sender.close()
+      this.#http.close()
+    })
+    routes.add(
+      {
+        method: 'GET',
+        path: '/push/key',
+        access,
+        answer: z.object({ key: z.string() }),
+        summary: 'The public VAPID key, with which a browser subscribes'
+      },
+      async () => {
+        this.#checkEnabled()
+        return { key: (await this.#client.keys()).publicKey }
+      }
+    )
+    routes.add(
+      {
+        method: 'GET',
+        path: '/push/subscriptions',
+        access,
+        answer: z.array(described),
+        summary: 'The push subscriptions of the user'
+      },
+      async ({ caller }) => (await this.#inForce(caller.uid)).map(describe)
+    )
+    routes.add(
+      {
+        ...ofOne,
+        method: 'PUT',
+        summary: 'Subscribes a device',
+        body: newSubscription,
+        answer: described
+      },
+      async ({ caller, params, body }) =>
+        describe(await this.#subscribe(caller, params.deviceId, body))
+    )
+    routes.add(
+      {
+        ...ofOne,
+        method: 'DELETE',
+        summary: 'Ends the subscription of a device',
+        answer: z.object({})
+      },
+      async ({ caller, params }) => {
+        await subscriptions.remove(caller.uid, one => one.deviceId === params.deviceId)
+        return {}
+      }
+    )
+    routes.add(
+      {
+        method: 'POST',
+        path: '/push/test',
+        access,
+        answer: z.array(tested),
+        summary: 'Sends a test notification to the devices of the user'
+      },
+      ({ caller }) => this.#test(caller.uid)
+    )
+  }
+
+  #checkEnabled(): void {
+    if (!this.#options.config.push.enabled) throw new RingsetError('PUSH_DISABLED')
+  }
+
+  async #subscribe(
+    { uid, signInId }: Caller,
+    deviceId: string,
+    body: z.output<typeof newSubscription>
+  ): Promise<Subscription> {
+    const { config, clock } = this.#options
+    this.#checkEnabled()
+    const expiresAtMs = Math.ceil(clock.wallMs() + config.push.subscriptionMs)
+    const common = { deviceId, signInId, showsText: body.showsText, expiresAtMs }
+    let subscription: Subscription
+    if ('endpoint' in body) {
+      this.#http.check(body.endpoint)
+      const keys = { p256dh: body.keys.p256dh, auth: body.keys.auth }
+      subscription = { ...common, service: 'web', address: body.endpoint, keys }
+    } else if (
+      this.#clients[body.service] ||
+      config.events.keepMs > 0 ||
+      sinksOf(config).length > 0
+    ) {
+      subscription = { ...common, service: body.service, address: body.token }
+    } else throw new RingsetError('PUSH_DISABLED', `\`push.${body.service}\` is not configured`)
+    await this.#subscriptions.add(uid, subscription)
+    return subscription
+  }
+
+  async #inForce(uid: string): Promise<Subscription[]> {
+    const all = await this.#subscriptions.of(uid)
+    const ended = await Promise.all(
+      all.map(({ signInId }) => this.#callers.hasEnded({ uid, signInId }))
+    )
+    return all.filter((_, i) => !ended[i])
+  }
+
+  async #test(uid: string): Promise<z.input<typeof tested>[]> {
+    this.#checkEnabled()
+    if (!this.#options.isProduction()) throw new RingsetError('NOT_IN_PRODUCTION')
+    this.#tests.of(uid).take()
+    const atMs = Math.floor(this.#options.clock.wallMs())
+    const payload = { type: 'test', uid, session: '', msgid: 0, atMs, unread: 0 } as const
+    const skipped = { result: 'skipped', detail: 'a gateway delivers its notifications' } as const
+    const test = async (one: Subscription) => ({
+      ...describe(one),
+      ...(this.#clients[one.service] ? await this.#sender.deliver(one, payload) : skipped)
+    })
+    return await Promise.all((await this.#inForce(uid)).map(test))
+  }
+}

@@ -1,0 +1,38 @@
+import { collection } from '@ringset/core/protocol/records/declaration.ts'
+import { z } from 'zod'
+
+const keyPair = z.object({ publicKey: z.string(), privateKey: z.string() })
+
+export type KeyPair = z.output<typeof keyPair>
+
+const holder = z.object({ uid: z.string(), atMs: z.number().default(0) })
+
+const claim = z.object({ address: z.string(), atMs: z.number() })
+
+/** The collections that only senders use. `pushRecords` has those that leaders read too. */
+export const senderRecords = {
+  /** The user who has subscribed with an address most recently. */
+  holder: collection({
+    name: 'push-address',
+    schema: holder,
+    erasure: 'service',
+    export: 'operational'
+  }),
+  /** By device: its address has yet to be taken from its previous user. */
+  claim: collection({
+    name: 'push-claim',
+    schema: claim,
+    hasTasks: true,
+    erasure: 'owner',
+    export: 'secret'
+  }),
+  /** The key pair with which the cluster signs its requests (RFC 8292). */
+  keys: collection({ name: 'push-keys', schema: keyPair, erasure: 'kept', export: 'operational' }),
+  /** A copy of it in each set. */
+  keyCopies: collection({
+    name: 'local-push-keys',
+    schema: keyPair,
+    erasure: 'kept',
+    export: 'operational'
+  })
+}

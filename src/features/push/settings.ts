@@ -1,0 +1,117 @@
+import type { FeatureSettings } from '@ringset/server/config/feature-settings.ts'
+import {
+  file,
+  line,
+  milliseconds,
+  webAddress,
+  yesOrNo
+} from '@ringset/server/config/schema/fields.ts'
+import { z } from 'zod'
+
+const dayMs = 86_400_000
+
+const keepPrivate = 'Only the user of the node should be able to read it.'
+
+const apns = z.strictObject({
+  keyFile: file({
+    about:
+      'The `.p8` signing key for [APNs](../operate/push.md#apns-and-fcm), on each node with an entry point.',
+    tradeOff: keepPrivate
+  }),
+  keyId: line(64, { about: 'The id of that key.', tradeOff: 'Change it together with the file.' }),
+  teamId: line(64, {
+    about: 'The id of your team at Apple.',
+    tradeOff: 'It must own the key and the app.'
+  }),
+  topic: line(200, { about: 'The bundle id of the app.', tradeOff: 'A cluster serves one app.' }),
+  url: webAddress({
+    about: 'Default: `https://api.push.apple.com`.',
+    tradeOff: 'Development builds need `https://api.sandbox.push.apple.com`.'
+  })
+})
+
+const fcm = z.strictObject({
+  keyFile: file({
+    about:
+      'The JSON key of a service account for [FCM](../operate/push.md#apns-and-fcm), on each node with an entry point.',
+    tradeOff: keepPrivate
+  }),
+  url: webAddress({
+    about: 'Default: `https://fcm.googleapis.com`.',
+    tradeOff: 'It receives the access token of the account.'
+  })
+})
+
+/** Push notifications: see docs/operate/push.md. */
+export const push = z.strictObject({
+  enabled: yesOrNo(true, {
+    about: 'Whether devices can get [push notifications](../operate/push.md).',
+    tradeOff:
+      'The push service of a browser learns when a user gets messages, but not their content.',
+    isSettable: true
+  }),
+  showsText: yesOrNo(true, {
+    about: 'Whether notifications may contain the message. Each device can also decline it.',
+    tradeOff: 'A locked screen may show it. APNs and FCM can read it; Web Push is encrypted.',
+    isSettable: true
+  }),
+  delayMs: milliseconds({
+    range: { initial: 2_000, min: 0, max: 20_000 },
+    about: 'Time from a message to its notification.',
+    tradeOff: 'A message that is read on another device in this time causes none.',
+    isSettable: true
+  }),
+  pauseMs: milliseconds({
+    range: { initial: 10_000, min: 0, max: 300_000 },
+    about: 'Minimum time between two notifications of one conversation to one user.',
+    tradeOff: 'Longer merges more messages. Above 25 s, a change of the leader can lose some.',
+    isSettable: true
+  }),
+  ttlMs: milliseconds({
+    range: { initial: dayMs, min: 0, max: 28 * dayMs },
+    about: 'How long a push service keeps a notification for a device that it cannot reach.',
+    tradeOff: 'A late notification may show a message that was read meanwhile.',
+    isSettable: true
+  }),
+  subscriptionMs: milliseconds({
+    range: { initial: 30 * dayMs, min: 1_000, max: 365 * dayMs },
+    about: 'A subscription ends after this time, unless its device repeats it.',
+    tradeOff: 'A device that is not used for longer gets no more notifications.',
+    isSettable: true
+  }),
+  contact: line(200, {
+    about:
+      'A `mailto:` or `https:` address at which push services can reach you. Default: the first HTTPS address of `cluster.origins`.',
+    tradeOff:
+      'Without any, a placeholder is sent, and a service cannot warn you before it blocks you.'
+  }).refine(value => value === undefined || /^(mailto:\S+@|https:\/\/)[\w.-]+\S*$/.test(value), {
+    error: 'must be a mailto: or https: address'
+  }),
+  apns: apns.prefault({}),
+  fcm: fcm.prefault({})
+})
+
+declare module '@ringset/server/config/schema/schema.ts' {
+  interface FeatureSections {
+    push: typeof push
+  }
+}
+
+export const settings: FeatureSettings = {
+  sections: { push },
+  rules: {
+    'apns-complete': ({ push: { apns } }, report) => {
+      const given = [apns.keyFile, apns.keyId, apns.teamId, apns.topic]
+      if (given.some(Boolean) && !given.every(Boolean))
+        report(['push', 'apns'], 'must have keyFile, keyId, teamId and topic')
+    }
+  },
+  titles: {
+    'push.enabled': 'Push notifications',
+    'push.showsText': 'Text in notifications',
+    'push.delayMs': 'Notification delay',
+    'push.pauseMs': 'Pause between notifications',
+    'push.ttlMs': 'Notification lifetime',
+    'push.subscriptionMs': 'Push subscription lifetime'
+  }
+}

@@ -1,0 +1,13 @@
+import type { ToolFeature } from '@ringset/operations/cli/tool-feature.ts'
+
+export const pushTools: ToolFeature = {
+  commands: [
+    {
+      name: 'push',
+      after: 'privacy',
+      summary: 'list, test or remove the push subscriptions of a user',
+      load: async () => (await import('./tools/push-command.ts')).configurePush
+    }
+  ],
+  doctor: async () => ({ inspect: (await import('./tools/push-checks.ts')).pushChecks })
+}

@@ -1,0 +1,97 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type Weekday, weekdays } from '@ringset/core/protocol/push/quiet-hours.ts'
+import { withEntry } from '@ringset/operations/cli/im-session.ts'
+import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
+import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
+import { Push } from '@ringset/sdk/client/push/push.ts'
+import type { PushDevice } from '@ringset/sdk/client/push/push-api.ts'
+import type { Command } from 'commander'
+
+export function configurePush(command: Command): void {
+  const ofUser = (name: string, summary: string): Command =>
+    withCluster(
+      command.command(name).description(summary).argument('<uid>', 'the user'),
+      `ringset push ${name} ann`
+    )
+  ofUser('list', 'list the devices of a user that get push notifications').action(list)
+  ofUser('test', 'send a test notification to these devices').action(test)
+  ofUser('quiet', 'show or set the hours without notifications')
+    .argument('[hours]', 'such as 22:00-07:00, or off')
+    .option('--days <list>', 'days that are quiet as a whole, such as sat,sun')
+    .option(
+      '--time-zone <name>',
+      "a fixed one, such as Europe/Berlin (default: this machine's, until the chat page reports another)"
+    )
+    .action(quiet)
+  const remove = command.command('remove').description('end the subscription of a device')
+  remove.argument('<uid>', 'the user').argument('<device>', 'as `list` shows it')
+  withCluster(remove, 'ringset push remove ann phone').action(
+    async (uid: string, deviceId: string, options: ClusterOptions) => {
+      await withPush(uid, options, push => push.unsubscribe(deviceId))
+      if (options.json) printJson({ uid, deviceId })
+      else note(`device ${clean(deviceId)} of ${uid} gets no push notifications`)
+    }
+  )
+}
+
+function withPush<T>(uid: string, options: ClusterOptions, work: (push: Push) => Promise<T>) {
+  return withEntry(uid, options, client =>
+    work(new Push({ deviceId: '', request: client.request.bind(client) }))
+  )
+}
+
+const columnsOf = ({ deviceId, service, host }: PushDevice) => [deviceId, host || service]
+
+async function list(uid: string, options: ClusterOptions): Promise<void> {
+  const devices = await withPush(uid, options, push => push.devices())
+  const rows = devices.map(device => [
+    ...columnsOf(device),
+    device.showsText ? 'shown' : 'omitted',
+    new Date(device.expiresAtMs).toLocaleDateString('sv-SE')
+  ])
+  if (options.json) printJson(devices)
+  else if (devices.length === 0) note(`${uid} has no push subscription`)
+  else for (const line of tableLines(['device', 'service', 'text', 'expires'], rows)) print(line)
+}
+
+async function test(uid: string, options: ClusterOptions): Promise<void> {
+  const results = await withPush(uid, options, push => push.test())
+  const rows = results.map(result => [...columnsOf(result), result.result, result.detail])
+  if (options.json) printJson(results)
+  else if (results.length === 0) note(`${uid} has no push subscription`)
+  else for (const line of tableLines(['device', 'service', 'result', 'detail'], rows)) print(line)
+  if (results.some(({ result }) => result === 'failed')) {
+    throw new RingsetError('HTTP_FAILED', 'a push service has not accepted the notification')
+  }
+}
+
+async function quiet(
+  uid: string,
+  given: string | undefined,
+  options: ClusterOptions & { readonly timeZone?: string; readonly days?: string }
+): Promise<void> {
+  const [, from, to] = /^(\d\d:\d\d)-(\d\d:\d\d)$/.exec(given ?? '') ?? []
+  if (given !== undefined && given !== 'off' && !from)
+    throw new RingsetError('USAGE', 'give hours such as 22:00-07:00, or off')
+  if (!from && (options.days ?? options.timeZone) !== undefined)
+    throw new RingsetError('USAGE', 'give the hours too; 00:00-00:00 for none')
+  const days = options.days?.split(',') as Weekday[] | undefined
+  if (days?.some(day => !weekdays.includes(day)))
+    throw new RingsetError('USAGE', `give days out of ${weekdays.join(',')}`)
+  const keepsTimeZone = options.timeZone === undefined ? undefined : true
+  const { timeZone = new Intl.DateTimeFormat().resolvedOptions().timeZone } = options
+  const hours = await withEntry(uid, options, async client => {
+    const personal = new Personal(client)
+    if (given)
+      await personal.setQuietHours(
+        from && to ? { from, to, timeZone, days, keepsTimeZone } : undefined
+      )
+    return await personal.quietHours()
+  })
+  if (options.json) printJson({ hours })
+  else
+    print(
+      hours ? [`${hours.from}-${hours.to}`, ...(hours.days ?? []), hours.timeZone].join(' ') : 'off'
+    )
+}

@@ -1,0 +1,67 @@
+import { generateKeyPairSync } from 'node:crypto'
+import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
+import type { Records } from '@ringset/server/services/foundation/records/records.ts'
+import { ignoreUnavailable, type Sets } from '@ringset/server/services/foundation/records/sets.ts'
+import { type KeyPair, senderRecords } from './records.ts'
+
+const keysOwner = 'push/keys'
+
+/**
+ * The VAPID keys of the cluster. They are a record, and do not depend on the cluster secret: a
+ * browser accepts only the key with which it has subscribed. Each set has a copy.
+ */
+export class VapidKeys {
+  readonly #stored: Collection<KeyPair>
+  readonly #copies: Collection<KeyPair>
+  readonly #records: Records
+  #wasUsed = false
+
+  constructor(records: Records) {
+    this.#records = records
+    this.#stored = records.collection(senderRecords.keys)
+    this.#copies = records.collection(senderRecords.keyCopies)
+    records.onLayout(async sets => this.#distribute(sets, await this.#read()))
+  }
+
+  /** The first call creates them. Rejects with the errors of the routers. */
+  async get(): Promise<KeyPair> {
+    const keys = await this.#read()
+    const { sets } = this.#records
+    // The copies should exist before the first browser depends on the keys.
+    if (sets && !this.#wasUsed) await this.#distribute(sets, keys).catch(ignoreUnavailable)
+    this.#wasUsed = true
+    return keys
+  }
+
+  async #read(): Promise<KeyPair> {
+    try {
+      // After the loss of a set, a copy restores them.
+      return await this.#stored.update(
+        keysOwner,
+        '',
+        async found => found ?? (await this.#copy()) ?? newKeys()
+      )
+    } catch (error) {
+      ignoreUnavailable(error)
+      return (await this.#copy()) ?? Promise.reject(error)
+    }
+  }
+
+  async #copy(): Promise<KeyPair | undefined> {
+    return (await this.#copies.find()).items[0]?.value
+  }
+
+  async #distribute(sets: Sets, keys: KeyPair): Promise<void> {
+    await Promise.all(sets.ids().map(id => this.#copies.update(sets.ownerIn(id), '', () => keys)))
+  }
+}
+
+/** Without the library for Web Push, which only entry points that send need to load. */
+function newKeys(): KeyPair {
+  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const point = publicKey.export({ type: 'spki', format: 'der' }).subarray(-65)
+  return {
+    publicKey: point.toString('base64url'),
+    privateKey: privateKey.export({ format: 'jwk' }).d!
+  }
+}

@@ -1,0 +1,92 @@
+import { createHmac } from 'node:crypto'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { notificationLimits } from '@ringset/core/protocol/push/notification-kinds.ts'
+import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
+import type { Subscription } from '@ringset/core/protocol/records/device-records.ts'
+import type { HttpClient } from '@ringset/net/http-client.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { RecentAnswers } from '@ringset/server/services/foundation/callers/recent-answers.ts'
+import { lifetimeMsOf } from '@ringset/server/services/foundation/events/push-payload.ts'
+import type { Records } from '@ringset/server/services/foundation/records/records.ts'
+import { type Delivery, deliveryOf, type PushClient, requestLimits } from './push-client.ts'
+import type { KeyPair } from './records.ts'
+import { VapidKeys } from './vapid-keys.ts'
+
+/** A signature is valid for 12 hours. Apple asks not to make one more often than hourly. */
+const signatureMs = 3_600_000
+const signaturesMax = 1_000
+/** Apple refuses a request without a subject, or with `localhost` in it. */
+const placeholderContact = 'mailto:operator@example.org'
+
+export interface WebPushOptions {
+  readonly config: Pick<ClusterConfig, 'push' | 'cluster'>
+  readonly records: Records
+  readonly http: Pick<HttpClient, 'request'>
+  readonly clock: Clock
+}
+
+/** Encrypts, signs and sends requests of Web Push (RFC 8030, 8291 and 8292). */
+export class WebPushClient implements PushClient {
+  /** The encryption of RFC 8291 adds 103 bytes. */
+  readonly payloadBytes = notificationLimits.payloadBytes - 103
+  readonly #options: WebPushOptions
+  readonly #stored: VapidKeys
+  readonly #keys: RecentAnswers<KeyPair>
+  readonly #signatures = new Map<string, string>()
+  #signedAtMs = 0
+
+  constructor(options: WebPushOptions) {
+    this.#options = options
+    this.#stored = new VapidKeys(options.records)
+    this.#keys = new RecentAnswers(options.clock.nowMs)
+  }
+
+  keys(): Promise<KeyPair> {
+    return this.#keys.get('', () => this.#stored.get())
+  }
+
+  async send({ address, keys }: Subscription, payload: PushPayload): Promise<Delivery> {
+    const { config, http } = this.#options
+    const { p256dh, auth } = keys!
+    const authorization = await this.#signature(new URL(address).origin)
+    const { encrypt } = await import('web-push')
+    const body = encrypt(p256dh, auth, JSON.stringify(payload), 'aes128gcm').cipherText
+    // The service replaces a waiting notification with this topic, and cannot learn the session.
+    const topic = createHmac('sha256', auth)
+      .update(payload.session)
+      .digest('base64url')
+      .slice(0, 32)
+    const headers = {
+      authorization,
+      topic,
+      ttl: Math.floor(
+        lifetimeMsOf(payload, config.push.ttlMs, this.#options.clock.wallMs()) / 1_000
+      ),
+      urgency: payload.type === 'withdrawn' && !payload.call ? 'normal' : 'high',
+      'content-type': 'application/octet-stream',
+      'content-encoding': 'aes128gcm'
+    }
+    const answer = await http.request(address, { method: 'POST', headers, body, ...requestLimits })
+    return deliveryOf(answer, answer.status === 404 || answer.status === 410)
+  }
+
+  async #signature(origin: string): Promise<string> {
+    const { config, clock } = this.#options
+    const { publicKey, privateKey } = await this.keys()
+    const { getVapidHeaders } = await import('web-push')
+    if (clock.nowMs() > this.#signedAtMs + signatureMs || this.#signatures.size >= signaturesMax) {
+      this.#signatures.clear()
+      this.#signedAtMs = clock.nowMs()
+    }
+    const ownAddress = config.cluster.origins.find(origin =>
+      /^https:\/\/(?!localhost)[^*]+$/.test(origin)
+    )
+    const contact = config.push.contact ?? ownAddress ?? placeholderContact
+    const id = `${origin} ${publicKey}`
+    const signature =
+      this.#signatures.get(id) ??
+      getVapidHeaders(origin, contact, publicKey, privateKey, 'aes128gcm').Authorization
+    this.#signatures.set(id, signature)
+    return signature
+  }
+}

@@ -1,0 +1,22 @@
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
+import { expect } from 'vitest'
+
+export const coverage: FeatureCoverage = {
+  async duringOutage({ api, atEntry, invited, nameOf }) {
+    const uid = nameOf('sia')
+    const to = nameOf('sol')
+    const [token] = await Promise.all([invited(uid), invited(to)])
+    const session = p2pSession(uid, to)
+    const later = { text: 'later', atMs: Date.now() + 3_600_000 }
+    await atEntry('scheduled/messages', { id: 'a', session, ...later }, token)
+    await atEntry('scheduled/reminders', { id: 'b', ...later, atMs: Date.now() }, token)
+    for (const verb of ['change', 'cancel']) await atEntry(`scheduled/${verb}`, { id: 'a' }, token)
+    const scheduled = await api('schedule-message', { from: uid, to, ...later })
+    for (const verb of ['update', 'cancel'])
+      await api(`${verb}-scheduled`, { uid, id: scheduled.id })
+    await api('create-reminder', { uid, ...later, atMs: Date.now() })
+    await api('list-scheduled', { uid })
+    await expect.poll(() => atEntry('scheduled', undefined, token), { timeout: 60_000 }).toEqual([])
+  }
+}

@@ -1,0 +1,98 @@
+import { createHash, randomBytes } from 'node:crypto'
+import { checkUid, namesOfSession } from '@ringset/core/protocol/session.ts'
+import {
+  type Call,
+  type Methods,
+  namesAt,
+  oneOf,
+  ownsItem,
+  sessionAt,
+  type UserRule
+} from '@ringset/server/services/api/method.ts'
+import { Schedule, type Visibility } from './schedule.ts'
+
+/**
+ * The id of a new item. Each retry of a call with an `Idempotency-Key` has the same id, at any
+ * server.
+ */
+function newId({ idempotency }: Call): string {
+  const seed = idempotency?.contentId ?? randomBytes(16)
+  return createHash('sha256').update(seed).digest('hex').slice(0, 24)
+}
+
+/** A key with a tenant gets only the items within that tenant. */
+const visibleTo =
+  (call: Call): Visibility =>
+  item =>
+    ownsItem(call, item)
+
+const users: UserRule = { principals: ['user'], ownField: 'uid', admitsGuests: true }
+
+export const scheduleMethods = {
+  scheduleMessage: {
+    users: { ...users, ownField: 'from' },
+    audit: {
+      of: 'people',
+      title: request => `Schedule a message in ${sessionAt(request.from, request)}`
+    },
+    names: request => namesAt(request.from, request),
+    async run(request, call) {
+      const { from, text, content, atMs, localTime, timeZone } = request
+      checkUid(from)
+      const message = { session: sessionAt(from, request), body: oneOf<unknown>({ text, content }) }
+      const draft = { ...message, atMs, localTime, timeZone, kind: 'message' } as const
+      return await new Schedule(call, call.caller.signInId).add(from, newId(call), draft)
+    }
+  },
+  createReminder: {
+    users,
+    audit: { of: 'people', title: ({ uid }) => `Set a reminder for ${uid}` },
+    names: ({ uid, about }) => [uid, ...(about ? namesOfSession(about.session) : [])],
+    async run({ uid, text: body, about, atMs, localTime, timeZone }, call) {
+      checkUid(uid)
+      const draft = { body, atMs, localTime, timeZone, kind: 'reminder' } as const
+      const ref = about && { session: about.session, msgid: about.msgid }
+      return await new Schedule(call).add(uid, newId(call), { ...draft, about: ref })
+    }
+  },
+  listScheduled: {
+    users,
+    names: ({ uid }) => [uid],
+    async run({ uid }, call) {
+      checkUid(uid)
+      const items = await new Schedule(call).list(uid, visibleTo(call))
+      return {
+        items: items.map(({ content, ...item }) => ({
+          ...item,
+          content: { ...content, mentions: content.mentions ?? [], files: content.files ?? [] }
+        }))
+      }
+    }
+  },
+  updateScheduled: {
+    users,
+    audit: { of: 'people', title: ({ uid }) => `Change a scheduled item of ${uid}` },
+    names: ({ uid }) => [uid],
+    async run({ uid, id, text, content, atMs, localTime, timeZone }, call) {
+      checkUid(uid)
+      const body = (text ?? content) === undefined ? undefined : oneOf<unknown>({ text, content })
+      await new Schedule(call, call.caller.signInId).change(
+        uid,
+        id,
+        { body, atMs, localTime, timeZone },
+        visibleTo(call)
+      )
+      return {}
+    }
+  },
+  cancelScheduled: {
+    users,
+    audit: { of: 'people', title: ({ uid }) => `Cancel a scheduled item of ${uid}` },
+    names: ({ uid }) => [uid],
+    async run({ uid, id }, call) {
+      checkUid(uid)
+      await new Schedule(call).cancel(uid, id, visibleTo(call))
+      return {}
+    }
+  }
+} satisfies Partial<Methods>

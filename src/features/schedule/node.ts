@@ -1,0 +1,22 @@
+import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
+import { errors } from './errors.ts'
+
+/** Scheduled messages and reminders. */
+export const schedule: NodeFeature = {
+  name: 'schedule',
+  errors,
+  metrics: {
+    scheduled_sent_total: 'Scheduled messages that the node has sent.',
+    scheduled_failed_total: 'Scheduled messages that were refused, too late, or from a backup.',
+    reminders_sent_total: 'Reminders that the node has sent.',
+    scheduled_delay_ms: 'Time from the moment of a reminder or scheduled message until it was sent.'
+  },
+  entry: async context => (await import('./schedule-routes.ts')).scheduleService(context),
+  api: async () => ({ methods: (await import('./methods.ts')).scheduleMethods }),
+  async apiTasks(context) {
+    const { ScheduleTasks } = await import('./schedule-tasks.ts')
+    const { scheduleRecords } = await import('@ringset/core/protocol/records/schedule-records.ts')
+    new ScheduleTasks(context).handle()
+    return { collections: [scheduleRecords.item, scheduleRecords.permit] }
+  }
+}

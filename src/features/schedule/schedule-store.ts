@@ -1,0 +1,206 @@
+import { randomBytes, randomInt } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { decodeBody, type Encoded, workOfDecoding } from '@ringset/core/protocol/content/content.ts'
+import type { Content } from '@ringset/core/protocol/content/content-types.ts'
+import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import {
+  joinParts,
+  partsPrefix,
+  type ScheduledRecord,
+  scheduleLimits,
+  scheduleRecords
+} from '@ringset/core/protocol/records/schedule-records.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import { prices } from '@ringset/core/protocol/work/work.ts'
+import { currentWork } from '@ringset/server/services/foundation/budgets/call-work.ts'
+import type { Item } from '@ringset/server/services/foundation/records/collection.ts'
+import { duePollMs, type Records } from '@ringset/server/services/foundation/records/records.ts'
+
+export type StoredItem = Item<ScheduledRecord>
+export type Confirmation = Pick<
+  ScheduledRecord,
+  'clusterId' | 'recoveryEra' | 'slotEpoch' | 'takeoverEpoch' | 'signInId' | 'accountId'
+>
+
+/** A permit is examined at this interval, and is deleted once its item no longer has it. */
+const permitMs = 600_000
+/** The `msgid` of a permit that no message may use any more. */
+const revoked = -1
+/** Base64 has four characters for three bytes. */
+const partLength = (scheduleLimits.partBytes / 3) * 4
+
+export const hasEnded = ({ state }: ScheduledRecord): boolean =>
+  state === 'sent' || state === 'cancelled'
+
+/** When an item is first due. Each poll sends one of the messages that must keep their order. */
+export const turnOf = ({ atMs, after }: ScheduledRecord): number =>
+  atMs + (after?.count ?? 0) * duePollMs
+
+/** The notice of a failure goes to the user's own notes, whose routing key is the uid. */
+const permitOwnerOf = ({ owner, value }: StoredItem): string =>
+  value.state === 'failed' ? owner : parseSession(value.session).routingKey
+
+const partKey = (id: string, value: ScheduledRecord, index: number): string =>
+  partsPrefix(id, value) + `${index}`.padStart(2, '0')
+
+/** Waits for the budget of the present call, and charges it for the values of the content. */
+async function decodePaced(encoded: Encoded): Promise<Content> {
+  const work = currentWork()
+  await work?.pace()
+  work?.debit(workOfDecoding(encoded))
+  return decodeBody(encoded).content
+}
+
+/** The routers refuse a write over any quota without saying which. */
+function explainQuota(error: unknown): never {
+  if (!(error instanceof RingsetError) || error.code !== 'STORAGE_QUOTA_EXCEEDED') throw error
+  const { parts, partBytes, partValues, items } = scheduleLimits
+  const text =
+    `a user can have ${parts} reminders and scheduled messages that wait or have failed ` +
+    `(each further ${partBytes} bytes or ${partValues} values count as one more): ` +
+    'remove some with CancelScheduled. ' +
+    `With those that have ended within a day, the limit is ${items}. ` +
+    'The storage quota of the tenant applies too'
+  throw new RingsetError(error.code, text, error.facts)
+}
+
+/**
+ * The records of reminders and scheduled messages (ADR 380). Each write of an item is conditional
+ * on its version. An item with a permit may be written only after `settle`, or after its message
+ * was acknowledged: otherwise that message could still be stored.
+ */
+export class ScheduleStore {
+  readonly items
+  readonly #parts
+  readonly #permits
+  readonly #records: Records
+
+  constructor(records: Records) {
+    this.#records = records
+    this.items = records.collection(scheduleRecords.item)
+    this.#parts = records.collection(scheduleRecords.part)
+    this.#permits = records.collection(scheduleRecords.permit)
+  }
+
+  /** Makes this process delete the permits that are no longer needed. */
+  handlePermits(): void {
+    this.#records.onDue(this.#permits, async ({ owner, key, value, version }) => {
+      const item = await this.items.get(value.uid, value.id)
+      if (`${item?.value.permit}` !== key) return
+      const dueAtMs = this.#records.wallMs() + permitMs
+      await this.#permits.put(owner, key, value, { version, dueAtMs })
+    })
+  }
+
+  /** The items of a user that have not ended. */
+  async openItems(uid: string): Promise<StoredItem[]> {
+    const items: StoredItem[] = []
+    for await (const item of this.items.all(uid)) if (!hasEnded(item.value)) items.push(item)
+    return items
+  }
+
+  /** The contents of items of one user. That of an item which has changed may be undefined. */
+  async contents(items: readonly StoredItem[]): Promise<(Content | undefined)[]> {
+    const [first] = items
+    if (first === undefined) return []
+    const prefix = items.length === 1 ? partsPrefix(first.key, first.value) : ''
+    const found = new Map<string, string>()
+    for await (const { key, value } of this.#parts.all(first.owner, prefix)) found.set(key, value)
+    const contents: (Content | undefined)[] = []
+    for (const { key, value } of items) {
+      const parts = Array.from({ length: value.parts }, (_, i) => found.get(partKey(key, value, i)))
+      const isWhole = parts.every(part => part !== undefined)
+      contents.push(isWhole ? await decodePaced(joinParts(value.type, parts)) : undefined)
+    }
+    return contents
+  }
+
+  /**
+   * Stores an item with a new content. False if `before` is outdated.
+   * Rejects with STORAGE_QUOTA_EXCEEDED.
+   */
+  write(
+    { owner, key }: Pick<StoredItem, 'owner' | 'key'>,
+    before: StoredItem | undefined,
+    fields: Confirmation &
+      Pick<ScheduledRecord, 'kind' | 'atMs' | 'session' | 'about' | 'writtenAtMs' | 'after'>,
+    { type, body }: Encoded
+  ): Promise<boolean> {
+    const text = body.toString('base64')
+    const values = workOfDecoding({ type, body }) / prices.value
+    // A content with many small values ends in empty parts, which only count for the quota.
+    const parts = Math.ceil(
+      Math.max(text.length / partLength, values / scheduleLimits.partValues, 1)
+    )
+    const revision = randomBytes(6).toString('hex')
+    const value = { ...fields, state: 'waiting', type, parts, revision } as const
+    const changes = [
+      this.items.putting(key, value, { version: before?.version ?? 0, dueAtMs: turnOf(value) }),
+      ...(before ? this.#deletingParts(before) : []),
+      ...Array.from({ length: parts }, (_, i) =>
+        this.#parts.putting(
+          partKey(key, value, i),
+          text.slice(i * partLength, (i + 1) * partLength)
+        )
+      )
+    ]
+    return this.#records.write(owner, changes).catch(explainQuota)
+  }
+
+  /**
+   * Changes the state of an item. The result is undefined if the item is outdated.
+   * @param dueAtMs 0 for never.
+   */
+  async update(
+    item: StoredItem,
+    fields: Partial<ScheduledRecord>,
+    dueAtMs: number
+  ): Promise<StoredItem | undefined> {
+    const value = { ...item.value, ...fields }
+    const version = randomInt(1, 2 ** 48)
+    const changes = [
+      this.items.putting(item.key, value, { version: item.version, dueAtMs }),
+      ...(hasEnded(value) ? this.#deletingParts(item) : [])
+    ]
+    const isApplied = await this.#records.write(item.owner, changes, version)
+    return isApplied ? { ...item, value, version, dueAtMs } : undefined
+  }
+
+  /** Deletes the content of an item, and keeps its result for a day. False if it is outdated. */
+  async end(item: StoredItem, result: { state: 'sent'; msgid: number } | { state: 'cancelled' }) {
+    const fields = { ...result, parts: 0, permit: undefined, error: undefined, about: undefined }
+    const dueAtMs = this.#records.wallMs() + scheduleLimits.endedMs
+    return (await this.update(item, fields, dueAtMs)) !== undefined
+  }
+
+  /**
+   * Gives an item a new permit. The permit is written first, and under a new number: a process
+   * that has stalled in between can then neither get the item, nor renew an earlier permit.
+   */
+  async begin(item: StoredItem): Promise<StoredItem | undefined> {
+    const permit = randomInt(1, 2 ** 48)
+    const value = { uid: item.owner, id: item.key, msgid: 0 }
+    const dueAtMs = this.#records.wallMs() + permitMs
+    await this.#permits.put(permitOwnerOf(item), `${permit}`, value, { version: 0, dueAtMs })
+    return await this.update(item, { permit }, item.dueAtMs)
+  }
+
+  /**
+   * Decides the attempt of an item. The result is the msgid if the message was stored. Otherwise it
+   * is 0, and the attempt can no longer store the message.
+   */
+  async settle(item: StoredItem): Promise<number> {
+    const { permit } = item.value
+    if (permit === undefined) return 0
+    const settled = await this.#permits.update(permitOwnerOf(item), `${permit}`, value =>
+      value?.msgid === 0 ? { ...value, msgid: revoked } : value
+    )
+    return Math.max(settled?.msgid ?? 0, 0)
+  }
+
+  #deletingParts({ key, value }: StoredItem): RecordChange[] {
+    return Array.from({ length: value.parts }, (_, i) =>
+      this.#parts.deleting(partKey(key, value, i))
+    )
+  }
+}

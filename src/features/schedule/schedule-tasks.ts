@@ -1,0 +1,239 @@
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { isFinalRefusal } from '@ringset/core/base/errors.ts'
+import { encodeBody } from '@ringset/core/protocol/content/content.ts'
+import type { Content } from '@ringset/core/protocol/content/content-types.ts'
+import { scheduleNotices } from '@ringset/core/protocol/content/schedule-types.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import {
+  type ScheduledRecord,
+  scheduleLimits
+} from '@ringset/core/protocol/records/schedule-records.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import {
+  credentialRefusal,
+  refusalError,
+  type UserAccess
+} from '@ringset/core/protocol/table/access/credentials.ts'
+import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
+import { taskRetryMs } from '@ringset/server/services/foundation/records/records.ts'
+import {
+  type Confirmation,
+  hasEnded,
+  ScheduleStore,
+  type StoredItem,
+  turnOf
+} from './schedule-store.ts'
+
+/** A message is tried again for this time while the hook fails. */
+const hookPatienceMs = 600_000
+/** The longest pause of an item that waits for a takeover, or for the end of a ban. */
+const pauseMaxMs = 86_400_000
+/** The search for an earlier message passes at most this many that have been cancelled. */
+const predecessorsMax = 16
+
+/** The fields with which an item records the state of the cluster in which its user confirms it. */
+export function confirmationOf(uid: string, view: TableView): Confirmation {
+  const { clusterId, recovery, lineage } = view.table!
+  const { slotEpoch } = view.owner(view.slotOf(uid))!
+  const takeoverEpoch = isProduction(view.table) ? (lineage?.takeoverEpoch ?? 0) : undefined
+  return { clusterId, recoveryEra: recovery?.era ?? 0, slotEpoch, takeoverEpoch }
+}
+
+/**
+ * Whether a message may come from older data, and so may have been sent, changed or cancelled: from
+ * a backup, a resumed set, or the survivor of a lost set. The table does not list the recovered
+ * slots, so each slot counts that may have moved after a set was lost.
+ */
+function mayBeOutdated({ owner, value }: StoredItem, view: TableView): boolean {
+  if (value.kind !== 'message' || view.table === undefined) return false
+  const { clusterId, recovery, lineage, resumptions = [] } = view.table
+  if (value.clusterId !== clusterId) return true
+  // This cluster has taken over again, so another one may have served the user meanwhile.
+  if ((value.takeoverEpoch ?? Infinity) < (lineage?.takeoverEpoch ?? 0)) return true
+  const { recoveryEra = 0, slotEpoch = 1 } = value
+  const now = view.owner(view.slotOf(owner))!
+  const resumedEpoch = resumptions.find(({ setId }) => setId === now.setId)?.epoch ?? 0
+  if (slotEpoch < Math.min(resumedEpoch, now.slotEpoch)) return true
+  if (recovery === undefined || recovery.era <= recoveryEra) return false
+  // Only the epoch of the last recovery is known.
+  const lostEpoch = recovery.era === recoveryEra + 1 ? recovery.epoch : 0
+  return now.slotEpoch > Math.max(slotEpoch, lostEpoch)
+}
+
+/**
+ * For each item of one user, why it waits for its author's confirmation, if it does. The sign-in
+ * that has scheduled a message may have been stolen, so its revocation holds the message back.
+ * Rejects with SET_UNAVAILABLE while access is closed.
+ */
+export async function holdsOf(
+  context: ServiceContext,
+  uid: string,
+  items: readonly StoredItem[]
+): Promise<(ErrorCode | undefined)[]> {
+  const signIns = items.map(({ value }) => (value.kind === 'message' ? value.signInId : undefined))
+  const access = signIns.some(id => id !== undefined) ? await accessOf(context, uid) : undefined
+  const view = context.table()
+  return items.map((item, i) => {
+    if (mayBeOutdated(item, view)) return 'SCHEDULE_RESTORED'
+    const issuedAtMs = signIns[i]
+    if (issuedAtMs === undefined) return undefined
+    const { accountId } = item.value
+    const refusal = credentialRefusal({ uid, issuedAtMs, accountId }, view.table, access)
+    if (refusal === 'SET_UNAVAILABLE') throw refusalError(refusal)
+    // The attempt to send reports a ban.
+    return refusal === undefined || refusal === 'BANNED' ? undefined : 'SCHEDULE_SIGNED_OUT'
+  })
+}
+
+export async function accessOf({ asBackend }: ServiceContext, uid: string): Promise<UserAccess> {
+  return (await asBackend().request(uid, 'LOOKUP', { uids: [uid] })).users[0]!
+}
+
+/** The notice of a reminder. It names the message, and has none of its text. */
+export function reminderContent(
+  id: string,
+  { about }: Pick<ScheduledRecord, 'about'>,
+  { text }: Content
+): Content {
+  const fields = { id, ...about }
+  return { text: `⏰ ${text}`.trim(), customType: scheduleNotices.reminder, fields }
+}
+
+function unsentContent({ key: id, value: { session, error = '' } }: StoredItem): Content {
+  const reason = errorCodes[error as ErrorCode]?.summary ?? error
+  const text = `A scheduled message was not sent. ${reason}`
+  return { text, customType: scheduleNotices.unsent, fields: { id, session, error } }
+}
+
+/**
+ * Sends the reminders and the scheduled messages that are due (ADR 380). A task may run any number
+ * of times, also in several processes at once. Each run first settles the attempt before it.
+ */
+export class ScheduleTasks {
+  readonly #context: ServiceContext
+  readonly #store: ScheduleStore
+
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#store = new ScheduleStore(context.records)
+  }
+
+  /** Makes this process run the tasks. */
+  handle(): void {
+    this.#store.handlePermits()
+    this.#context.records.onDue(this.#store.items, item => this.#run(item))
+  }
+
+  /** An item is deleted if this resolves without a write, which only an ended one must do. */
+  async #run(item: StoredItem): Promise<void> {
+    if (hasEnded(item.value)) return
+    const msgid = await this.#store.settle(item)
+    if (msgid > 0) await this.#finish(item, msgid)
+    else if (!isProduction(this.#context.table().table)) await this.#pause(item)
+    else if (item.value.state === 'failed') await this.#notify(item, unsentContent(item))
+    else {
+      const [content] = await this.#store.contents([item])
+      if (content === undefined) await this.#pause(item)
+      else if (item.value.kind === 'message') await this.#send(item, content)
+      else await this.#notify(item, reminderContent(item.key, item.value, content))
+    }
+  }
+
+  async #send(due: StoredItem, body: Content): Promise<void> {
+    const { asUser, clock } = this.#context
+    const [hold] = await holdsOf(this.#context, due.owner, [due])
+    if (hold) return await this.#fail(due, hold)
+    const lateMs = clock.wallMs() - due.value.atMs
+    if (lateMs > scheduleLimits.lateMs) return await this.#fail(due, 'SCHEDULE_MISSED')
+    if (await this.#followsAnother(due)) {
+      const waitedMs = clock.wallMs() - turnOf(due.value)
+      return await this.#pause(due, Math.min(waitedMs / 4, taskRetryMs))
+    }
+    const { session } = due.value
+    await this.#attempt(
+      due,
+      permit => asUser(due.owner).append({ session, body, deferred: true }, { permit }),
+      (item, code) =>
+        code === 'HOOK_FAILED' && lateMs < hookPatienceMs
+          ? this.#pause(item)
+          : this.#fail(item, code)
+    )
+  }
+
+  /** Adds a notice to the user's own notes. For a banned user, it waits until the ban ends. */
+  #notify(due: StoredItem, content: Content): Promise<void> {
+    const { owner: uid } = due
+    const append = (permit: number) =>
+      this.#context.asBackend().request(uid, 'APPEND', {
+        ...encodeBody(content, 'content'),
+        uid,
+        session: p2pSession(uid, uid),
+        deviceId: 'schedule',
+        clientMsgId: firstKeyId + permit,
+        header: { ...plainHeader, notice: true, reminder: true, permit }
+      })
+    return this.#attempt(due, append, item => this.#pause(item))
+  }
+
+  /** Rejects after a temporary error, so that the task runs again. */
+  async #attempt(
+    due: StoredItem,
+    append: (permit: number) => Promise<{ readonly msgid: number }>,
+    onRefusal: (item: StoredItem, code: ErrorCode) => Promise<void>
+  ): Promise<void> {
+    const item = await this.#store.begin(due)
+    if (item === undefined) return
+    const result = await append(item.value.permit!).catch(error => {
+      if (isFinalRefusal(error)) return error.code
+      throw error
+    })
+    const msgid = typeof result === 'string' ? await this.#store.settle(item) : result.msgid
+    if (msgid > 0) await this.#finish(item, msgid)
+    // A change or a cancellation has revoked the permit. If it fails, the item is tried again.
+    else if (result !== 'DUPLICATE_EXPIRED') await onRefusal(item, result as ErrorCode)
+  }
+
+  /** A failed item has sent its notice, and stays without a due time. */
+  async #finish(item: StoredItem, msgid: number): Promise<void> {
+    const { kind, state, atMs } = item.value
+    const { metrics, clock } = this.#context
+    if (state === 'failed') await this.#store.update(item, { permit: undefined }, 0)
+    else if (await this.#store.end(item, { state: 'sent', msgid })) {
+      metrics.count(kind === 'message' ? 'scheduled_sent_total' : 'reminders_sent_total')
+      metrics.observe('scheduled_delay_ms', Math.max(clock.wallMs() - atMs, 0))
+    }
+  }
+
+  async #fail(due: StoredItem, error: ErrorCode): Promise<void> {
+    const fields = { state: 'failed', error, permit: undefined } as const
+    const item = await this.#store.update(due, fields, this.#context.clock.wallMs() + taskRetryMs)
+    if (item === undefined) return
+    this.#context.metrics.count('scheduled_failed_total')
+    await this.#notify(item, unsentContent(item))
+  }
+
+  /**
+   * Postpones an item. By default the pause grows with the delay, so that an item that waits long
+   * costs little.
+   */
+  async #pause(item: StoredItem, pauseMs?: number): Promise<void> {
+    const nowMs = this.#context.clock.wallMs()
+    const backoffMs = Math.min(Math.max((nowMs - item.value.atMs) / 4, taskRetryMs), pauseMaxMs)
+    await this.#store.update(item, { permit: undefined }, nowMs + (pauseMs ?? backoffMs))
+  }
+
+  /** Whether an earlier message with the same conversation and time is still waiting. */
+  async #followsAnother({ owner, value }: StoredItem): Promise<boolean> {
+    let { after } = value
+    for (let i = 0; after !== undefined && i < predecessorsMax; i++) {
+      const earlier = (await this.#store.items.get(owner, after.id))?.value
+      if (earlier?.atMs !== value.atMs || earlier.writtenAtMs >= value.writtenAtMs) return false
+      if (earlier.state !== 'cancelled') return earlier.state === 'waiting'
+      after = earlier.after
+    }
+    return false
+  }
+}

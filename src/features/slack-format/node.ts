@@ -1,0 +1,6 @@
+import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
+
+/** Converts Slack's markup. It is a library for other features, and has no hooks. */
+export const slackFormat: NodeFeature = {
+  name: 'slack-format'
+}

@@ -1,0 +1,16 @@
+import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
+import { refused } from '@ringset/test/support/isolation-calls.ts'
+
+export const coverage: FeatureCoverage = {
+  storedKeys: ['s/sms-budget/'],
+  unmarked: {
+    'They describe the set or its processes. No operation of users or keys returns them.': [
+      'sms-budget'
+    ]
+  },
+  withoutGrant: { 'They are content or bookkeeping, and admit nobody.': ['sms-budget'] },
+
+  async duringOutage({ api }) {
+    await refused(api('send-sms', { to: '+4930123456', text: 'a' }), 'BAD_REQUEST')
+  }
+}

@@ -1,0 +1,28 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { smsScope } from '@ringset/core/protocol/table/api-keys.ts'
+import { mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { maskedNumber } from '@ringset/server/config/schema/phone-numbers.ts'
+import type { ApiExtension, Call } from '@ringset/server/services/api/method.ts'
+import { SmsGateway } from './sms-gateway.ts'
+
+/** Checks the caller and the number, and returns the function that sends. */
+function senderTo(to: string, { caller, table }: Call, sms: SmsGateway) {
+  if (!caller.hasScope(smsScope))
+    throw new RingsetError('SCOPE_MISSING', `an SMS needs the scope ${smsScope}`)
+  sms.checkRecipient(to)
+  mustBeProduction(table().table)
+  const payer = `${caller.tenant?.prefix ?? ''}#sms/${caller.key?.name ?? ''}`
+  return (text: string) => sms.send(payer, to, text)
+}
+
+export const smsApi: ApiExtension<SmsGateway> = {
+  open: ({ config, records, clock }) => new SmsGateway(config, records, clock.wallMs),
+  textSender: senderTo,
+  methods: {
+    sendSms: {
+      audit: { of: 'people', title: ({ to }) => `Send an SMS to ${maskedNumber(to)}` },
+      names: () => [],
+      run: async ({ to, text }, call, sms) => await senderTo(to, call, sms)(text)
+    }
+  }
+}

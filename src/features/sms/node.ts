@@ -1,0 +1,11 @@
+import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
+import { smsRecords } from './records.ts'
+import { settings } from './settings.ts'
+
+/** Text messages to telephones, through an HTTP gateway. */
+export const sms: NodeFeature = {
+  name: 'sms',
+  settings,
+  records: smsRecords,
+  api: async () => (await import('./methods.ts')).smsApi
+}

@@ -1,0 +1,67 @@
+import type { FeatureSettings } from '@ringset/server/config/feature-settings.ts'
+import {
+  count,
+  file,
+  line,
+  listOf,
+  webAddress,
+  word
+} from '@ringset/server/config/schema/fields.ts'
+import { numberPrefix } from '@ringset/server/config/schema/phone-numbers.ts'
+import { z } from 'zod'
+/** The HTTP gateway for text messages to phones. */
+export const sms = z.strictObject({
+  url: webAddress({
+    about: 'Address of the [SMS gateway](../operate/company-networks.md#sms).',
+    tradeOff: 'Use `urlFile` for an address with a password.'
+  }),
+  urlFile: file({
+    about: 'File on each node that contains the address, instead of `url`.',
+    tradeOff: 'Only the user of the node should be able to read it.'
+  }),
+  format: word(['kannel', 'json'], 'kannel', {
+    about: '`kannel`: its `sendsms` interface. `json`: a POST with `to`, `from` and `text`.',
+    tradeOff: 'Providers with another interface need Kannel or an adapter.'
+  }),
+  from: line(20, {
+    about: 'The number or name of the sender.',
+    tradeOff: 'Without it, the gateway chooses one.'
+  }),
+  allowedPrefixes: listOf(numberPrefix, 256, {
+    about:
+      'The beginning of the numbers that may get messages, such as `"+49"`. At least one is required.',
+    tradeOff: '`"+"` allows all, including expensive ones.'
+  }),
+  deniedPrefixes: listOf(numberPrefix, 256, {
+    about: 'An exception to `allowedPrefixes`, such as `"+49900"` for premium numbers.',
+    tradeOff: 'A denied prefix wins over every allowed one.'
+  }),
+  partsPerDay: count({
+    range: { initial: 100, min: 0, max: 1_000_000 },
+    about:
+      'The quota of each API key, and that of all operators, for a day in UTC. A long text has several parts.',
+    tradeOff: 'It limits the cost of a stolen key.',
+    isSettable: true
+  })
+})
+
+declare module '@ringset/server/config/schema/schema.ts' {
+  interface FeatureSections {
+    sms: typeof sms
+  }
+}
+
+export const settings: FeatureSettings = {
+  sections: { sms },
+  rules: {
+    'sms-complete': ({ sms: { url, urlFile, allowedPrefixes } }, report) => {
+      if ((url ?? urlFile) === undefined) return
+      if ((url && urlFile) || allowedPrefixes.length === 0)
+        report(['sms'], 'must have allowedPrefixes, and either url or urlFile')
+    }
+  },
+  prerequisites: [
+    { field: 'sms.', missing: ({ sms }) => !(sms.url ?? sms.urlFile) && '`sms.url` is not set' }
+  ],
+  titles: { 'sms.partsPerDay': 'SMS per day' }
+}

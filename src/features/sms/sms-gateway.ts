@@ -1,0 +1,126 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { HttpClient } from '@ringset/net/http-client.ts'
+import { isNumberAllowed } from '@ringset/server/config/schema/phone-numbers.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { addressOf } from '@ringset/server/config/secrets.ts'
+import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
+import type { Records } from '@ringset/server/services/foundation/records/records.ts'
+import { smsRecords } from './records.ts'
+
+const partsMax = 10
+const dayMs = 86_400_000
+/** While the set of a budget is down, the first of these owners in another set has one. */
+const budgetOwners = 16
+const requestLimits = { timeoutMs: 8_000, answerBytes: 'ignored' } as const
+/**
+ * The default alphabet of 3GPP TS 23.038, and the characters of its extension, which count twice.
+ */
+const sevenBitText = /^[ -_a-~\n\r£¥èéùìòÇØøÅåΔΦΓΛΩΠΨΣΘΞÆæßÉ¤¡ÄÖÑÜ§¿äöñüà€]*$/
+const extension = /[[\\\]^{|}~€]/g
+
+/** The number of short messages that a text needs. */
+export function partsOf(text: string): number {
+  const [length, single, chained] = sevenBitText.test(text)
+    ? [text.replace(extension, '..').length, 160, 153]
+    : [text.length, 70, 67]
+  return length <= single ? 1 : Math.ceil(length / chained)
+}
+
+/** Sends text messages to phones: see docs/operate/company-networks.md. */
+export class SmsGateway {
+  readonly #config: Pick<ClusterConfig, 'sms'>
+  readonly #budgets: Collection<number>
+  readonly #wallMs: () => number
+  readonly #http = new HttpClient()
+  /** By payer. Concurrent changes of one record would mostly conflict. */
+  readonly #lastCharges = new Map<string, Promise<unknown>>()
+
+  /** @param config changes in place. */
+  constructor(config: Pick<ClusterConfig, 'sms'>, records: Records, wallMs: () => number) {
+    this.#config = config
+    this.#budgets = records.collection(smsRecords.budget)
+    this.#wallMs = wallMs
+  }
+
+  /** Throws BAD_REQUEST unless the cluster can send to this number. */
+  checkRecipient(to: string): void {
+    const { url, urlFile } = this.#config.sms
+    if ((url ?? urlFile) === undefined) throw refused('`sms` is not configured')
+    if (!/^\+[1-9]\d{6,14}$/.test(to))
+      throw refused('a phone number is +, the country code, and digits')
+    if (!isNumberAllowed(this.#config.sms, to))
+      throw refused('the number is not in `sms.allowedPrefixes`, or is in `sms.deniedPrefixes`')
+  }
+
+  /**
+   * Resolves when the gateway has accepted the text. An attempt counts also if it fails. Rejects
+   * with BAD_REQUEST, RATE_LIMITED and HTTP_FAILED.
+   * @param payer names the budget. For a tenant, it begins with its prefix.
+   */
+  async send(
+    payer: string,
+    to: string,
+    text: string
+  ): Promise<{ parts: number; partsLeft: number }> {
+    this.checkRecipient(to)
+    const parts = partsOf(text)
+    if (text === '' || parts > partsMax || !text.isWellFormed())
+      throw refused(`a text has 1 to ${partsMax} parts of 153 Latin or 67 other characters`)
+    const charge = () => this.#charge(payer, parts)
+    const charged = this.#lastCharges.get(payer)?.then(charge, charge) ?? charge()
+    this.#lastCharges.set(payer, charged)
+    const partsLeft = await charged
+    const { status } = await this.#request(to, text)
+    if (status >= 200 && status < 300) return { parts, partsLeft }
+    throw new RingsetError('HTTP_FAILED', `the SMS gateway has answered with status ${status}`)
+  }
+
+  /** Returns what is left of the budget. */
+  async #charge(payer: string, parts: number): Promise<number> {
+    const { partsPerDay } = this.#config.sms
+    const day = Math.floor(this.#wallMs() / dayMs)
+    const endMs = (day + 1) * dayMs
+    const add = (used = 0): number => {
+      if (used + parts <= partsPerDay) return used + parts
+      const retryAfterMs = Math.ceil(endMs - this.#wallMs())
+      throw new RingsetError(
+        'RATE_LIMITED',
+        `the quota of ${partsPerDay} SMS parts a day is used up`,
+        { retryAfterMs }
+      )
+    }
+    for (let i = 0; i < budgetOwners; i++) {
+      const used = await this.#budgets
+        .update(`${payer}/${i}`, `${day}`, add, endMs + dayMs)
+        .catch(error => {
+          if (error.code !== 'SET_UNAVAILABLE') throw error
+        })
+      if (used !== undefined) return partsPerDay - used
+    }
+    throw new RingsetError('SET_UNAVAILABLE')
+  }
+
+  #request(to: string, text: string) {
+    const { sms } = this.#config
+    const { from } = sms
+    const address = addressOf(sms)
+    if (sms.format === 'json') {
+      const body = Buffer.from(JSON.stringify({ to, from, text }))
+      return this.#http.request(address, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body,
+        ...requestLimits
+      })
+    }
+    // Without the coding, Kannel accepts any text and sends question marks.
+    const coding = sevenBitText.test(text) ? '0' : '2'
+    const query = new URLSearchParams({ to, ...(from && { from }), text, charset: 'UTF-8', coding })
+    return this.#http.request(
+      `${address}${address.includes('?') ? '&' : '?'}${query}`,
+      requestLimits
+    )
+  }
+}
+
+const refused = (text: string): RingsetError => new RingsetError('BAD_REQUEST', text)

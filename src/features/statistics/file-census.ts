@@ -1,0 +1,96 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { keyIn } from '@ringset/core/protocol/records/declaration.ts'
+import { fileRecords } from '@ringset/core/protocol/records/file-records.ts'
+import { partitionOf } from '@ringset/core/protocol/statistics/set-figures.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import {
+  compareAndSet,
+  conflict
+} from '@ringset/server/services/foundation/records/compare-and-set.ts'
+import type { Records } from '@ringset/server/services/foundation/records/records.ts'
+import { statisticsRecords } from './records.ts'
+
+/** The leader of the set of this owner runs the census. No request of a user needs it. */
+export const censusOwner = '#file-census'
+/** One step reads this many pages, one after the other. */
+const pagesPerStep = 50
+
+export type ScanRecords = (
+  setId: string,
+  request: PayloadOf<'RECORDS_SCAN'>
+) => Promise<PayloadOf<'RECORDS_SCAN_OK'>>
+
+/** A pass through the records of all sets. */
+interface Pass {
+  readonly layout: number
+  readonly splits: number
+  /** The sets that are left. `after` is the position in the first one. */
+  readonly setIds: string[]
+  after: string
+}
+
+const splitsOf = (table: RoutingTable): number => table.splits?.length ?? 0
+
+/**
+ * Routers count the files of a user whenever the user's file usage is written. The census writes
+ * the usages that are older than the statistics, or than the tenant of their user. It runs once
+ * after the upgrade, and once after each split (ADR 391).
+ */
+export class FileCensus {
+  readonly #records: Records
+  readonly #scan: ScanRecords
+  #countedSplits = -1
+  #pass: Pass | undefined
+
+  constructor(records: Records, scan: ScanRecords) {
+    this.#records = records
+    this.#scan = scan
+  }
+
+  /** Whether the sums of the routers have all files, as far as `refresh` has learned. */
+  isComplete(table: RoutingTable): boolean {
+    return this.#countedSplits >= splitsOf(table)
+  }
+
+  /** Learns whether another process has completed the census. Rejects with the errors of a set. */
+  async refresh(table: RoutingTable): Promise<void> {
+    if (this.isComplete(table)) return
+    const result = await this.#records.collection(statisticsRecords.fileCensus).get(censusOwner)
+    this.#countedSplits = result?.value ?? -1
+  }
+
+  /** Does the next part of the work. After a rejection, the next step retries the failed page. */
+  async step(table: RoutingTable): Promise<void> {
+    const sets = this.#records.requireSets()
+    const [layout, splits] = [sets.layout, splitsOf(table)]
+    // A slot may have moved from a set that is still to be read to one that was read.
+    if (this.#pass?.layout !== layout || this.#pass.splits !== splits) {
+      this.#pass = { layout, splits, setIds: sets.ids(), after: '' }
+    }
+    const pass = this.#pass
+    const key = keyIn(fileRecords.usage)
+    for (let pages = 0; pages < pagesPerStep && pass.setIds.length > 0; pages++) {
+      const { records, next } = await this.#scan(pass.setIds[0]!, { key, after: pass.after })
+      for (const { owner } of records) await this.#count(owner, partitionOf(owner, table))
+      pass.after = next
+      if (next === '') pass.setIds.shift()
+    }
+    if (pass.setIds.length > 0 || this.#records.requireSets().layout !== layout) return
+    await this.#records.collection(statisticsRecords.fileCensus).put(censusOwner, '', splits)
+    this.#countedSplits = splits
+  }
+
+  async #count(uid: string, partition: string): Promise<void> {
+    const usages = this.#records.collection(fileRecords.usage)
+    const counted = this.#records.collection(fileRecords.countedFiles)
+    const isCounted = async () => (await counted.get(uid))?.value.partition === partition
+    await compareAndSet(async () => {
+      const usage = (await isCounted()) ? undefined : await usages.get(uid)
+      if (usage === undefined) return true
+      if (!(await usages.put(uid, '', usage.value, { version: usage.version }))) return conflict
+      if (await isCounted()) return true
+      throw new RingsetError('ROUTER_BEHIND', 'a set does not know a new tenant yet')
+    })
+  }
+}

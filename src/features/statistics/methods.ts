@@ -1,0 +1,61 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { dayOf } from '@ringset/core/protocol/statistics/set-figures.ts'
+import { sketchError } from '@ringset/core/protocol/statistics/user-sketch.ts'
+import { tenantNamed, tenantUnknown } from '@ringset/core/protocol/table/tenants.ts'
+import { type Call, inRange, type Methods } from '@ringset/server/services/api/method.ts'
+import { dayOfDate, monthDays, statisticsDays } from './day-records.ts'
+import { csvOf, readStatistics, type StatisticsQuery } from './statistics.ts'
+
+/** The tenant whose figures the caller gets. Throws OUTSIDE_TENANT and TENANT_UNKNOWN. */
+function tenantFor({ caller, table }: Call, id: string | undefined): StatisticsQuery['tenant'] {
+  if (caller.key?.tenant) {
+    const { tenant } = caller
+    if (tenant !== undefined && (id ?? tenant.id) === tenant.id) return tenant
+    throw new RingsetError('OUTSIDE_TENANT', 'a key with a tenant gets only its own statistics')
+  }
+  if (id === undefined) return undefined
+  // A removed tenant keeps its statistics, so the name need not be in the table.
+  return /^[\w.-]{1,64}$/.test(id) ? { id } : tenantNamed(table().table!, id.slice(0, 64))
+}
+
+export const statisticsMethods = {
+  getStatistics: {
+    names: () => [],
+    async run({ days = monthDays, until, set: setId, tenant: tenantId, format }, call) {
+      const tenant = tenantFor(call, tenantId)
+      const seesSets = !call.caller.key?.tenant
+      if (setId !== undefined && !seesSets)
+        throw new RingsetError('SCOPE_MISSING', '`set` needs a key without a tenant')
+      const today = dayOf(call.clock.wallMs())
+      const untilDay = until === undefined ? today : dayOfDate(until)
+      if (Number.isNaN(untilDay))
+        throw new RingsetError('BAD_REQUEST', 'until must be a date such as 2027-03-31')
+      const askedDay = untilDay - inRange('days', days, 1, statisticsDays) + 1
+      // The days after today count for `days`, and have no rows.
+      const firstDay = Math.min(Math.max(askedDay, today - statisticsDays + 1), today + 1)
+      const lastDay = Math.min(untilDay, today)
+      call.caller.charge(Math.floor(days / monthDays))
+      const { origin } = call.table().table!
+      const restoredDay = origin && dayOf(origin.backupAtMs)
+      const query = { firstDay, lastDay, today, restoredDay, setId, tenant }
+      const found = await readStatistics(call.records, query)
+      if (found.days.length === 0 && !found.isPartial) refuseUnknown(call, setId, tenantId)
+      return {
+        days: format === 'csv' ? [] : found.days,
+        csv: format === 'csv' ? csvOf(found.days) : undefined,
+        activeUsersError: Number(sketchError.toFixed(3)),
+        sets: seesSets ? found.sets : [],
+        isPartial: found.isPartial
+      }
+    }
+  }
+} satisfies Partial<Methods>
+
+/** A mistyped name must not look like a set or a tenant without statistics. */
+function refuseUnknown(call: Call, setId: string | undefined, tenantId: string | undefined): void {
+  const table = call.table().table!
+  if (tenantId !== undefined && !table.tenants.some(({ id }) => id === tenantId))
+    throw tenantUnknown(table, tenantId)
+  if (setId !== undefined && !table.sets.some(({ id }) => id === setId))
+    throw new RingsetError('SET_UNKNOWN', `there is no set ${setId.slice(0, 64)}`)
+}

@@ -1,0 +1,11 @@
+import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
+import { statisticsRecords } from './records.ts'
+
+/** Daily figures of users, messages and bytes. */
+export const statistics: NodeFeature = {
+  name: 'statistics',
+  records: statisticsRecords,
+  api: async () => ({ methods: (await import('./methods.ts')).statisticsMethods }),
+  observeRouters: async (routers, node) =>
+    (await import('./set-statistics.ts')).recordStatistics(routers, node)
+}

@@ -1,0 +1,214 @@
+import { timeUnits } from '@ringset/core/base/units/units.ts'
+import {
+  dayOf,
+  partitionsOf,
+  type SetFigures
+} from '@ringset/core/protocol/statistics/set-figures.ts'
+import { UserSketch } from '@ringset/core/protocol/statistics/user-sketch.ts'
+import type { RoutingTable, Tenant } from '@ringset/core/protocol/table/table.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { Records } from '@ringset/server/services/foundation/records/records.ts'
+import { ignoreUnavailable } from '@ringset/server/services/foundation/records/sets.ts'
+import { ConnectionMeter } from './connection-meter.ts'
+import { allUsers, dayKey, keptDays } from './day-records.ts'
+import { censusOwner, FileCensus, type ScanRecords } from './file-census.ts'
+import { type SetDay, statisticsRecords } from './records.ts'
+
+/** The records of the present day are brought up to date at this interval. */
+export const saveEveryMs = timeUnits.min
+const measureEveryMs = timeUnits.h
+/** The owner of the last records of a set that has no slots any more. */
+const ownerWithoutSlots = '#statistics'
+
+export interface RecorderPorts {
+  readonly setId: string
+  readonly records: Records
+  readonly figures: SetFigures
+  readonly scan: ScanRecords
+  table(): TableView
+  /** The term in which this replica leads; 0 if it does not. */
+  ledTerm(): number
+  /** The size of the data of this replica, or of the messages of a tenant in it. */
+  databaseBytes(table: RoutingTable, tenant: Tenant | undefined): Promise<number>
+}
+
+/** All users, or those of one tenant, during one save. */
+interface Scope {
+  readonly tenant: Tenant | undefined
+  readonly partitions: readonly string[]
+  readonly owner: string
+  readonly today: number
+  /** The fields that only the record of the present day gets. */
+  readonly present: Pick<SetDay, 'layout' | 'sets' | 'databaseBytes' | 'fileBytes'>
+}
+
+const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one, 0)
+
+/**
+ * Saves the figures of one set as records, while this replica leads it (ADR 391). A save only
+ * raises counts and merges sketches, so it may be repeated, also by another leader.
+ */
+export class StatisticsRecorder {
+  readonly #ports: RecorderPorts
+  readonly #census: FileCensus
+  #term = 0
+  #meter = new ConnectionMeter()
+  #savedAtMs: number
+  #hadSlots = false
+  #isBusy = false
+  #hasCensusWork = false
+  /** The input of the last save of each record, by the key of the record. */
+  #saved = new Map<string, string>()
+  readonly #sizes = new Map<string, { atMs: number; layout: number; sizeBytes: number }>()
+
+  constructor(ports: RecorderPorts) {
+    this.#ports = ports
+    this.#census = new FileCensus(ports.records, ports.scan)
+    this.#savedAtMs = ports.records.wallMs()
+  }
+
+  /**
+   * Measures and saves the figures when that is due. Call it every second. If it rejects, the next
+   * save makes up for the failed one.
+   */
+  async check(): Promise<void> {
+    const { figures, records, setId } = this.#ports
+    const term = this.#ports.ledTerm()
+    if (term !== this.#term) this.#meter = new ConnectionMeter()
+    this.#term = term
+    const { table } = this.#ports.table()
+    if (term === 0 || table === undefined) return
+    const wallMs = records.wallMs()
+    this.#meter.measure(figures.gateways(), wallMs)
+    if (this.#isBusy) return
+    const hasSlots = table.runs.some(run => run.setId === setId)
+    // The nodes of a set are stopped soon after its last slot has left.
+    const isLast = this.#hadSlots && !hasSlots
+    this.#hadSlots = hasSlots
+    this.#isBusy = true
+    try {
+      if (isLast || Math.abs(wallMs - this.#savedAtMs) >= saveEveryMs) {
+        this.#savedAtMs = wallMs
+        await this.#save(table, wallMs)
+      } else if (this.#hasCensusWork) await this.#continueCensus(table)
+    } finally {
+      this.#isBusy = false
+    }
+  }
+
+  /**
+   * Does the next step of the census of files. After a rejection, the census rests until the next
+   * save.
+   */
+  async #continueCensus(table: RoutingTable): Promise<void> {
+    this.#hasCensusWork = false
+    const view = this.#ports.table()
+    if (view.owner(view.slotOf(censusOwner))?.setId !== this.#ports.setId) return
+    await this.#census.step(table)
+    this.#hasCensusWork = !this.#census.isComplete(table)
+  }
+
+  async #save(table: RoutingTable, wallMs: number): Promise<void> {
+    const { figures, records, setId } = this.#ports
+    const sets = records.requireSets()
+    await this.#census.refresh(table).catch(ignoreUnavailable)
+    const hasFiles = this.#census.isComplete(table)
+    this.#hasCensusWork = !hasFiles
+    const owner = sets.ownerIn(setId) ?? ownerWithoutSlots
+    const saved = new Map<string, string>()
+    for (const tenant of [undefined, ...table.tenants]) {
+      const partitions = tenant ? [tenant.prefix] : partitionsOf(table)
+      const setIds = sets.ids(tenant?.prefix)
+      const isHere = setIds.includes(setId)
+      const present = {
+        layout: sets.layout,
+        sets: setIds,
+        ...(isHere && { databaseBytes: await this.#sizeOf(table, tenant, sets.layout, wallMs) }),
+        ...(hasFiles && { fileBytes: sum(partitions.map(one => figures.fileBytes(one))) })
+      }
+      const scope = { tenant, partitions, owner, present, today: dayOf(wallMs) }
+      const days = partitions.flatMap(partition => [
+        ...figures.counts(partition).map(({ day }) => day),
+        ...figures.activeUsers(partition).keys()
+      ])
+      if (isHere) days.push(scope.today)
+      days.push(...this.#meter.days.filter(day => this.#meter.of(day, tenant?.prefix)?.peak))
+      for (const day of new Set(days)) await this.#saveDay(scope, day, saved)
+    }
+    this.#saved = saved
+  }
+
+  async #sizeOf(table: RoutingTable, tenant: Tenant | undefined, layout: number, atMs: number) {
+    const known = this.#sizes.get(tenant?.prefix ?? '')
+    const ageMs = known && dayOf(known.atMs) === dayOf(atMs) ? Math.abs(atMs - known.atMs) : -1
+    // The size of a whole set costs one call, and that of a tenant two for each slot.
+    const isValid = ageMs >= 0 && ageMs < measureEveryMs && (tenant || known!.layout === layout)
+    if (isValid) return known!.sizeBytes
+    const sizeBytes = await this.#ports.databaseBytes(table, tenant)
+    this.#sizes.set(tenant?.prefix ?? '', { atMs, layout, sizeBytes })
+    return sizeBytes
+  }
+
+  async #saveDay(scope: Scope, day: number, saved: Map<string, string>): Promise<void> {
+    const { records, setId } = this.#ports
+    const { tenant, owner, today } = scope
+    if (day <= today - keptDays) return
+    const prefix = tenant?.prefix ?? ''
+    const key = dayKey({ tenant: tenant?.id ?? allUsers, day, setId, prefix }, owner)
+    const { users, ...counted } = this.#figuresOf(scope, day)
+    const input = JSON.stringify([counted, users.toText()])
+    saved.set(key, input)
+    if (this.#saved.get(key) === input) return
+    const days = records.collection(statisticsRecords.day)
+    // Older figures of the partition may be those of a former tenant with this prefix.
+    if (tenant && day < today - 1 && (await days.get(owner, key)) === undefined) return
+    const dueAtMs = (day + keptDays) * timeUnits.d
+    // The sketch comes first, so that a day with a record has its users.
+    const merged = (text = '') => UserSketch.fromText(text).merge(users).toText() || undefined
+    await records.collection(statisticsRecords.users).update(owner, key, merged, dueAtMs)
+    await days.update(owner, key, stored => withFigures(stored, counted), dueAtMs)
+  }
+
+  #figuresOf({ tenant, partitions, present, today }: Scope, day: number) {
+    const { figures } = this.#ports
+    const counts = partitions.flatMap(one => figures.counts(one)).filter(one => one.day === day)
+    const users = new UserSketch()
+    for (const partition of partitions) {
+      const sketch = figures.activeUsers(partition).get(day)
+      if (sketch !== undefined) users.merge(sketch)
+    }
+    const { peak = 0, intervals = [] } = this.#meter.of(day, tenant?.prefix) ?? {}
+    return {
+      users,
+      messages: sum(counts.map(({ messages }) => messages)),
+      newUsers: sum(counts.map(({ newUsers }) => newUsers)),
+      peak,
+      intervals: [...intervals],
+      present: day === today ? present : undefined
+    }
+  }
+}
+
+interface DayFigures extends Pick<SetDay, 'messages' | 'newUsers'> {
+  readonly peak: number
+  readonly intervals: readonly (readonly [interval: number, connections: number])[]
+  readonly present: Scope['present'] | undefined
+}
+
+function withFigures(stored: SetDay | undefined, figures: DayFigures): SetDay {
+  const connections = [...(stored?.connections ?? [])]
+  for (const [interval, count] of figures.intervals) connections[interval] = count
+  const length = connections.findLastIndex(count => count > 0) + 1
+  const { layout, sets, databaseBytes, fileBytes } = { ...stored, ...figures.present }
+  // `Collection.update` detects an unchanged value only with the fields in the order of the schema.
+  return {
+    layout: layout ?? 0,
+    sets: sets ?? [],
+    messages: Math.max(stored?.messages ?? 0, figures.messages),
+    newUsers: Math.max(stored?.newUsers ?? 0, figures.newUsers),
+    peakConnections: Math.max(stored?.peakConnections ?? 0, figures.peak),
+    connections: Array.from({ length }, (_, interval) => connections[interval] ?? 0),
+    databaseBytes,
+    fileBytes
+  }
+}

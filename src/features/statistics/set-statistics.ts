@@ -1,0 +1,56 @@
+import { reasonOf } from '@ringset/core/base/errors.ts'
+import { escapeUid } from '@ringset/core/protocol/session.ts'
+import { slotsOfRange } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable, Tenant } from '@ringset/core/protocol/table/table.ts'
+import { slotRowKey } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+import { timelineRows } from '@ringset/core/roles/router/state/sessions/timelines.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import type { LocalRouter, NodeContext } from '@ringset/server/host/node-context.ts'
+import { StatisticsRecorder } from './recorder.ts'
+
+/** No name has a character above this one. */
+const lastCharacter = '\u{10ffff}'
+
+/** Gives each router of a node a recorder. Call the returned function every second. */
+export function recordStatistics(routers: readonly LocalRouter[], node: NodeContext): () => void {
+  const failures = new FailureLog(node.log, 'statistics_not_saved')
+  const checks = routers.map(router => {
+    const { setId, figures, ledTerm } = router
+    const recorder = new StatisticsRecorder({
+      setId,
+      figures,
+      ledTerm,
+      records: node.records,
+      scan: (id, request) => node.callSet(id, 'RECORDS_SCAN', request),
+      table: node.table,
+      databaseBytes: (table, tenant) =>
+        tenant ? messageBytes(router, table, tenant) : router.estimateBytes('', lastCharacter)
+    })
+    return () =>
+      recorder.check().catch(error => failures.warn(setId, { setId, reason: reasonOf(error) }))
+  })
+  return () => {
+    for (const check of checks) void check()
+  }
+}
+
+/**
+ * The size of the messages of a tenant, from the index of the database. The rows of an added tenant
+ * stay among those of the original slots (ADR 292), so only the names of the sessions identify
+ * them.
+ */
+export async function messageBytes(
+  store: Pick<LocalRouter, 'estimateBytes'>,
+  { slotCount }: Pick<RoutingTable, 'slotCount'>,
+  tenant: Tenant
+): Promise<number> {
+  let sizeBytes = 0
+  for (const slot of slotsOfRange(tenant)) {
+    for (const type of ['group', 'p2p']) {
+      const sessions = `${type}/${escapeUid(tenant.prefix)}`
+      const first = slotRowKey(slot % slotCount, timelineRows.name, sessions)
+      sizeBytes += await store.estimateBytes(first, first + lastCharacter)
+    }
+  }
+  return sizeBytes
+}

@@ -1,0 +1,196 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { type CollectionFormat, keyIn } from '@ringset/core/protocol/records/declaration.ts'
+import { UserSketch } from '@ringset/core/protocol/statistics/user-sketch.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import type { Records } from '@ringset/server/services/foundation/records/records.ts'
+import { readAvailable } from '@ringset/server/services/foundation/records/sets.ts'
+import {
+  allUsers,
+  type DayKey,
+  dateOf,
+  dayPrefix,
+  monthDays,
+  parseDayKey,
+  weekDays
+} from './day-records.ts'
+import { type SetDay, statisticsRecords } from './records.ts'
+
+export type DayStatistics = ApiResponse<'getStatistics'>['days'][number]
+
+/** A record has up to 4 KiB, so a page has up to 256 KiB. */
+const pageRecords = 64
+/** Other work of the process continues after this many days, which take about 2 ms. */
+const daysPerTurn = 8
+
+export interface StatisticsQuery {
+  readonly firstDay: number
+  readonly lastDay: number
+  /** The day that has not ended yet. */
+  readonly today: number
+  /** The day of the backup from which the cluster was restored. Its later part is lost. */
+  readonly restoredDay?: number | undefined
+  readonly setId?: string | undefined
+  /**
+   * Limits the statistics to one tenant. With `prefix`, a former tenant with this id and another
+   * prefix is left out.
+   */
+  readonly tenant?: { readonly id: string; readonly prefix?: string } | undefined
+}
+
+export interface Statistics {
+  /**
+   * The statistics of each day, ascending and without gaps. The days before the first recorded one
+   * are omitted.
+   */
+  readonly days: DayStatistics[]
+  /** The sets with records in these days, also removed ones. */
+  readonly sets: string[]
+  /** A set has not answered, so the records that it stores are missing. */
+  readonly isPartial: boolean
+}
+
+/**
+ * Combines the records of all sets. Their number depends on the days and the sets, and not on the
+ * users. Rejects with NO_TABLE.
+ */
+export async function readStatistics(
+  records: Records,
+  query: StatisticsQuery
+): Promise<Statistics> {
+  const { firstDay, lastDay, today, setId } = query
+  const figures = new Map<number, Map<string, SetDay>>()
+  const users = new Map<number, UserSketch>()
+  const setIds = new Set<string>()
+  const isWanted = (key: DayKey): boolean => (setId ?? key.setId) === key.setId
+  const { hasGaps } = await readAvailable(records.requireSets().ids(), async storingSet => {
+    // The sketches come first, so that a set which fails in between adds no day without users.
+    for await (const [key, text] of find(records, statisticsRecords.users, storingSet, query)) {
+      if (!isWanted(key)) continue
+      getOrInsert(users, key.day, () => new UserSketch()).merge(UserSketch.fromText(text))
+    }
+    for await (const [key, value] of find(records, statisticsRecords.day, storingSet, query)) {
+      if (key.day >= firstDay) setIds.add(key.setId)
+      if (!isWanted(key)) continue
+      const bySet = getOrInsert(figures, key.day, () => new Map<string, SetDay>())
+      bySet.set(key.setId, joined(bySet.get(key.setId) ?? value, value))
+    }
+  })
+  const days: DayStatistics[] = []
+  for (let day = Math.max(firstDay, Math.min(...figures.keys())); day <= lastDay; day++) {
+    if (day % daysPerTurn === 0) await nextTurn()
+    const bySet = figures.get(day)
+    const lacksSet = !bySet || (setId === undefined && lacksRecord(bySet))
+    days.push({
+      ...unknownFigures,
+      date: dateOf(day),
+      ...(bySet && { ...activeUsersOn(day, users), ...totalsOf(bySet, setId) }),
+      // After a day without figures, the counting may have begun late.
+      isPartial: lacksSet || day >= today || day === query.restoredDay || !figures.has(day - 1)
+    })
+  }
+  return { days, sets: [...setIds].sort(), isPartial: hasGaps }
+}
+
+/** The records that one set stores for the days of a query, and for the month before them. */
+async function* find<T>(
+  records: Records,
+  format: CollectionFormat<T>,
+  storingSet: string,
+  { tenant, firstDay, lastDay }: StatisticsQuery
+): AsyncGenerator<[DayKey, T]> {
+  const sets = records.requireSets()
+  const collection = records.collection(format)
+  const id = tenant?.id ?? allUsers
+  const range = { key: keyIn(format, `${id}/`), limit: pageRecords }
+  let after = keyIn(format, dayPrefix(id, firstDay - monthDays + 1))
+  while (after !== '') {
+    const page = await sets.call(storingSet, 'RECORDS_FIND', { ...range, after })
+    for (const { key, value } of page.records.map(record => collection.decode(record))) {
+      const parts = parseDayKey(key)
+      if (parts.day > lastDay) return
+      if ((tenant?.prefix ?? parts.prefix) === parts.prefix) yield [parts, value]
+    }
+    after = page.next
+  }
+}
+
+/** Merges two records of one set and day. Each has the counts from the beginning of the day. */
+function joined(a: SetDay, b: SetDay): SetDay {
+  const length = Math.max(a.connections.length, b.connections.length)
+  return {
+    ...(a.layout > b.layout ? a : b),
+    messages: Math.max(a.messages, b.messages),
+    newUsers: Math.max(a.newUsers, b.newUsers),
+    peakConnections: Math.max(a.peakConnections, b.peakConnections),
+    connections: Array.from({ length }, (_, i) =>
+      Math.max(a.connections[i] ?? 0, b.connections[i] ?? 0)
+    )
+  }
+}
+
+function lacksRecord(bySet: ReadonlyMap<string, SetDay>): boolean {
+  const expected = [...bySet.values()].flatMap(({ sets }) => sets)
+  return expected.length === 0 || expected.some(setId => !bySet.has(setId))
+}
+
+function activeUsersOn(day: number, users: ReadonlyMap<number, UserSketch>) {
+  const union = new UserSketch()
+  let merged = 0
+  const estimateOf = (days: number): number => {
+    for (; merged < days; merged++) {
+      const sketch = users.get(day - merged)
+      if (sketch !== undefined) union.merge(sketch)
+    }
+    return union.estimate()
+  }
+  return {
+    dailyActiveUsers: estimateOf(1),
+    weeklyActiveUsers: estimateOf(weekDays),
+    monthlyActiveUsers: estimateOf(monthDays)
+  }
+}
+
+/** @param setId the only set in `bySet`, if the query names one. */
+function totalsOf(bySet: ReadonlyMap<string, SetDay>, setId: string | undefined) {
+  const all = [...bySet.values()]
+  const sumOf = (figure: (one: SetDay) => number): number =>
+    all.reduce((sum, one) => sum + figure(one), 0)
+  const length = Math.max(...all.map(({ connections }) => connections.length))
+  const simultaneous = Array.from({ length }, (_, i) => sumOf(one => one.connections[i] ?? 0))
+  // The data of a set that has lost its last slot on this day is now part of the other sets.
+  const holders = setId ? [setId] : all.reduce((a, b) => (a.layout > b.layout ? a : b)).sets
+  const sizeOf = (name: 'databaseBytes' | 'fileBytes'): number | undefined => {
+    const sizes = holders.flatMap(id => bySet.get(id)?.[name] ?? [])
+    const isKnown = sizes.length > 0 && sizes.length === holders.length
+    return isKnown ? sizes.reduce((sum, size) => sum + size) : undefined
+  }
+  return {
+    newUsers: sumOf(one => one.newUsers),
+    messages: sumOf(one => one.messages),
+    peakConnections: Math.max(...all.map(one => one.peakConnections), ...simultaneous),
+    databaseBytes: sizeOf('databaseBytes'),
+    fileBytes: sizeOf('fileBytes')
+  }
+}
+
+const unknownFigures = {
+  dailyActiveUsers: undefined,
+  weeklyActiveUsers: undefined,
+  monthlyActiveUsers: undefined,
+  newUsers: undefined,
+  messages: undefined,
+  peakConnections: undefined,
+  databaseBytes: undefined,
+  fileBytes: undefined
+} satisfies Partial<DayStatistics>
+
+/**
+ * The statistics as CSV (RFC 4180), with the names of the JSON fields as the header. An unknown
+ * figure is empty.
+ */
+export function csvOf(days: readonly DayStatistics[]): string {
+  const columns = ['date', ...Object.keys(unknownFigures), 'isPartial'] as (keyof DayStatistics)[]
+  const rows = [columns, ...days.map(day => columns.map(name => day[name] ?? ''))]
+  return rows.map(cells => `${cells.join(',')}\r\n`).join('')
+}

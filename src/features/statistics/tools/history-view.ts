@@ -1,0 +1,59 @@
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { type ClusterOptions, wholeNumber } from '@ringset/operations/cli/options.ts'
+import { withApi } from '@ringset/operations/cli/target.ts'
+import { note, noteJson, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import type { StatusView } from '@ringset/operations/cli/tool-feature.ts'
+import { Option } from 'commander'
+import { statisticsLines } from './statistics-lines.ts'
+
+interface StatusOptions extends ClusterOptions {
+  readonly history?: number
+  readonly until?: string
+  readonly set?: string
+  readonly tenant?: string
+  readonly csv?: true
+}
+
+/** `ringset status --history`. */
+export const historyView: StatusView = {
+  examples: [
+    'ringset status --history',
+    'ringset status --history 31 --until 2027-03-31 --csv > march.csv'
+  ],
+  addOptions(command) {
+    command
+      .addOption(
+        new Option('--history [days]', 'show users, messages and bytes for each day, up to 731')
+          .preset('30')
+          .argParser(wholeNumber(1, 731))
+      )
+      .option('--until <date>', 'with --history: the last day in UTC (default: today)')
+      .option('--set <id>', 'with --history: only this set')
+      .option('--tenant <name>', 'with --history: only this tenant')
+      .addOption(new Option('--csv', 'with --history: print CSV').conflicts('json'))
+  },
+  async show(command) {
+    const options = command.opts<StatusOptions>()
+    if (options.history !== undefined) {
+      await history(options)
+      return true
+    }
+    const stray = (['until', 'set', 'tenant', 'csv'] as const).find(name => name in options)
+    if (stray !== undefined) command.error(`error: --${stray} needs --history`)
+    return false
+  }
+}
+
+async function history(options: StatusOptions): Promise<void> {
+  const { history: days, until, set, tenant } = options
+  const request = { days, until, set, tenant, format: options.csv && 'csv' }
+  const statistics = await withApi(options, api => api.getStatistics(request))
+  if (options.json) printJson(statistics)
+  else if (options.csv) for (const line of statistics.csv!.trimEnd().split('\r\n')) print(line)
+  else for (const line of statisticsLines(statistics)) print(line)
+  if (!statistics.isPartial) return
+  process.exitCode = exitCodes.degraded
+  const warning = 'a set does not respond, so the figures that it stores are missing'
+  if (options.json) noteJson({ warning })
+  else note(warning)
+}

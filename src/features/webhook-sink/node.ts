@@ -1,0 +1,9 @@
+import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
+import { settings } from './settings.ts'
+
+/** Exports events as signed HTTP requests. */
+export const webhookSink: NodeFeature = {
+  name: 'webhook-sink',
+  settings,
+  sink: async (config, node) => (await import('./open-webhook.ts')).openWebhook(config, node)
+}

@@ -1,0 +1,20 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records/operator-records.ts'
+import { PublicHttpClient } from '@ringset/net/http-client.ts'
+import type { SinkConfig } from '@ringset/server/config/schema/events-schema.ts'
+import type { NodeContext } from '@ringset/server/host/node-context.ts'
+import { WebhookSink } from './webhook-sink.ts'
+/**
+ * A webhook of the console reaches only the addresses that users may reach. A role in the console
+ * must not give access to the private network of the machines.
+ */
+export function openWebhook(sink: SinkConfig, { config, records }: NodeContext): WebhookSink {
+  if (sink.record === undefined) return new WebhookSink(sink)
+  const webhooks = records.collection(operatorRecords.webhook)
+  let stored: Awaited<ReturnType<typeof webhooks.get>>
+  return new WebhookSink(sink, new PublicHttpClient(config.outbound), async () => {
+    stored ??= await webhooks.get(webhookOwner, sink.record)
+    if (stored !== undefined) return stored.value
+    throw new RingsetError('SINK_FAILED', 'its address is deleted: enter it in the console')
+  })
+}

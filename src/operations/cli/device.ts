@@ -1,0 +1,37 @@
+import { mkdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { tryLock } from '#launch/launch-lock.ts'
+
+/** A device of the command line. Its state is in one file, which is locked while it is in use. */
+export interface Device {
+  readonly storeFile: string
+  release(): void
+}
+
+const maxDevices = 1000
+
+/**
+ * The first free device of a user for one command. Two terminals of one user therefore use
+ * different devices and do not replace each other's connection, and the next call continues with
+ * the same device.
+ */
+export function claimDevice(dataDirectory: string, uid: string, verb: string): Device {
+  const name = encodeURIComponent(uid)
+  const folder = join(dataFolder(dataDirectory).clientsFolder, `${verb}-${name}`)
+  mkdirSync(folder, { recursive: true, mode: 0o700 })
+  for (let number = 1; number <= maxDevices; number++) {
+    const lock = join(folder, `${number}.lock`)
+    // The first try may only remove the lock of a dead process.
+    if (!tryLock(lock) && !tryLock(lock)) continue
+    return {
+      storeFile: join(folder, `${number}.json`),
+      release: () => rmSync(lock, { force: true })
+    }
+  }
+  throw new RingsetError(
+    'OVERLOADED',
+    `"ringset ${verb}" is already running ${maxDevices} times for ${uid}`
+  )
+}

@@ -1,0 +1,107 @@
+import { randomUUID } from 'node:crypto'
+import { existsSync, rmdirSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { lacksDescriptors, RingsetError } from '@ringset/core/base/errors.ts'
+import { CommanderError } from 'commander'
+import { clean, coloured, note, noteJson, paint } from './terminal.ts'
+
+/** Exit codes of every command. */
+export const exitCodes = {
+  done: 0,
+  refused: 1,
+  usage: 2,
+  /** Also used for interrupted commands. */
+  unreachable: 3,
+  inconclusive: 4,
+  /** Of `status`: the cluster responds, but has problems. */
+  degraded: 5
+} as const
+
+const unreachable: readonly ErrorCode[] = [
+  'UNREACHABLE',
+  'TIMEOUT',
+  'CANCELLED',
+  'NOT_RUNNING',
+  'NO_GATEWAY',
+  'NO_LEADER',
+  'NO_TABLE',
+  'WRONG_NODE',
+  'SET_UNAVAILABLE'
+]
+
+/** Summaries for the errors whose lines are not a list of problems. */
+const summaries: Partial<Record<ErrorCode, string>> = {
+  MACHINE_FAILED: 'see the output of the machine above.',
+  ACME_FAILED: 'see the output of the machine above.',
+  COPY_UNCONFIRMED: 'see the differences above.'
+}
+
+export function exitCodeOf(code: ErrorCode): number {
+  if (code === 'USAGE') return exitCodes.usage
+  return unreachable.includes(code) ? exitCodes.unreachable : exitCodes.refused
+}
+
+/** Prints an error on stderr, as text or as one JSON object, and returns the exit code. */
+export function reportFailure(error: unknown, json: boolean): number {
+  if (error instanceof CommanderError && error.exitCode === 0) return exitCodes.done
+  const failure = toRingsetError(error)
+  const { code, message, remedy, outcome, facts } = failure
+  if (json) noteJson({ error: { code, text: message, remedy, outcome, facts } })
+  else {
+    const lines = message.split('\n').map(clean)
+    // Several problems are printed as a list, followed by a line with the code and the remedy.
+    if (lines.length > 1) lines.forEach(note)
+    const summary = summaries[code] ?? `${lines.length} problems.`
+    const text = lines.length > 1 ? summary : sentence(lines[0]!)
+    note(`${paint(`error ${code}`, 'red', coloured(process.stderr))}: ${text} ${remedy}`)
+  }
+  if (process.env.RINGSET_DEBUG === '1') console.error(error)
+  return exitCodeOf(code)
+}
+
+function toRingsetError(error: unknown): RingsetError {
+  if (error instanceof RingsetError) return error
+  if (error instanceof CommanderError) {
+    if (error.code === 'commander.help') return new RingsetError('USAGE', 'a command is missing')
+    const text = error.message.replace(/^error: /, '').replaceAll('\n', ' ')
+    return new RingsetError('USAGE', text)
+  }
+  const text = error instanceof Error ? error.message : String(error)
+  const code = lacksDescriptors(error) ? 'NO_DESCRIPTORS' : codeOfFileError(error)
+  if (code === 'FOLDER_READ_ONLY') {
+    return new RingsetError(
+      code,
+      `${(error as NodeJS.ErrnoException).path} is read-only`,
+      {},
+      error
+    )
+  }
+  return new RingsetError(code, text.split('\n', 1)[0], {}, error)
+}
+
+/** Files and folders that the user names, such as `--data`, can be unusable for many reasons. */
+function codeOfFileError(error: unknown): ErrorCode {
+  const { code = '', path, syscall } = (error ?? {}) as Partial<NodeJS.ErrnoException>
+  if (path === undefined) return 'INTERNAL'
+  // A recursive `mkdir` of Node.js reports ENOENT on a read-only file system.
+  if (code === 'EROFS' || (syscall === 'mkdir' && isReadOnly(path))) return 'FOLDER_READ_ONLY'
+  if (['EACCES', 'EPERM'].includes(code)) return 'DATA_INACCESSIBLE'
+  if (['ENOSPC', 'EDQUOT', 'EIO'].includes(code)) return 'DISK_FAILED'
+  return ['EEXIST', 'ENOTDIR', 'EISDIR', 'ENOENT'].includes(code) ? 'USAGE' : 'INTERNAL'
+}
+
+/** Judges by the nearest folder that exists. `access` would report a lack of permission first. */
+function isReadOnly(path: string): boolean {
+  if (!existsSync(path) && dirname(path) !== path) return isReadOnly(dirname(path))
+  try {
+    rmdirSync(join(path, randomUUID()))
+    return false
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EROFS'
+  }
+}
+
+function sentence(text: string): string {
+  return /[.!?]$/.test(text) ? text : `${text}.`
+}

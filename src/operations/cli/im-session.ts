@@ -1,0 +1,117 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { preferringTcp, sdkAddresses } from '@ringset/core/base/host-port.ts'
+import { checkUid } from '@ringset/core/protocol/session.ts'
+import { createClient } from '@ringset/sdk/client'
+import type { BasicClient, Delivery, EntryClient, MessageUpdate } from '@ringset/sdk/client/api.ts'
+import type { GroupEvent } from '@ringset/sdk/client/groups/group-api.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { claimDevice } from './device.ts'
+import { gapText, resetText } from './message-text.ts'
+import type { TargetOptions } from './options.ts'
+import { lookUpUser, openTarget, withControl } from './target.ts'
+import { note } from './terminal.ts'
+
+const tokenSeconds = 3600
+const connectTimeoutMs = 10_000
+
+interface Conversation {
+  /** Receives the messages that this device does not have yet. */
+  readonly listener?: (message: Delivery) => unknown
+  /** Receives the edits, reactions and changes of groups between these messages. */
+  readonly onChange?: (change: MessageUpdate | GroupEvent) => void
+  /** Ends the listeners. The next run receives the further messages. */
+  readonly enough?: AbortSignal
+  /** Whether `work` calls `client.request`. */
+  readonly usesEntry?: boolean | undefined
+  /** Called when connected. `lost` is aborted when the server ends the connection permanently. */
+  work(client: BasicClient, lost: AbortSignal): Promise<void>
+}
+
+/**
+ * Connects as `uid` to a gateway of its set, runs `work`, and always closes the connection. Throws
+ * KICKED or the error that ended the connection permanently.
+ */
+export async function asUser(
+  uid: string,
+  verb: string,
+  options: TargetOptions,
+  { listener, onChange, enough, usesEntry, work }: Conversation
+): Promise<void> {
+  checkUid(uid)
+  const control = await openTarget(options)
+  try {
+    const addresses = await gatewaysOf(control, uid)
+    const device = claimDevice(options.data, uid, verb)
+    const client = createClient({
+      uid,
+      token: () => tokenOf(control, uid),
+      entry: usesEntry ? await entryPointsOf(control) : undefined,
+      class: 'bot',
+      addresses,
+      // A command that receives nothing must not fetch the messages of the user.
+      ...(listener === undefined ? { startAt: 'newest' } : { store: device.storeFile })
+    })
+    const lost = new AbortController()
+    client.on('state', ({ state, error }) => {
+      if (state === 'closed') lost.abort(error ?? new RingsetError('KICKED'))
+    })
+    client.on('reset', ({ restored }) => note(resetText(restored)))
+    if (listener !== undefined) {
+      client.on('message', listener, { signal: enough })
+      client.on('gap', gap => note(gapText(gap)), { signal: enough })
+    }
+    if (onChange !== undefined) {
+      client.on('update', onChange, { signal: enough })
+      client.on('membership', onChange, { signal: enough })
+    }
+    try {
+      await client.connect({ timeoutMs: connectTimeoutMs })
+      await work(client, lost.signal)
+      lost.signal.throwIfAborted()
+    } finally {
+      await client.close()
+      device.release()
+    }
+  } finally {
+    control.close()
+  }
+}
+
+/** Runs `work` with a client that calls the entry point as `uid`, without a gateway. */
+export async function withEntry<T>(
+  uid: string,
+  options: TargetOptions,
+  work: (client: EntryClient) => Promise<T>
+): Promise<T> {
+  checkUid(uid)
+  return await withControl(options, async control => {
+    const entry = await entryPointsOf(control)
+    if (entry === undefined) throw new RingsetError('NO_ENTRY_POINT', 'no entry point is running')
+    const client = createClient({ uid, token: () => tokenOf(control, uid), entry })
+    return await work(client).finally(() => client.close())
+  })
+}
+
+async function tokenOf(control: ClusterControl, uid: string): Promise<string> {
+  const request = { uid, ttlSeconds: tokenSeconds }
+  return (await control.api.issueToken(request)).token
+}
+
+/** URLs of the entry points that run; undefined if there is none. */
+export async function entryPointsOf(control: ClusterControl): Promise<string[] | undefined> {
+  const { nodes } = await control.sample()
+  const urls = nodes.flatMap(({ status }) => status?.entries.map(({ url }) => url) ?? [])
+  return urls.length === 0 ? undefined : [...new Set(urls)].slice(0, 100)
+}
+
+/** Addresses of the gateways of the user's set. Throws SET_UNAVAILABLE when none is up. */
+async function gatewaysOf(control: ClusterControl, uid: string): Promise<string[]> {
+  const { set } = await lookUpUser(control, uid)
+  const table = await control.any(node => node.table())
+  const transfers = table.sets.find(({ id }) => id === set)?.transfers ?? []
+  const addresses = transfers
+    .filter(({ state }) => state === 'up')
+    .flatMap(({ clientAddresses }) => preferringTcp(sdkAddresses(clientAddresses)))
+  if (addresses.length > 0) return addresses
+  throw new RingsetError('SET_UNAVAILABLE', `set ${set} has no gateway that is up`, { set })
+}

@@ -1,0 +1,17 @@
+let call: RegExp | undefined
+
+/** Tells `withProgram` which words after `ringset` are commands. */
+export function registerCommandNames(names: readonly string[]): void {
+  call = new RegExp(`(?<![\\w./-]|npx )ringset(?= (${names.join('|')})\\b)`, 'g')
+}
+
+/** How to call this program again. Neither npm nor an unpacked archive is on the PATH. */
+export function program(): string {
+  const { npm_command: npm, RINGSET_PROGRAM: path } = process.env
+  return path ?? (npm === undefined ? 'ringset' : 'npx ringset')
+}
+
+/** Changes the commands in a text, such as `ringset up`, so that the reader can copy them. */
+export function withProgram(text: string): string {
+  return call === undefined ? text : text.replaceAll(call, program)
+}

@@ -1,0 +1,22 @@
+import { pagesOf } from '@ringset/net/rpc/api-calls.ts'
+import { exitCodes } from './failure.ts'
+import { note } from './terminal.ts'
+
+interface ListPage {
+  readonly nextPageToken?: string | undefined
+  readonly isPartial: boolean
+}
+
+/** Like `pagesOf`. A partial list gets a note, and an exit code that scripts notice. */
+export async function* listPages<Page extends ListPage>(
+  read: Parameters<typeof pagesOf<Page>>[0]
+): AsyncGenerator<Page> {
+  let isPartial = false
+  for await (const page of pagesOf(read)) {
+    isPartial ||= page.isPartial
+    yield page
+  }
+  if (!isPartial) return
+  note('the list is partial, because a set is down; see `ringset status`')
+  process.exitCode = exitCodes.degraded
+}

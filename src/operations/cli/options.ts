@@ -1,0 +1,240 @@
+import { accessSync, constants } from 'node:fs'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseQuantity, timeUnits } from '@ringset/core/base/units/units.ts'
+import {
+  dataFolder,
+  defaultDataDirectory,
+  foundDataDirectory,
+  installed
+} from '@ringset/server/config/data-folder.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { batchesAtOnce, slotsAtOnce } from '#operators/slot-operator.ts'
+import { withProgram } from './invocation.ts'
+import { columnsOf } from './wrap.ts'
+
+export interface DataOptions {
+  readonly data: string
+}
+
+export interface TargetOptions extends DataOptions {
+  readonly connect?: string
+  readonly credential?: string
+}
+
+export interface JsonOptions {
+  readonly json?: true
+}
+
+/** Of commands that talk to nodes; see `withCluster`. */
+export interface ClusterOptions extends TargetOptions, JsonOptions {}
+
+/** `--data`: for commands that work on the processes of this machine. */
+export function withData(command: Command): Command {
+  return command.addOption(
+    new Option('--data <dir>', 'data folder of the cluster')
+      .default(defaultDataDirectory)
+      .env('RINGSET_DATA')
+  )
+}
+
+/** `--data` for commands that also work on a deployment, which they find without it. */
+export function withFoundData(command: Command): Command {
+  return withData(command).hook('preAction', (_, acting) => findData(acting))
+}
+
+function findData(command: Command): void {
+  const { connect, to } = command.opts()
+  // Secrets of this machine's deployment are not meant for another cluster or repository.
+  const isOther = connect !== undefined || to !== undefined
+  if (command.getOptionValueSource('data') !== 'default') return
+  const found = foundDataDirectory()
+  if (found === installed.data && isOther) return
+  command.setOptionValueWithSource('data', found, 'implied')
+  try {
+    if (found === installed.data) accessSync(found, constants.R_OK)
+  } catch {
+    const text = `this machine has a deployment, and only root may read ${found}: use sudo`
+    throw new RingsetError('DATA_INACCESSIBLE', text, { path: found })
+  }
+}
+
+/** `--secrets`: for secrets that are mounted, as in a container. */
+export function withSecrets(command: Command): Command {
+  const about = 'folder with `secret` and `pki/` (default: the data folder)'
+  return command.addOption(new Option('--secrets <dir>', about).env('RINGSET_SECRETS'))
+}
+
+/**
+ * `--data`, or `--connect` and `--credential`: for commands that only talk to nodes. Options take
+ * precedence over environment variables.
+ */
+export function withTarget(command: Command): Command {
+  return withFoundData(command)
+    .hook('preAction', (_, acting) => oneTarget(acting))
+    .addOption(
+      new Option('--connect <host:port>', 'control addresses of any nodes, separated by commas')
+        .argParser(addresses)
+        .env('RINGSET_CONNECT')
+    )
+    .addOption(
+      new Option(
+        '--credential <file>',
+        'credential file for --connect (default: the one in --data)'
+      ).env('RINGSET_CREDENTIAL')
+    )
+}
+
+/** The target of a command of `withTarget`, also before its hooks have run. */
+export function targetOf(command: Command): TargetOptions {
+  findData(command)
+  oneTarget(command)
+  return command.opts<TargetOptions>()
+}
+
+/**
+ * An option must override the environment variables of the other options: they may name another
+ * cluster.
+ */
+function oneTarget(command: Command): void {
+  const source = (name: string) => command.getOptionValueSource(name)
+  if (source('data') === 'cli' && source('connect') === 'env') {
+    command.setOptionValue('connect', undefined)
+  }
+  const { data, connect } = command.opts<TargetOptions>()
+  const deployed = connect === undefined && textOf(dataFolder(data).connectFile)?.trim()
+  if (deployed) command.setOptionValueWithSource('connect', deployed, 'implied')
+}
+
+export function withJson(command: Command): Command {
+  return command.option('--json', 'print JSON for programs')
+}
+
+/** An example under the help text. */
+export function withExample(command: Command, ...examples: readonly string[]): Command {
+  const title = examples.length === 1 ? 'Example' : 'Examples'
+  const lines = examples.map(example => continued(`  $ ${withProgram(example)}`))
+  return command.addHelpText('after', `\n${title}:\n${lines.join('\n')}`)
+}
+
+/** Breaks a long command before options, in a way that a shell accepts. */
+function continued(line: string): string {
+  if (line.length <= columnsOf()) return line
+  const [first = '', ...rest] = line.split(/ (?=-)/)
+  const lines = [first]
+  for (const part of rest) {
+    const longer = `${lines.at(-1)} ${part}`
+    if (longer.length + 2 <= columnsOf()) lines[lines.length - 1] = longer
+    else lines.push(`      ${part}`)
+  }
+  return lines.join(' \\\n')
+}
+
+/** The options of commands that talk to nodes and can print JSON. */
+export function withCluster(command: Command, ...examples: readonly string[]): Command {
+  return withExample(withJson(withTarget(command)), ...examples)
+}
+
+/** Adds `--rate` for the traffic of test users. */
+export function withRate(command: Command): Command {
+  const about = 'messages per second of the test users (default: chosen by a short calibration)'
+  return command.option('--rate <n>', about, wholeNumber(1, 20_000))
+}
+
+/** Parses a whole number from `min` to `max`. */
+export function wholeNumber(min: number, max: number): (text: string) => number {
+  return text => {
+    const value = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN
+    if (value >= min && value <= max) return value
+    throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`)
+  }
+}
+
+/** Accepts a text that matches the pattern. @param what completes "It must be". */
+export function matching(pattern: RegExp, what: string): (text: string) => string {
+  return text => {
+    if (pattern.test(text)) return text
+    throw new InvalidArgumentError(`It must be ${what}.`)
+  }
+}
+
+type TimeUnit = keyof typeof timeUnits
+
+/** A time in `unit`, which is also that of a plain number. NaN if the text is neither. */
+function timeIn(unit: TimeUnit, text: string): number {
+  if (/^\d{1,9}(\.\d{1,3})?$/.test(text)) return Number(text)
+  return (parseQuantity(text, timeUnits) ?? Number.NaN) / timeUnits[unit]
+}
+
+/** Parses a time that is a whole number of `unit`, from `min` to `max`. */
+export function wholeTime(unit: TimeUnit, min: number, max: number): (text: string) => number {
+  return text => {
+    const value = timeIn(unit, text)
+    if (Number.isInteger(value) && value >= min && value <= max) return value
+    throw new InvalidArgumentError(
+      `It must be a whole number from ${min} to ${max} (${unit}), or such a time with a unit.`
+    )
+  }
+}
+
+/** Parses a time above 0 that must have a unit, into milliseconds. */
+export function durationMs(text: string): number {
+  const value = parseQuantity(text, timeUnits) ?? 0
+  if (value >= 1 && value <= 1_000 * timeUnits.y) return value
+  throw new InvalidArgumentError('It must be a time with a unit, such as 12h or 90d.')
+}
+
+/** Upper limit of Node.js timers. */
+const secondsMax = 2_000_000
+
+/** Parses seconds, or a time with a unit. */
+export function seconds(text: string): number {
+  const value = timeIn('s', text)
+  if (value > 0 && value <= secondsMax) return value
+  throw new InvalidArgumentError(`It must be a number of seconds above 0, at most ${secondsMax}.`)
+}
+
+/** Parses minutes, or a time with a unit. */
+export function minutes(text: string): number {
+  const value = timeIn('m', text)
+  if (value > 0) return value
+  throw new InvalidArgumentError('It must be a number of minutes above 0.')
+}
+
+/** Parses a list with commas. The option may also be repeated. */
+function addresses(text: string, before: string | undefined): string {
+  const all = text.split(',').map(one => one.trim())
+  const ports = all.map(one => Number(/^[^\s/]+:(\d{1,5})$/.exec(one)?.[1]))
+  if (ports.every(port => port >= 1 && port <= 65_535)) {
+    return [...(before === undefined ? [] : [before]), ...all].join(',')
+  }
+  throw new InvalidArgumentError('It must be host:port, or several of them separated by commas.')
+}
+
+/** Parses a rate per second, fractions allowed. */
+function perSecond(text: string): number {
+  const value = /^\d{1,4}(\.\d{1,3})?$/.test(text) ? Number(text) : Number.NaN
+  if (value > 0) return value
+  throw new InvalidArgumentError('It must be a number above 0.')
+}
+
+/**
+ * `--at-once` and `--per-second`, for commands that move slots.
+ * @param initial text of the default of `--at-once`.
+ */
+export function withPace(
+  command: Command,
+  initial = `${batchesAtOnce} large slots, or more small ones`
+): void {
+  const about = `slots that move at the same time; fewer disturb users less but take longer (default: ${initial})`
+  command.option('--at-once <n>', about, wholeNumber(1, slotsAtOnce))
+  const rate = 'limit of moves started per second, such as 3 or 0.5, for a busy cluster'
+  command.option('--per-second <n>', rate, perSecond)
+}
+
+/** The beginning of a day, in the local time zone. */
+export function dayStartMs(text: string): number {
+  const day = new Date(`${text}T00:00`)
+  if (day.toLocaleDateString('sv-SE') === text) return Math.max(day.getTime(), 0)
+  throw new InvalidArgumentError('expected a date such as 2026-03-01')
+}

@@ -1,0 +1,172 @@
+/** Terminal output: colours, tables, and JSON for programs. */
+
+import { hidden, visibleJson } from '@ringset/core/base/visible-json.ts'
+import { withProgram } from './invocation.ts'
+import { columnsOf, longestWord, widthOf, wrap, wrapLines } from './wrap.ts'
+
+const codes = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, cyan: 36 } as const
+export type Colour = keyof typeof codes
+
+/** Uses colours only on a terminal that supports them. https://no-color.org turns them off. */
+export function coloured(stream: NodeJS.WriteStream = process.stdout): boolean {
+  const { NO_COLOR, TERM } = process.env
+  return stream.isTTY === true && (NO_COLOR ?? '') === '' && TERM !== 'dumb'
+}
+
+export function paint(text: string, colour: Colour, on = coloured()): string {
+  return on ? `\u001b[${codes[colour]}m${text}\u001b[0m` : text
+}
+
+/**
+ * The line may contain text of users, so hidden characters are replaced by spaces. It is wrapped
+ * only for a terminal: in a file or a pipe, one record stays one line.
+ */
+export function print(line = ''): void {
+  write(process.stdout, line)
+}
+
+/** Like `print`, but wraps in any case: for explanations that are not records. */
+export function printText(text: string): void {
+  print(wrapLines(text).join('\n'))
+}
+
+/** Progress and hints go to stderr, so that stdout contains only the result. */
+export function note(line: string): void {
+  write(process.stderr, withProgram(line))
+}
+
+/** Like `note`, but wraps in any case. */
+export function noteText(text: string): void {
+  write(process.stderr, withProgram(text), true)
+}
+
+/** One object on stderr, in one line. */
+export function noteJson(value: unknown): void {
+  write(process.stderr, withProgram(JSON.stringify(value)), false)
+}
+
+function write(stream: NodeJS.WriteStream, text: string, isWrapped = stream.isTTY): void {
+  const shown = text.replaceAll(hidden, ' ')
+  stream.write(`${isWrapped ? wrapLines(shown, columnsOf(stream)).join('\n') : shown}\n`)
+}
+
+/**
+ * A closed terminal must not interrupt the cleanup of a command. When the reader of a pipe ends, as
+ * `head` does, commands with a graceful stop are asked to stop, and all others end.
+ */
+export function outliveTerminal(): void {
+  let gone = false
+  process.stderr.on('error', () => {})
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (gone || error.code === 'EIO') return
+    if (error.code !== 'EPIPE') throw error
+    gone = true
+    if (process.listenerCount('SIGHUP') > 0) process.emit('SIGHUP', 'SIGHUP')
+    else process.exit()
+  })
+}
+
+/** One indented document. */
+export function printJson(value: unknown): void {
+  write(process.stdout, visibleJson(value, 2), false)
+}
+
+/** One object of a stream, in one line. */
+export function printJsonLine(value: unknown): void {
+  write(process.stdout, visibleJson(value), false)
+}
+
+/**
+ * Formats a table with a bold header. Numbers are right-aligned. If the table is wider than
+ * `columnsOf()`, its widest columns are wrapped.
+ */
+export function tableLines(head: readonly string[], rows: readonly Cells[]): string[] {
+  return tableRows(head, rows).flat()
+}
+
+const gap = '  '
+/** With less room, a long text in the last column is shown below its row. */
+const textColumnsMin = 30
+
+/** Like `tableLines`, with the lines of the header and of each row in separate lists. */
+export function tableRows(head: readonly string[], rows: readonly Cells[]): string[][] {
+  const columns = columnsOf()
+  const text = [head, ...rows].map(row => head.map((_, i) => cleanCell(String(row[i] ?? ''))))
+  const measure = (of: (cell: string) => number): number[] =>
+    head.map((_, i) => text.reduce((most, row) => Math.max(most, of(row[i]!)), 0))
+  const widths = measure(widthOf)
+  const excess = (): number =>
+    widths.reduce((sum, width) => sum + width + gap.length, -gap.length) - columns
+  const lastWidth = widths.at(-1)!
+  const isLastBelow =
+    excess() > 0 && lastWidth === Math.max(...widths) && lastWidth - excess() < textColumnsMin
+  if (isLastBelow) widths.pop()
+  const least = measure(longestWord)
+  while (excess() > 0) {
+    const most = Math.max(...widths.filter((width, i) => width > least[i]!))
+    const widest = widths.findIndex((width, i) => width === most && width > least[i]!)
+    if (widest < 0) break
+    widths[widest]!--
+  }
+  const right = head.map((_, i) => rows.length > 0 && rows.every(row => typeof row[i] === 'number'))
+  return text.map((row, n) => {
+    const lines = rowLines(row, widths, right)
+    if (n === 0) return lines.map(line => paint(line, 'bold'))
+    const below = isLastBelow ? row.at(-1)! : ''
+    return below === '' ? lines : [...lines, ...wrap(`    ${below}`, columns, '    ')]
+  })
+}
+
+function rowLines(row: readonly string[], widths: number[], right: boolean[]): string[] {
+  const cells = widths.map((width, i) => wrap(row[i]!, width))
+  return Array.from({ length: Math.max(...cells.map(({ length }) => length)) }, (_, n) =>
+    cells
+      .map(({ [n]: part = '' }, i) => {
+        const blanks = ' '.repeat(Math.max(0, widths[i]! - widthOf(part)))
+        return right[i] ? blanks + part : part + blanks
+      })
+      .join(gap)
+      .trimEnd()
+  )
+}
+
+export type Cells = readonly (string | number)[]
+
+/**
+ * Text from other sources (messages, names, errors) must not control the terminal: control and
+ * hidden characters are replaced by spaces.
+ */
+export function clean(text: string): string {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: removes these characters.
+  const controls = /[\u0000-\u001f\u007f-\u009f]/g
+  return text.replaceAll(controls, ' ').replaceAll(hidden, ' ')
+}
+
+/** Like `clean`, but keeps colour codes. */
+function cleanCell(text: string): string {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: removes these characters.
+  const controls = /\u001b(?!\[\d{1,2}m)|[\u0000-\u001a\u001c-\u001f\u007f-\u009f]/g
+  return text.replaceAll(controls, ' ').replaceAll(hidden, ' ')
+}
+
+/** 3.2 MiB */
+export function bytesText(bytes: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
+  let value = bytes
+  let unit = 0
+  while (value >= 1024 && unit < units.length - 1) {
+    value /= 1024
+    unit += 1
+  }
+  return `${value >= 100 || unit === 0 ? Math.round(value) : value.toFixed(1)} ${units[unit]}`
+}
+
+/** 45 s, 12 min, 3.5 h, 2.1 d */
+export function durationText(ms: number): string {
+  const seconds = ms / 1000
+  if (seconds < 1) return `${Math.round(ms)} ms`
+  if (seconds < 120) return `${seconds < 10 ? seconds.toFixed(1) : Math.round(seconds)} s`
+  if (seconds < 7200) return `${Math.round(seconds / 60)} min`
+  if (seconds < 172_800) return `${(seconds / 3600).toFixed(1)} h`
+  return `${(seconds / 86_400).toFixed(1)} d`
+}

@@ -1,0 +1,35 @@
+/*
+ * What a feature declares to the command line and the console. It is separate from `NodeFeature`,
+ * so that a node loads no code of commands. Each hook imports its code on demand.
+ */
+
+import type { Command } from 'commander'
+import type { FeatureAccess } from '#backup/access/opening-plan.ts'
+import type { FeatureChecks } from '#doctor/doctor.ts'
+
+/** A top-level command. */
+export interface CommandEntry {
+  readonly name: string
+  /** One line for the list of commands: lower case, without a final period. */
+  readonly summary: string
+  /** Adds arguments, options, examples and action. Loaded only for the command that runs. */
+  load(): Promise<(command: Command) => void>
+}
+
+/** Something that `ringset status` can show instead of the state of the cluster. */
+export interface StatusView {
+  readonly examples: readonly string[]
+  addOptions(command: Command): void
+  /** Resolves with false if the parsed options do not select this view. */
+  show(command: Command): Promise<boolean>
+}
+
+/** The declaration of a feature. Each part is optional. */
+export interface ToolFeature {
+  /** `after` names the command of the core that precedes it in `ringset help --all`. */
+  readonly commands?: readonly (CommandEntry & { readonly after: string })[]
+  statusView?(): Promise<StatusView>
+  doctor?(): Promise<FeatureChecks>
+  /** For `ringset open`. Required if one of the feature's collections has `grantsAccess`. */
+  access?(): Promise<FeatureAccess>
+}

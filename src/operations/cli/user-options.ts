@@ -1,0 +1,79 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
+import type { BasicClient, Content } from '@ringset/sdk/client/api.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { asUser } from './im-session.ts'
+import { type ClusterOptions, wholeNumber } from './options.ts'
+
+export interface UserOptions extends ClusterOptions {
+  readonly as: string
+}
+
+/** See `withConversation`. */
+export interface ConversationOptions extends UserOptions {
+  readonly to?: string
+  readonly with?: string
+  readonly group?: string
+}
+
+/** See `withContent`. */
+export interface ContentOptions {
+  readonly mention?: string[]
+  readonly reply?: number
+}
+
+export const msgidArgument = wholeNumber(1, Number.MAX_SAFE_INTEGER)
+
+/** Parses a list with commas. The option may also be repeated. */
+export function uidList(text: string, before: readonly string[] = []): string[] {
+  const uids = text.split(',')
+  if (uids.includes('')) throw new InvalidArgumentError('It must be uids, separated by commas.')
+  return [...before, ...uids]
+}
+
+export function withUser(command: Command): Command {
+  return command.requiredOption('--as <uid>', 'uid of the acting user')
+}
+
+/** `--as`, and either `--group` or the option that names the other user. */
+export function withConversation(command: Command, peer: 'to' | 'with' = 'with'): Command {
+  return withUser(command)
+    .addOption(new Option(`--${peer} <uid>`, 'uid of the other user').conflicts('group'))
+    .option('--group <name>', `name of a group, instead of --${peer}`)
+    .hook('preAction', () => {
+      if (command.opts()[peer] !== undefined || command.opts().group !== undefined) return
+      throw new RingsetError('USAGE', `give --${peer} <uid> or --group <name>`)
+    })
+}
+
+export function sessionOf(options: ConversationOptions): string {
+  const { as, group, to = options.with } = options
+  return group === undefined ? p2pSession(as, to!) : groupSession(group)
+}
+
+/** `--mention` and `--reply`. */
+export function withContent(command: Command): Command {
+  return command
+    .option('--mention <uids>', 'users to mention, separated by commas', uidList)
+    .option('--reply <msgid>', 'message that this one answers', msgidArgument)
+}
+
+export function bodyOf(text: string, { mention, reply }: ContentOptions): Content {
+  return { text, mentions: mention, replyTo: reply }
+}
+
+/** Runs `work` with a client of the user that receives no messages. */
+export async function withClient<T>(
+  options: UserOptions,
+  work: (client: BasicClient) => Promise<T>,
+  { usesEntry = false } = {}
+): Promise<T> {
+  let result: T | undefined
+  await asUser(options.as, 'call', options, {
+    usesEntry,
+    work: async client => {
+      result = await work(client)
+    }
+  })
+  return result as T
+}

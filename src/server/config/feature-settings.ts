@@ -1,0 +1,65 @@
+/*
+ * The part of the configuration that features define. Every reader of a configuration needs the
+ * whole schema, so the program registers the settings of its features once, before it runs a
+ * command. Everything else about a feature is passed as an argument.
+ */
+
+import type { z } from 'zod'
+import type { Rule } from './rules/rule.ts'
+import { archiveSinkType, type SinkType } from './schema/events-schema.ts'
+import { type ClusterConfig, type ClusterConfigInput, coreSchema } from './schema/schema.ts'
+
+/** A setting that has an effect only together with another one. */
+export interface Prerequisite {
+  /** A field, or a section with its dot. */
+  readonly field: string
+  /** Returns what the field lacks to have an effect, if anything. */
+  missing(config: ClusterConfig): string | false | undefined
+}
+
+/** What one feature adds to the configuration. */
+export interface FeatureSettings {
+  /** Top-level sections by name. Each must accept `{}`. Add their types to `FeatureSections`. */
+  readonly sections?: Readonly<Record<string, z.ZodObject>>
+  readonly sinkType?: SinkType
+  /** Checks that involve several fields, by the name that an error shows. */
+  readonly rules?: Readonly<Record<string, Rule>>
+  readonly prerequisites?: readonly Prerequisite[]
+  /** The console's title of each field with `isSettable`, by the full name of the field. */
+  readonly titles?: Readonly<Record<string, string>>
+}
+
+let registered: readonly FeatureSettings[] = []
+
+/** Sets the features whose settings this process accepts. Until then, it knows only the core's. */
+export function registerSettings(
+  features: readonly { readonly settings?: FeatureSettings }[]
+): void {
+  registered = features.flatMap(({ settings }) => settings ?? [])
+}
+
+/** Returns a getter for a value that is computed once from the registered settings. */
+export function fromFeatureSettings<T>(
+  compute: (features: readonly FeatureSettings[]) => T
+): () => T {
+  let cached: { readonly source: typeof registered; readonly value: T } | undefined
+  return () => {
+    if (cached?.source !== registered) cached = { source: registered, value: compute(registered) }
+    return cached.value
+  }
+}
+
+/** The types of sinks that this program has. */
+export const sinkTypes = fromFeatureSettings(features => [
+  ...features.flatMap(({ sinkType }) => sinkType ?? []),
+  archiveSinkType
+])
+
+/** The schema of a configuration file: the sections of the core, and then those of the features. */
+export const configSchema = fromFeatureSettings(features => {
+  const sections = features
+    .flatMap(({ sections = {} }) => Object.entries(sections))
+    .map(([name, section]) => [name, section.prefault({})])
+  const schema: z.ZodType = coreSchema(sinkTypes()).extend(Object.fromEntries(sections))
+  return schema as z.ZodType<ClusterConfig, ClusterConfigInput>
+})

@@ -1,0 +1,20 @@
+import { z } from 'zod'
+
+/** The beginning of telephone numbers in the international format. */
+export const numberPrefix = z
+  .string()
+  .regex(/^\+\d{0,15}$/, { error: 'must be + and digits, in quotes' })
+
+interface NumberRules {
+  readonly allowedPrefixes: readonly string[]
+  readonly deniedPrefixes: readonly string[]
+}
+
+/** Whether a number has an allowed prefix, and no denied one. */
+export function isNumberAllowed(rules: NumberRules, number: string): boolean {
+  const matches = (prefix: string): boolean => number.startsWith(prefix)
+  return rules.allowedPrefixes.some(matches) && !rules.deniedPrefixes.some(matches)
+}
+
+/** The audit log has only the beginning and the end of a number. */
+export const maskedNumber = (to: string): string => `${to.slice(0, 4)}…${to.slice(-2)}`

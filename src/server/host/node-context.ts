@@ -1,0 +1,51 @@
+import type { Instruments } from '@ringset/core/base/ports.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { Router } from '@ringset/core/roles/router'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import type { Budgets } from '#services/foundation/budgets/budgets.ts'
+import type { Forwarder } from '#services/foundation/devices/forwarder.ts'
+import type { Records } from '#services/foundation/records/records.ts'
+
+/**
+ * The low-level access that every node gives to features. Code that serves users should prefer
+ * `ServiceContext`, which applies their permissions.
+ */
+export interface NodeContext extends Instruments {
+  readonly nodeId: string
+  /** Random for each start of the process. */
+  readonly bootId: number
+  /** Changes in place. */
+  readonly config: ClusterConfig
+  readonly records: Records
+  readonly budgets: Budgets
+  readonly forwarder: Forwarder
+  table(): TableView
+  /** Sends a request to the set that owns a name. Rejects with the error of the answer. */
+  readonly call: CallRouter
+  /** Like `call`, for the id of a set. */
+  readonly callSet: CallRouter
+  /** Adds an endpoint to this node. A packet that `onPacket` returns is sent as the answer. */
+  serve(
+    endpoint: EndpointId,
+    onPacket: (from: EndpointId, packet: Packet) => Packet | undefined
+  ): void
+}
+
+type CallRouter = <K extends RequestKind>(
+  target: string,
+  kind: K,
+  payload: PayloadOf<K>
+) => Promise<PayloadOf<AnswerKind<K>>>
+
+/** A read-only view of a router replica in this process. */
+export interface LocalRouter {
+  readonly setId: string
+  readonly figures: ReturnType<Router['figures']>
+  /** The term in which this replica leads, or 0. */
+  ledTerm(): number
+  /** The approximate size on disk of the rows between two keys. */
+  estimateBytes(firstKey: string, lastKey: string): Promise<number>
+}

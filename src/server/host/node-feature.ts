@@ -1,0 +1,82 @@
+/*
+ * What a feature declares to a node. A feature is a folder in src/features, which the core never
+ * imports: the program passes the list of declarations to `runNode`.
+ *
+ * Every process loads all declarations, so they contain only data. Each hook imports its code on
+ * demand, and the node calls it only if it has a role that needs the hook.
+ * docs/internals/extending.md builds a small feature from start to end.
+ */
+
+import type { ErrorCodeEntry } from '@ringset/core/base/error-codes/error-code-entry.ts'
+import type { ClientScheme } from '@ringset/core/base/host-port.ts'
+import type { CollectionFormat, Declaration } from '@ringset/core/protocol/records/declaration.ts'
+import type { Feature } from '@ringset/core/protocol/records/profile.ts'
+import type { NotificationOptions } from '@ringset/core/roles/router'
+import type { Translate } from '@ringset/net/clients/client-listener.ts'
+import type { FeatureSettings } from '#config/feature-settings.ts'
+import type { SinkConfig } from '#config/schema/events-schema.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import type { Sink } from '#services/adapters/events/sink.ts'
+import type { ApiExtension } from '#services/api/method.ts'
+import type { UserKeys } from '#services/foundation/callers/user-keys.ts'
+import type { ServiceContext } from '#services/foundation/context/context.ts'
+import type { EntryService } from '#services/foundation/routes/service.ts'
+import type { LocalRouter, NodeContext } from './node-context.ts'
+
+/** The declaration of a feature. Each part is optional. */
+export interface NodeFeature {
+  /** The name of its folder. */
+  readonly name: string
+  /** The names of the other features whose modules it imports. */
+  readonly uses?: readonly string[]
+  readonly settings?: FeatureSettings
+  /** By code. `npm run gen` copies them to the table that nodes and SDKs share. */
+  readonly errors?: Readonly<Record<string, FeatureError>>
+  /** Its collections. `npm run gen` copies their rules, which routers enforce. */
+  readonly records?: Readonly<Record<string, Declaration<unknown>>>
+  /** The help text of each metric whose name is stable. */
+  readonly metrics?: Readonly<Record<string, string>>
+  /** Tells clients whether the configuration has it switched on. */
+  offers?(config: ClusterConfig): Partial<Record<Feature, boolean>>
+
+  /** Its routes and tasks. Called once by a node with entry points, each of which runs the result. */
+  entry?(context: ServiceContext, node: NodeContext): Promise<EntryService>
+  /** Its methods of api.proto. */
+  api?(): Promise<ApiExtension>
+  /** Sets the handlers of its methods' tasks, at an API server of a cluster without entry points. */
+  apiTasks?(context: ServiceContext): Promise<RunningTasks>
+  /** Lets programs act as users without a sign-in. Only one feature can provide this. */
+  userKeys?(context: ServiceContext): Promise<UserKeys>
+  /** A foreign protocol at ports of gateways. */
+  readonly protocol?: {
+    readonly schemes: readonly ClientScheme[]
+    start(node: NodeContext): Promise<Translator>
+  }
+  /** Opens the driver for a sink of the type `settings.sinkType`. */
+  sink?(config: SinkConfig, node: NodeContext): Promise<Sink>
+  /** Called by a node with routers, which then calls the result every second. */
+  observeRouters?(routers: readonly LocalRouter[], node: NodeContext): Promise<() => void>
+  /** Makes leaders send notifications for absent users. Only one feature can provide this. */
+  notifications?(config: ClusterConfig): NotificationOptions
+}
+
+export interface FeatureError extends ErrorCodeEntry {
+  /** Its HTTP status at an entry point. Required if a route throws it. */
+  readonly routeStatus?: number
+  /** Its HTTP status in the server API. Default: 503 if a retry may help, otherwise 409. */
+  readonly apiStatus?: number
+}
+
+export interface RunningTasks {
+  /** The collections for which `Records.onDue` was called. */
+  readonly collections: readonly CollectionFormat<unknown>[]
+  stop?(): void
+}
+
+/** Converts the connections of a foreign protocol to ringset's client protocol. */
+export interface Translator {
+  /** For a connection to a port of this node. */
+  readonly translate: Translate
+  /** For a forwarded connection. Gateways with different tables must not pass it back and forth. */
+  readonly translateForwarded: Translate
+}

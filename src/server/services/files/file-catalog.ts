@@ -1,0 +1,185 @@
+import { randomBytes } from 'node:crypto'
+import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
+import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
+import {
+  type FileRecord,
+  fileRecords,
+  messageFilesKey
+} from '@ringset/core/protocol/records/file-records.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import type { Collection, Item } from '../foundation/records/collection.ts'
+import { type Records, taskRetryMs } from '../foundation/records/records.ts'
+import { FileQuota } from './file-quota.ts'
+import type { FileStore } from './file-store.ts'
+
+/** A file, and the conversation whose home has its record. */
+export interface FileRef {
+  readonly session: string
+  readonly id: string
+}
+
+export interface CatalogOptions {
+  readonly records: Records
+  readonly clock: Pick<Clock, 'wallMs'>
+  readonly metrics: Metrics
+  /** Throws FILE_STORE_MISSING. */
+  store(): FileStore
+}
+
+const ownerOf = (session: string): string => parseSession(session).routingKey
+
+/**
+ * The records of files, and their deletion (ADR 119). A record exists before the first byte of its
+ * file and until after the last. It has a due time unless a message has the file.
+ */
+export class FileCatalog {
+  readonly quota: FileQuota
+  readonly #options: CatalogOptions
+  readonly #files: Collection<FileRecord>
+  readonly #messages: Collection<{ ids: readonly string[] }>
+  readonly #sweeps: Collection<{ before: number }>
+
+  constructor(options: CatalogOptions) {
+    const { records } = options
+    this.#options = options
+    this.quota = new FileQuota(records)
+    this.#files = records.collection(fileRecords.file)
+    this.#messages = records.collection(fileRecords.message)
+    this.#sweeps = records.collection(fileRecords.sweep)
+  }
+
+  /** Makes this process delete the files whose time has come. */
+  handleTasks(): void {
+    const { records } = this.#options
+    records.onDue(this.#files, async file => void (await this.#purge(file)))
+    records.onDue(this.#messages, async ({ key, value }) => {
+      const session = key.slice(0, key.lastIndexOf('/'))
+      for (const id of value.ids) await this.delete({ session, id })
+    })
+    records.onDue(this.#sweeps, ({ key, value }, signal) => this.#sweep(key, value.before, signal))
+    // The recalls of an erasure reach neither the archive nor the uploads without a message.
+    records.onErase(async uid => {
+      for await (const { key: id, value } of this.quota.ownFiles.all(uid)) {
+        // Each file becomes a task, so that the erasure does not wait for the store.
+        const ref = { session: value.session, id }
+        await this.#end(ref, file => this.change(file, { state: 'deleting' }, 0))
+      }
+    })
+  }
+
+  async get({ session, id }: FileRef): Promise<Item<FileRecord> | undefined> {
+    const file = await this.#files.get(ownerOf(session), id)
+    return file?.value.session === session ? file : undefined
+  }
+
+  /** Whether the message of an attached file is recalled or has expired, as far as is known. */
+  async isReleased({ session, msgid }: FileRecord): Promise<boolean> {
+    const files = await this.#messages.get(ownerOf(session), messageFilesKey(session, msgid))
+    return files?.dueAtMs !== 0
+  }
+
+  /**
+   * Creates the record of a new file and returns its id. Throws FILE_QUOTA_EXCEEDED, and
+   * STORAGE_QUOTA_EXCEEDED for the quota of the tenant.
+   */
+  async create(file: FileRecord, lifetimeMs: number, quotaBytes: number): Promise<string> {
+    const owner = ownerOf(file.session)
+    const id = randomBytes(16).toString('hex')
+    await this.#files.put(owner, id, file, { dueAtMs: this.#options.clock.wallMs() + lifetimeMs })
+    try {
+      await this.quota.charge(id, file, quotaBytes)
+    } catch (error) {
+      const { code } = error as { code?: string }
+      const isRefused = code === 'FILE_QUOTA_EXCEEDED' || code === 'STORAGE_QUOTA_EXCEEDED'
+      if (isRefused) await this.#files.delete(owner, id)
+      throw error
+    }
+    return id
+  }
+
+  /** Changes a record and the time of its deletion. False if it has changed since it was read. */
+  change(
+    file: Item<FileRecord>,
+    fields: Partial<FileRecord>,
+    lifetimeMs: number
+  ): Promise<boolean> {
+    const { owner, key, value, version } = file
+    const dueAtMs = this.#options.clock.wallMs() + lifetimeMs
+    return this.#files.put(owner, key, { ...value, ...fields }, { version, dueAtMs })
+  }
+
+  /**
+   * Deletes a file, if it exists. An upload in progress would write its bytes again, so its record
+   * is only marked: the upload deletes the file when it ends, or else the due time does.
+   * @param check throws if the file must stay.
+   */
+  delete(ref: FileRef, check?: (file: FileRecord) => void): Promise<void> {
+    return this.#end(ref, file => this.#purge(file), check)
+  }
+
+  /** Notes that the store lacks a file. It can be read again if its bytes return. */
+  async markLost(ref: FileRef): Promise<void> {
+    for (let file = await this.get(ref); file !== undefined; file = await this.get(ref)) {
+      const { owner, key, value, version, dueAtMs } = file
+      if (await this.#files.put(owner, key, { ...value, isLost: true }, { version, dueAtMs }))
+        return
+    }
+  }
+
+  /** @param purge returns false if the record has changed. */
+  async #end(
+    ref: FileRef,
+    purge: (file: Item<FileRecord>) => Promise<boolean>,
+    check?: (file: FileRecord) => void
+  ): Promise<void> {
+    for (let file = await this.get(ref); file !== undefined; file = await this.get(ref)) {
+      const { state } = file.value
+      check?.(file.value)
+      if (state === 'cancelled') return
+      const leftMs = file.dueAtMs - this.#options.clock.wallMs()
+      const isDone =
+        state === 'uploading'
+          ? await this.change(file, { state: 'cancelled' }, leftMs)
+          : await purge(file)
+      if (isDone) return
+    }
+  }
+
+  /** The upload of this process has failed. */
+  async abandon(ref: FileRef): Promise<void> {
+    const file = await this.get(ref)
+    if (file === undefined) await this.#options.store().remove(ref.id)
+    // The write that completes an upload may have had an effect although it has failed.
+    else if (file.value.state !== 'attached') await this.#purge(file)
+  }
+
+  /** False if the record has changed: a message may have got the file just now. */
+  async #purge(file: Item<FileRecord>): Promise<boolean> {
+    const { owner, key: id, value } = file
+    const store = this.#options.store()
+    if (!(await this.change(file, { state: 'deleting' }, taskRetryMs))) return false
+    await store.remove(id)
+    await this.quota.release(value.uid, id)
+    await this.#files.delete(owner, id)
+    this.#options.metrics.count('files_deleted_total')
+    return true
+  }
+
+  /** Makes a task of each message with files before this msgid. */
+  async #sweep(session: string, before: number, signal: AbortSignal): Promise<void> {
+    const { records, clock } = this.#options
+    const owner = ownerOf(session)
+    const end = messageFilesKey(session, before)
+    const range = { prefix: `${session}/`, limit: recordLimits.changes }
+    let after: string | undefined
+    do {
+      signal.throwIfAborted()
+      const { items, next } = await this.#messages.list(owner, { ...range, after })
+      const changes = items
+        .filter(({ key, dueAtMs }) => key < end && dueAtMs === 0)
+        .map(({ key, value }) => this.#messages.putting(key, value, { dueAtMs: clock.wallMs() }))
+      if (changes.length > 0) await records.write(owner, changes)
+      after = next
+    } while (after !== undefined && after < end)
+  }
+}

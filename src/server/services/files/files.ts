@@ -1,0 +1,304 @@
+import { createHmac } from 'node:crypto'
+import type { Readable } from 'node:stream'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { FileRecord } from '@ringset/core/protocol/records/file-records.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
+import { missingFileStore } from '#config/rules/file-rules.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import type { ExamineField } from '../foundation/routes/examine-field.ts'
+import { FileCatalog, type FileRef } from './file-catalog.ts'
+import {
+  checkType,
+  essenceOf,
+  headBytes,
+  inlineTypeOf,
+  presentationOf,
+  safeName
+} from './file-types.ts'
+import { FolderStore } from './folder-store.ts'
+import { OwnedStore, type OwnerOptions } from './owned-store.ts'
+import { paced, peek } from './paced-stream.ts'
+import { S3Store } from './s3-store.ts'
+
+export interface FilesOptions extends OwnerOptions {
+  /** Changes in place. */
+  readonly config: Pick<ClusterConfig, 'files' | 'nodes'>
+  /** Used unless the configuration has an S3 store. */
+  readonly filesFolder: string
+  readonly tokenKeys: Current<readonly Buffer[]>
+  readonly clock: Pick<Clock, 'wallMs' | 'nowMs'>
+  readonly metrics: Metrics
+  /** Rejects with FILE_STORE_FAILED if the store is known to be unable to write. */
+  mustAcceptUploads?(): Promise<void>
+  /** Sends a request to the set that owns the slot of `key`. */
+  call<K extends 'HISTORY_READ' | 'GROUP_INFO'>(
+    key: string,
+    kind: K,
+    payload: PayloadOf<K>
+  ): Promise<PayloadOf<`${K}_OK`>>
+}
+
+/** What a user declares before an upload. */
+export type NewFile = Pick<FileRecord, 'session' | 'name' | 'type' | 'sizeBytes'>
+
+/** The body of a request. */
+export interface Upload {
+  readonly content: Readable
+  /** The protocol guarantees that a complete body has this size. */
+  readonly sizeBytes: number
+  /** See `Pace`. */
+  onProgress(): void
+}
+
+/** Limits of the uploads and copies that one node has in progress. */
+const uploadLimits = { uploads: 256, uploadsPerUser: 8 } as const
+/** The upload of a file must begin within this time. */
+const reservationMs = 120_000
+/** An upload has certainly ended this long after its timeout. */
+const uploadMarginMs = 120_000
+
+/**
+ * The files of messages: see docs/reference/rules.md. Calls also reject with errors of routers.
+ */
+export class Files {
+  readonly catalog: FileCatalog
+  /** Defined if the entry points serve the bytes. */
+  readonly folder: FolderStore | undefined
+  /** Changes in place. */
+  readonly settings: ClusterConfig['files']
+  readonly store: OwnedStore | undefined
+  readonly #options: FilesOptions
+  /** By uid. */
+  readonly #uploads: Limiter
+  #uploadCount = 0
+
+  constructor(options: FilesOptions) {
+    const { config, filesFolder: directory } = options
+    const settings = config.files
+    this.#options = options
+    this.settings = settings
+    const seats = uploadLimits.uploadsPerUser
+    this.#uploads = new Limiter('uploads', limiterEnv(options), 0, { seats })
+    if (settings.s3.url !== undefined) {
+      this.store = new OwnedStore(new S3Store(settings.s3), true, options)
+    } else if (missingFileStore(config) === undefined) {
+      this.folder = new FolderStore({ ...options, settings, directory })
+      this.store = new OwnedStore(this.folder, settings.folder !== undefined, options)
+    }
+    this.catalog = new FileCatalog({ ...options, store: () => this.requireStore() })
+  }
+
+  async limits(uid: string) {
+    const { maxBytes, types, bytesPerUser: quotaBytes } = this.settings
+    const enabled = this.settings.enabled && this.store !== undefined
+    const usedBytes = await this.catalog.quota.usedBytes(uid)
+    return { enabled, maxBytes, types, usedBytes, quotaBytes }
+  }
+
+  /**
+   * Checks an upload in advance, takes its size from the quota, and returns its id. Throws
+   * FILE_UPLOADS_OFF, FILE_TOO_LARGE, FILE_TYPE_REFUSED, FILE_QUOTA_EXCEEDED and FORBIDDEN.
+   */
+  async reserve(uid: string, file: NewFile, examine?: ExamineField): Promise<string> {
+    await this.#checkMember(uid, file.session)
+    return await this.reserveForAnyone(uid, file, examine)
+  }
+
+  /**
+   * With one of these, `receive` needs no token. Each file is received only once.
+   * @param botKeyHash of the bot that has begun the upload. The address ends with that key.
+   */
+  uploadSignatures(id: string, botKeyHash = ''): string[] {
+    return this.#options.tokenKeys.value.map(key =>
+      createHmac('sha256', key).update(`ringset upload ${id}${botKeyHash}`).digest('hex')
+    )
+  }
+
+  /** Like `reserve`, also for a user who is not a member. */
+  async reserveForAnyone(
+    uid: string,
+    { session, name, type, sizeBytes }: NewFile,
+    examine?: ExamineField
+  ): Promise<string> {
+    const { enabled, maxBytes, types, bytesPerUser } = this.settings
+    if (!enabled) throw new RingsetError('FILE_UPLOADS_OFF')
+    const store = this.requireStore()
+    if (sizeBytes > maxBytes) {
+      throw new RingsetError('FILE_TOO_LARGE', `a file may have at most ${maxBytes} bytes`)
+    }
+    checkType(types, essenceOf(type))
+    await this.#options.mustAcceptUploads?.()
+    await store.checkRoom(sizeBytes)
+    const allowed = await examine?.({ field: 'file.name', uid, place: session, text: name })
+    const about = {
+      session,
+      uid,
+      name: safeName(allowed ?? name),
+      type: essenceOf(type),
+      sizeBytes
+    }
+    const file = { ...about, state: 'reserved', msgid: 0, inlineType: '' } as const
+    return await this.catalog.create(file, reservationMs, bytesPerUser)
+  }
+
+  /**
+   * Stores the content of a reserved file. After a failure the file does not exist.
+   * Throws FILE_NOT_FOUND, FILE_ALREADY_USED, FILE_TOO_LARGE, FILE_TYPE_REFUSED, TRANSFER_TOO_SLOW.
+   */
+  async receive(uid: string, ref: FileRef, upload: Upload): Promise<void> {
+    const { sizeBytes, onProgress } = upload
+    const { minBytesPerSecond, uploadMs: totalMs, types } = this.settings
+    await this.#fill(uid, ref, async file => {
+      if (sizeBytes !== file.sizeBytes) {
+        const code = sizeBytes > file.sizeBytes ? 'FILE_TOO_LARGE' : 'BAD_REQUEST'
+        throw new RingsetError(code, `the upload was declared with ${file.sizeBytes} bytes`)
+      }
+      const source = paced(upload.content, { minBytesPerSecond, totalMs, onProgress })
+      try {
+        const { head, content } = await peek(source, headBytes)
+        const inlineType = await inlineTypeOf(head, file.type, types)
+        await this.requireStore().put(ref.id, content, sizeBytes)
+        return inlineType
+      } finally {
+        source.destroy()
+      }
+    })
+    this.#options.metrics.count('files_uploaded_total')
+  }
+
+  /** Makes an upload to `to` from a file that the user may read. Throws like `reserve`. */
+  async copy(uid: string, from: FileRef, to: string): Promise<string> {
+    const original = await this.#readable(uid, from)
+    const id = await this.reserve(uid, { ...original, session: to })
+    await this.#fill(uid, { session: to, id }, async () => {
+      await this.requireStore().copy(from.id, id)
+      return original.inlineType
+    })
+    return id
+  }
+
+  /** Deletes an own file that no message has. Throws FILE_NOT_FOUND and FILE_ALREADY_USED. */
+  discard(uid: string, ref: FileRef): Promise<void> {
+    return this.catalog.delete(ref, file => {
+      if (file.uid !== uid) throw new RingsetError('FILE_NOT_FOUND')
+      if (file.state === 'attached') throw new RingsetError('FILE_ALREADY_USED')
+    })
+  }
+
+  /**
+   * A signed URL, or a signed path at the entry points. Throws FILE_NOT_FOUND.
+   * @param uid undefined for a back end, which may read all messages.
+   * @param shownName the name in the message. The upload may have had another one.
+   */
+  async address(uid: string | undefined, ref: FileRef, download: boolean, shownName?: string) {
+    const { name: uploadedName, inlineType } = await this.#readable(uid, ref)
+    const name = shownName === undefined ? uploadedName : safeName(shownName)
+    const { addressMs } = this.settings
+    const presentation = presentationOf(name, inlineType, download)
+    const url = await this.requireStore().address(ref.id, presentation, addressMs, uid)
+    return { url, expiresInMs: addressMs }
+  }
+
+  /** The history decides, so that membership, blocks, clearing and the archive apply to files. */
+  async #readable(uid: string | undefined, ref: FileRef): Promise<FileRecord> {
+    const file = (await this.catalog.get(ref))?.value
+    if (file?.state === 'ready' && file.uid === uid) return file
+    if (file?.state === 'attached') {
+      const mayRead =
+        uid === undefined
+          ? !(await this.catalog.isReleased(file))
+          : await this.#isInHistory(uid, ref, file.msgid)
+      if (mayRead) return file
+    }
+    throw new RingsetError('FILE_NOT_FOUND')
+  }
+
+  async #isInHistory(uid: string, { session, id }: FileRef, msgid: number): Promise<boolean> {
+    const parts = parseSession(session)
+    if (parts.type === 'p2p' && !parts.members.includes(uid)) return false
+    const range = { uid, session, from: msgid, limit: 1, copy: false }
+    const answer = await this.#options
+      .call(parts.routingKey, 'HISTORY_READ', range)
+      .catch(unlessRefusal)
+    return answer?.messages[0]?.header?.files?.includes(id) === true
+  }
+
+  /** Only to spare a useless upload: the home checks the permission to post with the message. */
+  async #checkMember(uid: string, session: string): Promise<void> {
+    const parts = parseSession(session)
+    if (parts.type === 'p2p' && parts.members.includes(uid)) return
+    if (parts.type === 'group') {
+      const request = { uid, session, invite: '' }
+      const group = await this.#options
+        .call(parts.routingKey, 'GROUP_INFO', request)
+        .catch(unlessRefusal)
+      if (group?.state === 'member' && !group.dissolved) return
+    }
+    throw new RingsetError('FORBIDDEN', 'the user is not a member of this conversation')
+  }
+
+  /** Only one call for a file gets to run `write`, which returns the inline type. */
+  async #fill(
+    uid: string,
+    ref: FileRef,
+    write: (file: FileRecord) => Promise<string>
+  ): Promise<void> {
+    const { catalog, settings } = this
+    const leave = this.#enter(uid)
+    try {
+      const reserved = await catalog.get(ref)
+      if (reserved?.value.uid !== uid) throw new RingsetError('FILE_NOT_FOUND')
+      const isClaimed =
+        reserved.value.state === 'reserved' &&
+        (await catalog.change(reserved, { state: 'uploading' }, settings.uploadMs + uploadMarginMs))
+      if (!isClaimed) throw new RingsetError('FILE_ALREADY_USED')
+      await write(reserved.value)
+        .then(inlineType => this.#complete(ref, inlineType))
+        .catch(async error => {
+          // If this fails too, the due time of the record deletes the file.
+          await catalog.abandon(ref).catch(() => {})
+          throw error
+        })
+    } finally {
+      leave()
+    }
+  }
+
+  async #complete(ref: FileRef, inlineType: string): Promise<void> {
+    const file = await this.catalog.get(ref)
+    const isReady =
+      file?.value.state === 'uploading' &&
+      (await this.catalog.change(file, { state: 'ready', inlineType }, this.settings.unsentMs))
+    if (!isReady) throw new RingsetError('FILE_NOT_FOUND', 'the upload was cancelled')
+  }
+
+  /** Counts an upload until the returned function is called. */
+  #enter(uid: string): () => void {
+    const budget = this.#uploads.of(uid)
+    if (budget.hasSeat && this.#uploadCount >= uploadLimits.uploads)
+      throw new RingsetError('OVERLOADED', undefined, { retryAfterMs: 1_000 })
+    budget.enter()
+    this.#uploadCount++
+    return () => {
+      budget.leave()
+      this.#uploadCount--
+    }
+  }
+
+  /** Throws FILE_STORE_MISSING. */
+  requireStore(): OwnedStore {
+    if (this.store !== undefined) return this.store
+    throw new RingsetError('FILE_STORE_MISSING', missingFileStore(this.#options.config))
+  }
+}
+
+/** All reasons look the same to the user. */
+function unlessRefusal(error: RingsetError): undefined {
+  const refusals = ['FORBIDDEN', 'NOT_MEMBER', 'GROUP_NOT_FOUND', 'MEMBER_REMOVED']
+  if (refusals.includes(`${error.facts?.reason ?? error.code}`)) return undefined
+  throw error
+}

@@ -1,0 +1,180 @@
+import { createHash } from 'node:crypto'
+import type { Readable } from 'node:stream'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { fileRecords } from '@ringset/core/protocol/records/file-records.ts'
+import { familyOf, mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { z } from 'zod'
+import type { Collection } from '../foundation/records/collection.ts'
+import type { Records } from '../foundation/records/records.ts'
+import { type FileStore, markerName, type Presentation, type RawStore } from './file-store.ts'
+
+export interface OwnerOptions {
+  readonly records: Records
+  table(): RoutingTable | undefined
+  /** The ids of some files of messages, if there are any. */
+  someFiles?(): Promise<readonly string[]>
+  /** A related cluster has taken over. @param knownEpoch from before the store was read. */
+  onTakenOver(knownEpoch: number): void
+}
+
+const markerSchema = z.object({
+  /** The ancestors of the owner, and then the owner. */
+  family: z.array(z.string().regex(/^[0-9a-f]{12}$/)).min(1),
+  /** The number of takeovers. It distinguishes a takeover from an old copy of the store. */
+  term: z.int().min(0)
+})
+
+export interface Ownership {
+  readonly relation: 'none' | 'own' | 'related' | 'unrelated'
+  /** The id of a cluster; empty for `none`. */
+  readonly owner: string
+  readonly term: number
+}
+
+const termsOwner = '#file-store'
+
+/**
+ * A store that reads its marker for each write and each deletion. The marker names the cluster that
+ * owns the store, so a replaced cluster cannot delete the files of its successor.
+ */
+export class OwnedStore implements FileStore {
+  readonly raw: RawStore
+  /** False for the folder in the data folder, which a trial may change too. */
+  readonly isShared: boolean
+  readonly #options: OwnerOptions
+  /** For each store that the cluster has owned, its last term. Unused while the marker is right. */
+  readonly #terms: Collection<number>
+  readonly #key: string
+  #isTermStored = false
+
+  constructor(raw: RawStore, isShared: boolean, options: OwnerOptions) {
+    this.raw = raw
+    this.isShared = isShared
+    this.#options = options
+    this.#terms = options.records.collection(fileRecords.store)
+    this.#key = createHash('sha256').update(raw.location).digest('hex')
+  }
+
+  async checkRoom(sizeBytes: number): Promise<void> {
+    await this.check()
+    await this.raw.checkRoom(sizeBytes)
+  }
+
+  /** An upload can be long, so it succeeds only if the store has the same owner at its end. */
+  async put(id: string, content: Readable, sizeBytes: number): Promise<void> {
+    await this.check()
+    await this.raw.put(id, content, sizeBytes)
+    await this.check()
+  }
+
+  async copy(fromId: string, toId: string): Promise<void> {
+    await this.check()
+    await this.raw.copy(fromId, toId)
+  }
+
+  async remove(id: string): Promise<void> {
+    await this.check()
+    await this.raw.remove(id)
+  }
+
+  address(
+    id: string,
+    presentation: Presentation,
+    lifetimeMs: number,
+    uid?: string
+  ): Promise<string> {
+    return this.raw.address(id, presentation, lifetimeMs, uid)
+  }
+
+  /**
+   * Throws NOT_IN_PRODUCTION or FILE_STORE_NOT_OWNED unless the cluster may change the store now.
+   * Claims a store that has no owner, unless the cluster has owned it before.
+   */
+  async check(): Promise<void> {
+    const table = this.#table()
+    if (this.isShared) mustBeProduction(table)
+    const { relation, term } = await this.ownership()
+    if (relation === 'own') {
+      // The marker may come from another node that has crashed, or with a copy of the store.
+      if (this.isShared && !this.#isTermStored) this.#storeTerm(term).catch(() => {})
+      return
+    }
+    if (relation === 'unrelated') throw notOwned('belongs to an unrelated cluster')
+    if (relation === 'none' && !this.isShared) return await this.#writeMarker(0)
+    const ownTerm = await this.#ownTerm()
+    if (relation === 'related') {
+      if (term > (ownTerm ?? 0)) this.#options.onTakenOver(table.epoch)
+      throw notOwned('belongs to another copy of this cluster')
+    }
+    if (ownTerm === undefined) return await this.#adopt()
+    // Another node may have claimed it just now.
+    if ((await this.ownership()).relation === 'own') return
+    throw notOwned(`lacks ${markerName}: it is not mounted, or was emptied`)
+  }
+
+  async ownership(): Promise<Ownership> {
+    const table = this.#table()
+    const text = await this.raw.readMarker()
+    const none = { relation: 'none', owner: '', term: 0 } as const
+    if (text === undefined) return none
+    const { family, term } = parseMarker(text)
+    const owner = family.at(-1)!
+    if (owner === table.clusterId) return { relation: 'own', owner, term }
+    if (familyOf(table).some(id => family.includes(id))) return { relation: 'related', owner, term }
+    // A data folder may have served another cluster before.
+    return this.isShared ? { relation: 'unrelated', owner, term } : none
+  }
+
+  /** Makes the cluster the owner. Throws FILE_STORE_NOT_OWNED if an unrelated cluster is. */
+  async take(): Promise<void> {
+    const { relation, term } = await this.ownership()
+    if (relation === 'unrelated') throw notOwned('belongs to an unrelated cluster')
+    await this.#claim(Math.max(term, (await this.#ownTerm()) ?? 0) + 1)
+  }
+
+  /** A store that is new to a cluster with files must have them: it may be an empty mount point. */
+  async #adopt(): Promise<void> {
+    const { someFiles = async () => [] } = this.#options
+    const ids = await someFiles()
+    const sizes = await Promise.all(ids.map(id => this.raw.sizeOf(id)))
+    if (ids.length > 0 && sizes.every(size => size === undefined)) {
+      throw notOwned('lacks the files of this cluster: it is not mounted, or they were not copied')
+    }
+    await this.#claim(0)
+  }
+
+  async #claim(term: number): Promise<void> {
+    await this.#writeMarker(term)
+    await this.#storeTerm(term)
+  }
+
+  #writeMarker(term: number): Promise<void> {
+    return this.raw.writeMarker(`${JSON.stringify({ family: familyOf(this.#table()), term })}\n`)
+  }
+
+  async #ownTerm(): Promise<number | undefined> {
+    return (await this.#terms.get(termsOwner, this.#key))?.value
+  }
+
+  async #storeTerm(term: number): Promise<void> {
+    await this.#terms.update(termsOwner, this.#key, (known = 0) => Math.max(known, term))
+    this.#isTermStored = true
+  }
+
+  #table(): RoutingTable {
+    const table = this.#options.table()
+    if (table === undefined) throw new RingsetError('NO_TABLE')
+    return table
+  }
+}
+
+function parseMarker(text: string): z.infer<typeof markerSchema> {
+  const { data } = markerSchema.safeParse(parseJson(text))
+  if (data === undefined) throw notOwned(`has a damaged ${markerName}`)
+  return data
+}
+
+const notOwned = (what: string): RingsetError =>
+  new RingsetError('FILE_STORE_NOT_OWNED', `the store for files ${what}`)

@@ -1,0 +1,30 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
+import { expect, it } from 'vitest'
+import type { ServiceContext } from '../foundation/context/context.ts'
+import { defaultGroups, fullRetryMs } from './default-groups.ts'
+
+it('adds a new user to a full default group when it has room', async () => {
+  let wallMs = 1_000
+  let attempts = 0
+  const store = new MemoryRecords(() => wallMs)
+  const add = async (): Promise<void> => {
+    if (++attempts < 3) throw new RingsetError('GROUP_FULL')
+  }
+  const join = defaultGroups({
+    asBackend: () => ({ group: () => ({ add }) }),
+    config: { directory: { defaultGroups: ['all'] } },
+    directory: { prefixOf: () => '' },
+    records: store.records
+  } as unknown as ServiceContext)
+  const attemptsAfter = async (ms: number): Promise<number> => {
+    wallMs += ms
+    await store.runDue()
+    return attempts
+  }
+  await join('ann')
+  expect(await attemptsAfter(fullRetryMs - 1)).toBe(1)
+  expect(await attemptsAfter(1)).toBe(2)
+  expect(await attemptsAfter(fullRetryMs)).toBe(3)
+  expect(store.stored.size).toBe(0)
+})

@@ -1,0 +1,55 @@
+import { randomUUID } from 'node:crypto'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { within } from '@ringset/core/base/wait.ts'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { isUid } from '@ringset/core/protocol/session.ts'
+import type { ServiceContext } from '../foundation/context/context.ts'
+import { taskRetryMs } from '../foundation/records/records.ts'
+
+/** A sign-in waits this long for the groups, whose sets may be down. */
+const waitMs = 300
+/** A full group is tried again after this time. Many users may wait for it. */
+export const fullRetryMs = 3_600_000
+
+/** Returns the function that adds a new user who is no guest to `directory.defaultGroups`. */
+export function defaultGroups({
+  asBackend,
+  config,
+  directory,
+  records
+}: ServiceContext): (uid: string) => Promise<void> {
+  const tasks = records.collection(teamRecords.defaultGroup)
+  // With the key, a retry does not add a user who has left.
+  const add = async (uid: string, name: string, id: string): Promise<'done' | 'postponed'> => {
+    try {
+      await asBackend()
+        .group(name, { key: id })
+        .add([uid])
+        .catch(ignoring('GROUP_NOT_FOUND', 'GROUP_DISSOLVED', 'GROUP_ARCHIVED'))
+      return 'done'
+    } catch (error) {
+      if (!(error instanceof RingsetError) || error.code !== 'GROUP_FULL') throw error
+      await tasks.put(uid, name, { id }, { dueAtMs: records.wallMs() + fullRetryMs })
+      return 'postponed'
+    }
+  }
+  records.onDue(tasks, async ({ owner, key, value }) => {
+    if (config.directory.defaultGroups.includes(key)) await add(owner, key, value.id)
+  })
+  return async uid => {
+    const names = [...new Set(config.directory.defaultGroups)].filter(
+      name => isUid(name) && directory.prefixOf(name) === directory.prefixOf(uid)
+    )
+    if (names.length === 0 || (await records.collection(teamRecords.guest).get(uid, uid))) return
+    const id = randomUUID()
+    const dueAtMs = records.wallMs() + taskRetryMs
+    await records.write(
+      uid,
+      names.map(name => tasks.putting(name, { id }, { dueAtMs }))
+    )
+    const adds = names.map(async name => {
+      if ((await add(uid, name, id)) === 'done') await tasks.delete(uid, name)
+    })
+    await within(waitMs, Promise.allSettled(adds))
+  }
+}

@@ -1,0 +1,99 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { ignoring } from '@ringset/core/base/errors.ts'
+import type { OpenGroup } from '@ringset/core/protocol/records/profile.ts'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { normalized } from '@ringset/core/protocol/search/normal-form.ts'
+import { nameWords } from '@ringset/core/protocol/search/words.ts'
+import { LRUCache } from 'lru-cache'
+import type { ServiceContext } from '../foundation/context/context.ts'
+import { readAvailable } from '../foundation/records/sets.ts'
+
+/** One request returns this many groups, and examines this many pages of 200. */
+const resultsMax = 50
+const pagesMax = 5
+/**
+ * The characters of a group that are searched, after their decomposition. The longest texts in any
+ * language fit, but not those of signs that expand to whole phrases, such as U+FDFA.
+ */
+const searchedLength = 2_048
+/** A search splits this many characters into words in one turn of the event loop. */
+const turnLength = 4_096
+
+/**
+ * The words of the texts of groups, each after a space. A text is split once for all searches, and
+ * its author has paid for that (ADR 310).
+ */
+const wordsByText = new LRUCache<string, string>({
+  maxSize: 8 * 1024 * 1024,
+  sizeCalculation: (words, text) => 100 + words.length + text.length
+})
+
+/** Returns the function that gives the `wordsByText` of a text to one search. */
+function wordReader(): (text: string) => Promise<string> {
+  let splitLength = 0
+  return async text => {
+    const known = wordsByText.get(text)
+    if (known !== undefined) return known
+    const searched = normalized(text, 'NFKD').slice(0, searchedLength)
+    const words = ` ${nameWords(searched).join(' ')}`
+    wordsByText.set(text, words)
+    splitLength += searched.length
+    if (splitLength >= turnLength) {
+      splitLength = 0
+      await nextTurn()
+    }
+    return words
+  }
+}
+
+/**
+ * A page of the open groups of the user's tenant that match `text`. It may be empty with `next`.
+ */
+export async function findOpenGroups(
+  context: ServiceContext,
+  uid: string,
+  text: string,
+  after?: string
+) {
+  const { asBackend, config, directory, records } = context
+  const own = directory.prefixOf(uid)
+  // Without isolation, the groups of a tenant's users need not have its prefix.
+  const range = config.cluster.isolateTenants ? { prefix: own, tenant: own } : {}
+  const query = [...new Set(nameWords(text))].map(word => ` ${word}`)
+  const wordsOf = wordReader()
+  const names: string[] = []
+  let next = after
+  let isPartial = false
+  for (let pages = 0; pages < pagesMax && names.length < resultsMax; pages++) {
+    const page = await records.collection(teamRecords.openGroup).find({ ...range, after: next })
+    for (const { key, value } of page.items) {
+      if (![own, ''].includes(directory.prefixOf(key))) continue
+      const words =
+        query.length > 0 ? await wordsOf(`${key} ${value.title} ${value.description}`) : ''
+      if (query.every(start => words.includes(start))) names.push(key)
+    }
+    isPartial ||= page.isPartial
+    next = page.next
+    if (next === undefined) break
+    // The position must not reveal a name of another tenant, so it skips all of them.
+    const prefix = directory.prefixOf(next)
+    if (prefix !== own && prefix !== '') next = `${prefix}\u{10ffff}`
+  }
+  if (names.length > resultsMax) next = names[resultsMax - 1]
+  const { found, hasGaps } = await readAvailable(names.slice(0, resultsMax), async name => {
+    const info = await asBackend()
+      .group(name, { uid })
+      .info()
+      .catch(ignoring('NOT_MEMBER', 'GROUP_NOT_FOUND'))
+    if (info === undefined) return undefined
+    const { title, description, memberCount, state } = info
+    return {
+      name,
+      title,
+      description,
+      memberCount,
+      isMember: state === 'member'
+    } satisfies OpenGroup
+  })
+  return { groups: found, isPartial: isPartial || hasGaps, next }
+}

@@ -1,0 +1,50 @@
+import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
+import { accountUid } from '../foundation/accounts/accounts.ts'
+import type { ProviderUser } from '../foundation/accounts/oidc-provider.ts'
+import type { ServiceContext } from '../foundation/context/context.ts'
+import { Deactivations } from '../foundation/users/deactivations.ts'
+import { Guests } from '../foundation/users/guests.ts'
+
+/**
+ * The uid under which the invitation of an e-mail address is stored, in the tenant of the
+ * provider's users. Undefined if the address cannot be invited.
+ */
+export function invitedUid(
+  { config, directory }: ServiceContext,
+  address: string
+): string | undefined {
+  // `accountUid` would turn some other letters into ASCII, and so merge different mailboxes.
+  if (!/^[!-~]+@[^@]+$/.test(address)) return undefined
+  return accountUid(directory.prefixOf(config.entry.oidc.uidPrefix) + address)
+}
+
+/**
+ * Makes a user of the identity provider a guest if an invitation or a claim says so. It runs before
+ * the user gets a token or joins a default group. Rejects with NOT_ADMITTED and BANNED, and with
+ * the errors of the routers: an invited guest must not become a member during an outage.
+ */
+export async function applyGuestRole(context: ServiceContext, user: ProviderUser): Promise<void> {
+  const { uid, claims, statedAddress = '' } = user
+  const guests = new Guests(context)
+  const address = invitedUid(context, statedAddress)
+  const isNew = address !== undefined && (await context.accounts.get(uid)) === undefined
+  const invitation = isNew ? await guests.invitationOf(address) : undefined
+  if (invitation === undefined && (!user.isGuest || (await guests.has(uid)))) return
+  if (invitation && user.address === undefined) {
+    const cause = new Error('the provider has not verified the invited address')
+    throw new RingsetError('NOT_ADMITTED', undefined, {}, cause)
+  }
+  if (invitation && (await new Deactivations(context).has(address!)))
+    throw new RingsetError('BANNED')
+  await guests.demote(uid, invitation ?? { groups: [], untilMs: 0, invitedBy: 'identity provider' })
+  await guests.ensureProfile(uid, claims?.name, claims?.userName ?? '')
+  if (invitation === undefined) return
+  for (const group of invitation.groups) {
+    // The group may have been archived or deleted since the invitation.
+    await guests.addToGroups(uid, [group], '').catch(error => {
+      if (!isFinalRefusal(error)) throw error
+    })
+  }
+  // This deletes the record of the address, so that the invitation works once.
+  await guests.promote(address!)
+}

@@ -1,0 +1,226 @@
+import { createHmac, randomBytes } from 'node:crypto'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { type StoredTeamLink, teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
+import { accountUid, linkCode } from '../foundation/accounts/accounts.ts'
+import type { ServiceContext } from '../foundation/context/context.ts'
+import type { Collection } from '../foundation/records/collection.ts'
+import { placedId } from '../foundation/records/placed-id.ts'
+import { hashOf } from '../foundation/sign-in/guesses/known-sources.ts'
+import { endFormerUser, isTaken } from '../foundation/users/known-users.ts'
+
+/** The page uses the personal link of a new account at once. */
+const personalLinkMs = 600_000
+
+/** The id of such a link ends with the first slot of its tenant, in four more digits. */
+const isId = (text: string): boolean => /^[0-9a-f]{12}([0-9a-f]{4})?$/.test(text)
+
+interface Joining {
+  readonly code: string
+  readonly user: string
+  readonly name: string
+  readonly attempt?: string | undefined
+}
+
+/**
+ * Links with which a limited number of people create their own accounts. A use is counted before
+ * its invitation is created, so the limit is exact without a transaction.
+ */
+export class TeamLinks {
+  readonly #context: ServiceContext
+  readonly #links: Collection<StoredTeamLink>
+
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#links = context.records.collection(teamRecords.link)
+  }
+
+  /** Only the hash of the code is stored. */
+  async create(
+    facts: Pick<
+      StoredTeamLink,
+      'prefix' | 'limit' | 'createdBy' | 'creatorUid' | 'keyHash' | 'isOfNarrowKey'
+    >,
+    lifetimeMs: number
+  ) {
+    const expiresAtMs = Math.ceil(this.#context.records.wallMs() + lifetimeMs)
+    for (const id of this.#newIds(facts.prefix, facts.creatorUid)) {
+      const code = `${id}.${randomBytes(24).toString('base64url')}`
+      const link = { ...facts, hash: hashOf(code), used: 0, epoch: this.#context.table().epoch }
+      const isStored = await this.#links
+        .put(this.#ownerOf(id), id, link, { dueAtMs: expiresAtMs })
+        .catch(ignoring('SET_UNAVAILABLE'))
+      if (isStored) return { ...shown(id, link, expiresAtMs), code }
+    }
+    throw new RingsetError('SET_UNAVAILABLE')
+  }
+
+  /** One for each set that can store the link. The creator's set is first: each use needs it. */
+  *#newIds(prefix: string, creatorUid: string | undefined): Generator<string> {
+    const view = this.#context.table()
+    const setOf = (slot: number) => view.owner(slot)?.setId
+    const tenant = view.table?.tenants.find(tenant => tenant.prefix === prefix)
+    const suffix = tenant?.first.toString(16).padStart(4, '0') ?? ''
+    const preferred = creatorUid && setOf(view.slotOf(creatorUid))
+    const setIds = this.#context.records
+      .requireSets()
+      .ids(tenant?.prefix ?? '')
+      .toSorted((a, b) => Number(b === preferred) - Number(a === preferred))
+    const nameOf = (id: string) => this.#ownerOf(id + suffix)
+    for (const setId of setIds)
+      yield placedId(view.table!.slotCount, id => setOf(view.slotOf(nameOf(id))) === setId) + suffix
+  }
+
+  /** A removed tenant keeps its slots, so its links can be found until they are deleted. */
+  #ownerOf(id: string): string {
+    const firstSlot = Number.parseInt(id.slice(12), 16)
+    const { tenants = [], splits = [], slotCount = 1 } = this.#context.table().table ?? {}
+    const range =
+      tenants.find(({ first }) => first === firstSlot) ?? splits[firstSlot / slotCount - 1]
+    return `${range?.prefix ?? ''}#team-link/${id}`
+  }
+
+  /**
+   * Deletes a page of the links with this prefix that are older than a change of its tenant.
+   * Rejects with SET_UNAVAILABLE if a set does not answer.
+   * @returns `after` of the next page; undefined at the end.
+   */
+  async deleteOlder(prefix: string, epoch: number, after?: string): Promise<string | undefined> {
+    const { items, next, isPartial } = await this.#links.find({ after })
+    if (isPartial) throw new RingsetError('SET_UNAVAILABLE', 'a set with team links is down')
+    for (const { owner, key, value } of items) {
+      if (value.prefix === prefix && (value.epoch ?? 0) < epoch)
+        await this.#links.delete(owner, key)
+    }
+    return next
+  }
+
+  /** The command that changes a tenant deletes its links, and may have been interrupted. */
+  #hasLostTenant({ prefix, epoch = 0 }: StoredTeamLink): boolean {
+    const split = this.#context.table().table?.splits?.find(one => one.prefix === prefix)
+    return this.#context.directory.prefixOf(prefix) !== prefix || epoch < (split?.changedEpoch ?? 0)
+  }
+
+  async list(after: string | undefined) {
+    const { items, ...page } = await this.#links.find({ after })
+    return { links: items.map(({ key, value, dueAtMs }) => shown(key, value, dueAtMs)), ...page }
+  }
+
+  /** Rejects with INVITATION_INVALID. @param owns gets the prefix of the link. */
+  async revoke(id: string, owns: (prefix: string) => boolean): Promise<void> {
+    const found = isId(id) && (await this.#links.get(this.#ownerOf(id), id))
+    if (!found || !owns(found.value.prefix)) {
+      throw new RingsetError('INVITATION_INVALID', 'no team link has this id')
+    }
+    await this.#links.delete(this.#ownerOf(id), id)
+  }
+
+  /** Rejects with INVITATION_INVALID unless the link admits another person. */
+  async open(code: string): Promise<{ id: string; link: StoredTeamLink }> {
+    const { id, link } = await this.#find(code)
+    return { id, link: usable(link, code) }
+  }
+
+  /** Finds a link by its code, also if the link has reached its limit. */
+  async #find(code: string): Promise<{ id: string; link: StoredTeamLink }> {
+    const id = code.split('.')[0]!
+    if (isId(id)) requireOpen(this.#context.table().table, this.#ownerOf(id))
+    const link = isId(id) ? (await this.#links.get(this.#ownerOf(id), id))?.value : undefined
+    if (link?.hash !== hashOf(code)) throw new RingsetError('INVITATION_INVALID')
+    const { apiKeys = [] } = this.#context.table().table ?? {}
+    const isRevoked =
+      this.#hasLostTenant(link) ||
+      (link.keyHash !== undefined &&
+        !apiKeys.some(key => key.hash === link.keyHash && key.scopes.includes('accounts:write'))) ||
+      (link.creatorUid !== undefined && !(await this.#isAdministrator(link.creatorUid)))
+    if (isRevoked) throw new RingsetError('INVITATION_INVALID')
+    return { id, link }
+  }
+
+  async #isAdministrator(uid: string): Promise<boolean> {
+    const { accounts, config } = this.#context
+    requireOpen(this.#context.table().table, uid)
+    const hasRole =
+      config.entry.administrators.includes(uid) ||
+      (await accounts.get(uid))?.role === 'administrator'
+    return hasRole && !(await this.#context.asBackend().isBanned(uid))
+  }
+
+  /** The uid that a user name would get. Throws BAD_UID. */
+  #uidFor({ prefix }: StoredTeamLink, userName: string): string {
+    const name = accountUid(userName) ?? ''
+    const uid = name.startsWith(prefix) ? name : prefix + name
+    // Nothing proves that an e-mail address belongs to this person.
+    const isValid = uid !== prefix && uid === accountUid(uid) && !name.includes('@')
+    if (isValid && this.#context.directory.prefixOf(uid) === prefix) return uid
+    throw new RingsetError('BAD_UID', "a user name has up to 64 of a-z, 0-9 and . _ + ' = -")
+  }
+
+  /**
+   * Creates an account, and resolves with the code of its personal link. The use is counted first,
+   * so a crash can waste one but not exceed the limit. A retry with the same `attempt` gets the
+   * same personal link while that is unused. Rejects with ACCOUNT_EXISTS.
+   * @param check may refuse the uid before anything changes.
+   */
+  async join({ code, user, name, attempt }: Joining, check: (uid: string) => Promise<void>) {
+    const { id, link } = await this.#find(code)
+    const uid = this.#uidFor(link, user)
+    requireOpen(this.#context.table().table, uid)
+    const secret = attempt && createHmac('sha256', code).update(`${uid} ${attempt}`).digest()
+    const earlier = secret && linkCode(uid, secret)
+    if (
+      earlier &&
+      (await this.#context.accounts.open(earlier).catch(ignoring('INVITATION_INVALID')))
+    )
+      return { id, uid, code: earlier }
+    usable(link, code)
+    await check(uid)
+    if (reservedNames.includes(uid.slice(this.#context.directory.prefixOf(uid).length)))
+      throw taken()
+    if (await isTaken(this.#context, uid)) throw taken()
+    await endFormerUser(this.#context, uid)
+    await this.#links.update(this.#ownerOf(id), id, now => ({
+      ...usable(now, code),
+      used: now!.used + 1
+    }))
+    try {
+      const invitation = { name, isOfNarrowKey: link.isOfNarrowKey, ...(secret && { secret }) }
+      const personal = await this.#context.accounts.invite(
+        uid,
+        invitation,
+        personalLinkMs,
+        role => {
+          if (role !== undefined) throw taken()
+        }
+      )
+      return { id, uid, code: personal.code }
+    } catch (error) {
+      if (error instanceof RingsetError && error.code === 'ACCOUNT_EXISTS') {
+        await this.#links.update(
+          this.#ownerOf(id),
+          id,
+          now => now && { ...now, used: now.used - 1 }
+        )
+      }
+      throw error
+    }
+  }
+}
+
+/** Reserved to prevent impersonation of the service and conflicts with mentions of all. */
+const reservedNames = ['ringset', 'all', 'channel', 'here', 'everyone']
+
+const taken = () => new RingsetError('ACCOUNT_EXISTS', 'this user name is taken')
+
+function usable(link: StoredTeamLink | undefined, code: string): StoredTeamLink {
+  if (link?.hash === hashOf(code) && link.used < link.limit) return link
+  throw new RingsetError('INVITATION_INVALID')
+}
+
+function shown(
+  id: string,
+  { prefix, limit, used, createdBy }: StoredTeamLink,
+  expiresAtMs: number
+) {
+  return { id, prefix, limit, used, createdBy, expiresAtMs }
+}

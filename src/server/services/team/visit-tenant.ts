@@ -1,0 +1,118 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { userDataPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { EmptySlots } from '@ringset/core/protocol/work/empty-slots.ts'
+import type { ServiceContext } from '../foundation/context/context.ts'
+import { TeamLinks } from './team-links.ts'
+
+/** A page ends after this many requests, or after this time. */
+const pageRequests = 128
+const pageMs = 1_000
+const namesAtOnce = 8
+
+interface Visit {
+  readonly prefix: string
+  readonly position: string
+  readonly reindexEpoch: number
+  readonly findsDividedGroups: boolean
+  readonly findsTakenHandles: boolean
+}
+
+/**
+ * A page of the users and groups with a prefix: see `VisitTenant` in control.proto. It reads only
+ * the slots that such names can have. Rejects with the errors of the routers.
+ */
+export async function visitTenant(context: ServiceContext, visit: Visit) {
+  const { prefix, position, reindexEpoch, findsDividedGroups, findsTakenHandles } = visit
+  const { table } = context.table()
+  if (table === undefined || table.epoch < reindexEpoch) throw new RingsetError('NO_TABLE')
+  if (position.startsWith('links ')) return await visitLinks(context, visit)
+  const { first, end } = slotsOfPrefix(table, prefix)
+  const [, number = first, kind = 'users', last = ''] = /^(\d+) (\w+) (.*)$/s.exec(position) ?? []
+  let [slot, groups, after] = [Number(number), kind === 'groups', last]
+  const page = { users: [] as string[], groups: [] as string[] }
+  const newHandles = new Map<string, string>()
+  const takenHandles = new Map<string, string>()
+  const dividedGroups: string[] = []
+  const visitUser = async (uid: string): Promise<void> => {
+    const handle = reindexEpoch > 0 ? await context.directory.reindex(uid) : undefined
+    if (handle !== undefined) newHandles.set(uid, handle)
+    const taken = findsTakenHandles ? await context.directory.handleTakenOutside(uid) : undefined
+    if (taken !== undefined) takenHandles.set(uid, taken)
+    const owned = findsDividedGroups ? await groupsOwnedBy(context, uid) : []
+    dividedGroups.push(...owned.filter(name => !name.startsWith(prefix)))
+  }
+  const visitGroup = async (name: string): Promise<void> => {
+    if (!findsDividedGroups) return
+    const { owner, dissolved } = await context.asBackend().group(name).info()
+    if (!dissolved && owner !== '' && !owner.startsWith(prefix)) dividedGroups.push(name)
+  }
+  const empty = new EmptySlots()
+  const endMs = context.clock.nowMs() + pageMs
+  for (let left = pageRequests; slot < end && left > 0 && context.clock.nowMs() < endMs; left--) {
+    const scansAhead = groups ? undefined : empty.scansAhead(slot)
+    const request = { slot, groups, after, scansAhead }
+    const found = await context.asBackend().request(slot, 'NAMES', request)
+    empty.take(found)
+    const names = found.names.filter(name => name.startsWith(prefix))
+    page[groups ? 'groups' : 'users'].push(...names)
+    while (names.length > 0) {
+      await Promise.all(names.splice(0, namesAtOnce).map(groups ? visitGroup : visitUser))
+    }
+    after = found.next
+    if (after === '' && groups) slot++
+    if (after === '') groups = !groups
+    while (empty.has(slot)) slot++
+  }
+  const next = slot < end ? `${slot} ${groups ? 'groups' : 'users'} ${after}` : 'links '
+  return {
+    ...page,
+    newHandles: Object.fromEntries(newHandles),
+    takenHandles: Object.fromEntries(takenHandles),
+    dividedGroups,
+    invited: [],
+    next
+  }
+}
+
+/**
+ * The last pages of a visit are about the links that admit people. A change of the tenant deletes
+ * its team links, and its plan counts the unused personal links.
+ */
+async function visitLinks(context: ServiceContext, { prefix, position, reindexEpoch }: Visit) {
+  const after = position.slice('links '.length) || undefined
+  const pageOf = (invited: string[], next: string | undefined) => {
+    const names = { users: [], groups: [], dividedGroups: [], newHandles: {}, takenHandles: {} }
+    return { ...names, invited, next: next === undefined ? '' : `links ${next}` }
+  }
+  if (reindexEpoch > 0) {
+    return pageOf([], await new TeamLinks(context).deleteOlder(prefix, reindexEpoch, after))
+  }
+  const { accounts, next, isPartial } = await context.accounts.list(after, prefix)
+  if (isPartial) throw new RingsetError('SET_UNAVAILABLE', 'a set with accounts is down')
+  return pageOf(
+    accounts.flatMap(({ uid, state }) => (state === 'invited' ? uid : [])),
+    next
+  )
+}
+
+async function groupsOwnedBy(context: ServiceContext, uid: string): Promise<string[]> {
+  const names: string[] = []
+  for (let skip = 0; ; skip += userDataPage) {
+    const request = { uid, groups: true, skip, limit: userDataPage }
+    const { conversations } = await context.asBackend().request(uid, 'USER_DATA', request)
+    for (const { session, role } of conversations) {
+      if (role === 'owner') names.push(parseSession(session).routingKey)
+    }
+    if (conversations.length < userDataPage) return names
+  }
+}
+
+/** A range with all slots of the names with a prefix, apart from those of a longer split prefix. */
+function slotsOfPrefix(table: RoutingTable, prefix: string): { first: number; end: number } {
+  const slot = slotOfKey(prefix, table)
+  const first = slot - (slot % table.slotCount)
+  return { first, end: first + table.slotCount }
+}

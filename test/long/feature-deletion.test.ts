@@ -1,0 +1,121 @@
+/** Changes the features in a copy of the repository, and runs the resulting program. */
+
+import { execFile } from 'node:child_process'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { promisify } from 'node:util'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
+import { takeTour, withCluster } from '../support/tour.ts'
+import { blocks, readText, root } from '../tidy/files.ts'
+
+const timeout = 900_000
+const home = mkdtempSync(join(tmpdir(), 'ringset-features-'))
+const installation = { home, program: [process.execPath, join(home, 'dist/bin/ringset.js')] }
+const names = nodeFeatures.map(({ name }) => name)
+
+async function shell(line: string): Promise<void> {
+  await promisify(execFile)('bash', ['-ec', line], { cwd: home }).catch(({ stdout, stderr }) => {
+    throw new Error(`${line}\n${stdout}${stderr}`)
+  })
+}
+
+function edit(path: string, change: (text: string) => string): void {
+  writeFileSync(join(home, path), change(readFileSync(join(home, path), 'utf8')))
+}
+
+/** Removes the folder of a feature, and its import and entry in each list. */
+function remove(feature: string): void {
+  rmSync(join(home, 'src/features', feature), { recursive: true })
+  for (const list of ['node', 'tool']) {
+    edit(`src/features/${list}-features.ts`, text => {
+      const [line, variable] =
+        new RegExp(`import { (\\w+) } from './${feature}/.*\n`).exec(text) ?? []
+      return line
+        ? text.replace(line, '').replace(new RegExp(`(?<=[\\s[])${variable}\\b,?`), '')
+        : text
+    })
+  }
+}
+
+const checkTypes = () => shell('node node_modules/typescript-7/bin/tsc -p tsconfig.program.json')
+const writeTables = () => shell('node --import tsx cmd/packaging/features/write-tables.ts')
+/** Without the pages and the SDK, which do not depend on the folders of features. */
+const buildProgram = () =>
+  shell(`rm -r dist/bin; node --import tsx --input-type=module --eval "
+    await (await import('./cmd/packaging/build-program.ts')).buildProgram('dist/bin')"`)
+
+beforeAll(async () => {
+  await shell(
+    `tar -C '${root}' --exclude=.cache --exclude=./.git --exclude=./.ringset -c . | tar -x`
+  )
+  const project = { extends: './tsconfig.json', include: ['cmd/ringset.ts', 'src/**/*.d.ts'] }
+  writeFileSync(join(home, 'tsconfig.program.json'), JSON.stringify(project))
+}, timeout)
+beforeEach(() => {
+  for (const folder of ['src/core', 'src/features', 'cluster-configs']) {
+    rmSync(join(home, folder), { recursive: true })
+    cpSync(join(root, folder), join(home, folder), { recursive: true })
+  }
+})
+afterAll(() => rmSync(home, { recursive: true }), timeout)
+
+it.each(names)(
+  'without %s, the rest builds, starts and delivers a message',
+  { timeout },
+  async feature => {
+    for (const { name, uses } of nodeFeatures)
+      if (name === feature || uses?.includes(feature)) remove(name)
+    // Before the tables change, because the SDK keeps the error codes of all features.
+    await checkTypes()
+    await writeTables()
+    await buildProgram()
+    await withCluster(installation, 'single.yaml', String, async ({ run }) => {
+      await run('ringset send --as ann --to bob "still here"')
+      expect(await run('ringset listen --as bob --count 1')).toContain('still here')
+    })
+  }
+)
+
+it('without any feature, the tour of the README works', { timeout }, async () => {
+  names.forEach(remove)
+  await checkTypes()
+  await writeTables()
+  await shell('npm run build')
+  await takeTour([installation])
+})
+
+it('the feature of docs/internals/extending.md works', { timeout }, async () => {
+  const guide = readText('docs/internals/extending.md')
+  for (const code of blocks(guide, 'ts')) {
+    const path = /^\/\/ (src\/features\/\S+)/.exec(code)?.[1]
+    if (path === undefined) continue
+    mkdirSync(dirname(join(home, path)), { recursive: true })
+    writeFileSync(join(home, path), code)
+  }
+  const [method, messages] = blocks(guide, 'proto')
+  edit(
+    'proto/ringset/api/v1/api.proto',
+    text => text.replace(/^service .*\n/m, `$&${method}`) + messages
+  )
+  for (const [list, variable, file] of [
+    ['node', 'kudos', 'node'],
+    ['tool', 'kudosTools', 'tools']
+  ]) {
+    edit(
+      `src/features/${list}-features.ts`,
+      text =>
+        `import { ${variable} } from './kudos/${file}.ts'\n${text.replace('= [', `= [${variable},`)}`
+    )
+  }
+  await shell('npm run gen')
+  await checkTypes()
+  await buildProgram()
+  await withCluster(installation, 'single.yaml', String, async ({ run }) => {
+    expect(await run('ringset kudos ann')).toContain('ann has 1')
+    expect(await run('ringset user export ann')).toContain('"kudos"')
+    await run('ringset config set kudos.limit 1')
+    await expect(run('ringset kudos ann')).rejects.toThrow('TOO_MANY_KUDOS')
+  })
+})

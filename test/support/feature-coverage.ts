@@ -1,0 +1,38 @@
+import { existsSync } from 'node:fs'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
+import type { Survivors } from './isolation-calls.ts'
+
+/** The names of collections, by the reason why a check does not apply to them. */
+type Excuses = Readonly<Record<string, readonly string[]>>
+
+/**
+ * What a feature tells the tests that span the whole program. These tests find all routes, methods
+ * and collections themselves, and fail for one that nobody has considered.
+ */
+export interface FeatureCoverage {
+  /** The prefix of the keys of each collection. One that was released must never change. */
+  readonly storedKeys?: readonly string[]
+  /** The collections in which the test of confidentiality stores no marked data. */
+  readonly unmarked?: Excuses
+  /** The collections for which the test of revocations after a restore has no grant. */
+  readonly withoutGrant?: Excuses
+  /** Calls each route and method while another set is down (I-5). */
+  duringOutage(survivors: Survivors): Promise<void>
+}
+
+/** The `coverage.fixture.ts` of each feature that has one, by the name of the feature. */
+export async function featureCoverage(): Promise<Map<string, FeatureCoverage>> {
+  const found = new Map<string, FeatureCoverage>()
+  for (const { name } of nodeFeatures) {
+    const path = packagePath('src', 'features', name, 'coverage.fixture.ts')
+    if (existsSync(path)) found.set(name, (await import(path)).coverage)
+  }
+  return found
+}
+
+/** The excused collections of all features, each as `record NAME`. */
+export async function excusedByFeatures(check: 'unmarked' | 'withoutGrant'): Promise<string[]> {
+  const excuses = [...(await featureCoverage()).values()].map(coverage => coverage[check] ?? {})
+  return excuses.flatMap(some => Object.values(some).flat()).map(name => `record ${name}`)
+}
