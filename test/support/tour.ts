@@ -108,7 +108,13 @@ export async function withCluster(
   const env = { PATH: process.env.PATH, COLUMNS: '200' }
   const run = async (line: string, { program } = installation): Promise<string> => {
     const script = `ringset() { '${program.join("' '")}' "$@"; }\n${withPorts(line)}`
-    return (await promisify(execFile)('bash', ['--norc', '-ec', script], { cwd, env })).stdout
+    const { stdout } = await promisify(execFile)('bash', ['--norc', '-ec', script], {
+      cwd,
+      env
+    }).catch(error => {
+      throw Object.assign(error, { message: error.message + error.stdout })
+    })
+    return stdout
   }
   try {
     const chosen = configName === 'local.yaml' ? '' : `-c '${file}'`

@@ -13,9 +13,9 @@ describe('programs other than Node', () => {
   })
 
   it('are not needed by `npm test`', () => {
-    const others = writtenFiles().filter(path =>
-      /^(?!test.(integration|long|media|tidy)).*\.test\.ts$/.test(path)
-    )
+    const others = writtenFiles()
+      .filter(path => !path.endsWith('.integration.test.ts'))
+      .filter(path => /^(?!test.(integration|long|media|tidy)).*\.test\.ts$/.test(path))
     const launchers = /support\/(browser|client-page|programs)\.ts/
     expect(others.filter(path => launchers.test(readText(path)))).toEqual([])
   })

@@ -39,11 +39,11 @@ export interface NodeFeature {
   /** Tells clients whether the configuration has it switched on. */
   offers?(config: ClusterConfig): Partial<Record<Feature, boolean>>
 
-  /** Its routes and tasks. Called once by a node with entry points, each of which runs the result. */
+  /** Its routes and tasks. Called once per node; each of its entry points runs the result. */
   entry?(context: ServiceContext, node: NodeContext): Promise<EntryService>
   /** Its methods of api.proto. */
   api?(): Promise<ApiExtension>
-  /** Sets the handlers of its methods' tasks, at an API server of a cluster without entry points. */
+  /** Handles its methods' tasks at an API server, if the cluster has no entry points. */
   apiTasks?(context: ServiceContext): Promise<RunningTasks>
   /** Lets programs act as users without a sign-in. Only one feature can provide this. */
   userKeys?(context: ServiceContext): Promise<UserKeys>
