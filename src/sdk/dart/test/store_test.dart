@@ -150,6 +150,20 @@ Future<void> inBackground(Directory folder, Future<void> Function(Replica) work)
   await replica.close();
 }
 
+bool hasSecret(Directory folder) => folder.listSync().whereType<File>().any(
+  (file) => latin1.decode(file.readAsBytesSync()).contains('secret'),
+);
+
+Map<String, String?> rowsOf(String? value) => {for (var i = 0; i < 100; i++) 'a/$i': value};
+
+/// Opens a store with one row, and checks that its files have no trace of the deleted ones.
+Future<void> checkRecovery(Directory folder) async {
+  same(hasSecret(folder), true, 'before the recovery');
+  final store = await sqliteIn(folder);
+  same([(await store.read('')).length, hasSecret(folder)], [1, false]);
+  await store.close();
+}
+
 void main() => runTests({
   'models and ids are compared and printed by their content': (_) async {
     Set<Object> values(String text) => {
@@ -231,9 +245,9 @@ void main() => runTests({
       await client.chat(const ConversationId.user('bob')).send('$i');
     }
     await client.close();
-    // The third page is the root of the index.
+    // The fourth page is the root of the index.
     final file = File('${folder.path}/a.db');
-    file.writeAsBytesSync(file.readAsBytesSync()..fillRange(1024, 1536, 0));
+    file.writeAsBytesSync(file.readAsBytesSync()..fillRange(1536, 2048, 0));
     client = await offlineClient(await sqliteIn(folder));
     same([client.outbox.value.length, client.storeDamage.value?.lostUnsent], [20, 0]);
     await client.close();
@@ -269,14 +283,47 @@ void main() => runTests({
   },
   'a deleted text leaves the files at once': (folder) async {
     final store = await sqliteIn(folder);
-    bool isOnDisk() => folder.listSync().whereType<File>().any(
-      (file) => latin1.decode(file.readAsBytesSync()).contains('secret'),
-    );
     await store.write({'a/1': 'secret', 'a/2': 'secret' * 5000, 'a/3': 'kept'});
-    same(isOnDisk(), true);
+    same(hasSecret(folder), true);
     await store.write({'a/1': 'edited', 'a/2': null});
-    same(isOnDisk(), false);
+    same(hasSecret(folder), false);
     await store.close();
+  },
+  'a crash before a commit leaves no text of the transaction': (folder) async {
+    final sqlite = await FfiSqlite.open('${folder.path}/a.db');
+    final store = SqliteStore(sqlite);
+    await store.write({...rowsOf('deleted'), 'b/': 'kept'});
+    await store.write(rowsOf(null));
+    // With a tiny cache, SQLite writes pages to the file as it does during a commit.
+    await sqlite.query('PRAGMA cache_size = 1', []);
+    await sqlite.query('BEGIN', []);
+    await sqlite.query('INSERT INTO ringset VALUES (?, NULL, ?)', ['a/1', 'secret' * 5000]);
+    final crashed = folder.createTempSync();
+    for (final name in ['a.db', 'a.db-journal']) {
+      File('${folder.path}/$name').copySync('${crashed.path}/$name');
+    }
+    await store.close();
+    await checkRecovery(crashed);
+  },
+  'a crash between a commit and the truncation of the file leaves no text': (folder) async {
+    final (store, file) = (await sqliteIn(folder), File('${folder.path}/a.db'));
+    await store.write({...rowsOf('secret'), 'b/': 'kept'});
+    final before = file.readAsBytesSync();
+    await store.write(rowsOf(null));
+    await store.close();
+    file.writeAsBytesSync(before.sublist(file.lengthSync()), mode: FileMode.append);
+    await checkRecovery(folder);
+  },
+  'a file of an earlier version loses the texts in its free pages': (folder) async {
+    final sqlite = await FfiSqlite.open('${folder.path}/a.db');
+    final store = SqliteStore(sqlite);
+    await store.write({...rowsOf('secret'), 'b/': 'kept'});
+    for (final sql in ['PRAGMA auto_vacuum = NONE', 'VACUUM', 'PRAGMA secure_delete = OFF']) {
+      await sqlite.query(sql, []);
+    }
+    await store.write(rowsOf(null));
+    await store.close();
+    await checkRecovery(folder);
   },
   'a store in use, of another program, or of a later version is refused': (folder) async {
     Future<RingsetClient> open() async => RingsetClient.open(

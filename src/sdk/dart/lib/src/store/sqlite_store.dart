@@ -26,6 +26,11 @@ abstract interface class SqliteBinding {
 /// old copies of other content behind when it balances its tree, also with `secure_delete`.
 const _pageBytes = 512;
 
+/// `auto_vacuum = FULL`, with which a committed file has no free pages. SQLite does not journal a
+/// free page that it reuses. After a crash or a failed commit, that page would be free again, but
+/// keep the text of the aborted transaction, and no later deletion would overwrite it.
+const _autoVacuumFull = '1';
+
 /// Keeps the data of a client in the table `ringset` of an SQLite database.
 ///
 /// It locks the database until its client pauses, and makes SQLite overwrite deleted content. So
@@ -56,6 +61,7 @@ final class SqliteStore implements DurableStore {
     final before = _dataVersion;
     _dataVersion = await _pragma('data_version');
     _isLocked = true;
+    if (before == null) await _truncate();
     return _dataVersion != before;
   }
 
@@ -80,12 +86,7 @@ final class SqliteStore implements DurableStore {
   @override
   Future<void> write(Map<String, String?> changes) async {
     await acquire();
-    await _transaction([
-      for (final MapEntry(:key, :value) in changes.entries)
-        value == null
-            ? ('DELETE FROM ringset WHERE key = ?', [key])
-            : ('INSERT OR REPLACE INTO ringset VALUES (?, zeroblob($_pageBytes), ?)', [key, value]),
-    ]);
+    await _transaction([for (final one in changes.entries) _statementFor(one.key, one.value)]);
   }
 
   /// Reads row by row, so that a damaged page costs only the rows in it.
@@ -143,8 +144,19 @@ final class SqliteStore implements DurableStore {
     ]) {
       await _pragma(pragma);
     }
-    // A binding may have created the file with another size of pages.
-    if (await _pragma('page_size') != '$_pageBytes') await _query('VACUUM', const []);
+    // A binding or an earlier version may have created the file with other settings.
+    final hasPageSize = await _pragma('page_size') == '$_pageBytes';
+    if (hasPageSize && await _pragma('auto_vacuum') == _autoVacuumFull) return;
+    await _pragma('auto_vacuum = $_autoVacuumFull');
+    await _query('VACUUM', const []);
+  }
+
+  /// SQLite truncates the file only after a commit, so a crash in between leaves deleted texts
+  /// beyond the last page. Any transaction that frees a page removes them.
+  Future<void> _truncate() async {
+    final freePage = [_statementFor(_scratchKey, ''), _statementFor(_scratchKey, null)];
+    // A full disk must not prevent reading. The next write reports a lasting failure.
+    await _transaction(freePage).onError<Object>((_, _) {});
   }
 
   Future<List<StoreEntry>> _select(String clause, List<String> arguments) async {
@@ -163,11 +175,17 @@ final class SqliteStore implements DurableStore {
 }
 
 const _resetTimeout = Duration(seconds: 30);
+const _scratchKey = 'scratch/';
 const _inRange = 'key >= ? AND key < ?';
 const _rowidMax = 0xffffffffff;
 
 /// The limit of the queries with which one prefix is searched in a damaged table.
 const _scansMax = 2000;
+
+/// Stores a value, or deletes its key for null.
+SqlStatement _statementFor(String key, String? value) => value == null
+    ? ('DELETE FROM ringset WHERE key = ?', [key])
+    : ('INSERT OR REPLACE INTO ringset VALUES (?, zeroblob($_pageBytes), ?)', [key, value]);
 
 /// All keys begin with a letter of ASCII, and a prefix ends with a character of ASCII.
 List<String> _rangeOf(String prefix) {
