@@ -28,6 +28,19 @@ const compared = ({ msgid, text = '', recalled, reactions = [], replies }: Shown
   replies: replies?.count ?? 0
 })
 
+/** The message texts in the files of a folder. The bytes before a text identify its row. */
+function textsIn(folder: string): { text: string; place: string }[] {
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter(entry => entry.isFile())
+    .flatMap(({ parentPath, name }) => {
+      const content = readFileSync(join(parentPath, name), 'latin1')
+      return [...content.matchAll(/<text \d+>/g)].map(({ 0: text, index }) => {
+        const before = content.slice(Math.max(index - 200, 0), index).replace(/[^ -~]+/g, '·')
+        return { text, place: `${text} in ${name} at byte ${index}, after ${before}` }
+      })
+    })
+}
+
 /** One user with a storing client, and the people who change that user's conversations. */
 class StoreLife {
   readonly #stage: Stage
@@ -39,6 +52,8 @@ class StoreLife {
   readonly #writers: Map<string, string[]>
   #sent: { session: string; uid: string; msgid: number; isReply?: boolean }[] = []
   #texts = 0
+  /** What the client did in each round so far, for failure messages. */
+  readonly #rounds: string[] = []
   #client: StoringClient | undefined
 
   constructor(stage: Stage, adapter: StoreAdapter, [user = '', near = '', far = '']: string[]) {
@@ -71,11 +86,13 @@ class StoreLife {
   }
 
   /** Random changes around one event. The client runs, is off, or is killed among them. */
-  async round(event: () => Promise<unknown>): Promise<void> {
+  async round(name: string, event: () => Promise<unknown>): Promise<void> {
     const client = this.#client!
     const mode = this.#random.below(4)
     if (mode === 0) await client.stop()
     const killAt = mode >= 2 ? this.#random.below(changesPerRound) : -1
+    const state = ['off', 'running'][mode] ?? `killed at change ${killAt}`
+    this.#rounds.push(`${name} (from text ${this.#texts + 1}, ${state})`)
     for (let i = 0; i < changesPerRound; i++) {
       if (i === killAt) await client.kill()
       if (i === changesPerRound / 2) await event()
@@ -150,30 +167,24 @@ class StoreLife {
   }
 
   async #compare(client: StoringClient): Promise<ShownConversation[]> {
+    const where = `${this.#adapter.name}, seed ${seed}, after [${this.#rounds.join(', ')}]`
     const shown = await client.shownOffline()
     const { conversations } = await this.#api.listConversations({ uid: this.#names.user })
     const countsOf = (list: readonly { session: string; unread: number }[]) =>
       Object.fromEntries(list.map(({ session, unread }) => [session, unread]))
-    expect(countsOf(shown), 'unread counts').toEqual(countsOf(conversations))
+    expect(countsOf(shown), `${where}: unread counts`).toEqual(countsOf(conversations))
     const readable = new Set<string>()
     for (const { session, messages, hasOlder } of shown) {
       const history = await this.#historyOf(session)
       for (const { text } of history) readable.add(text)
       const main = history.filter(({ thread, broadcast }) => thread === undefined || broadcast)
       const expected = main.slice(hasOlder ? Math.max(main.length - messages.length, 0) : 0)
-      expect(messages.map(compared), session).toEqual(expected.map(compared))
+      expect(messages.map(compared), `${where}: ${session}`).toEqual(expected.map(compared))
     }
-    const files = readdirSync(this.#folder, { recursive: true, withFileTypes: true })
-    const stored = files
-      .filter(entry => entry.isFile())
-      .flatMap(({ parentPath, name }) => [
-        ...(readFileSync(join(parentPath, name), 'latin1').match(/<text \d+>/g) ?? [])
-      ])
+    const stored = textsIn(this.#folder)
     expect(stored.length, 'texts in the files').toBeGreaterThan(0)
-    expect(
-      stored.filter(text => !readable.has(text)),
-      `texts that must be gone from the store of ${this.#adapter.name}`
-    ).toEqual([])
+    const stale = stored.filter(({ text }) => !readable.has(text)).map(({ place }) => place)
+    expect(stale, `${where}: texts that must be gone: ${stale.slice(0, 3).join('; ')}`).toEqual([])
     return shown
   }
 
@@ -231,15 +242,15 @@ export async function checkStore(stage: Stage, adapters: readonly StoreAdapter[]
   const each = (step: (life: StoreLife) => Promise<void>) => Promise.all(lives.map(step))
   await each(life => life.begin())
   for (const event of ['clear', 'expire', 'erase', 'remove', 'addAgain'] as const) {
-    await each(life => life.round(() => life[event]()))
+    await each(life => life.round(event, () => life[event]()))
   }
   const backup = await stage.backUp()
-  await each(life => life.round(() => life.remove()))
+  await each(life => life.round('remove', () => life.remove()))
   // All lives meet in the middle of their last round.
   let arrived = 0
   let restored: Promise<unknown> | undefined
   await each(life =>
-    life.round(async () => {
+    life.round('restore', async () => {
       arrived++
       await eventually('all lives wait', patience.timeout, () => arrived === lives.length)
       restored ??= stage.restore(backup)
