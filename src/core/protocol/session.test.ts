@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest'
 import {
   checkUid,
   groupSession,
+  isSession,
   p2pSession,
   parseSession,
   positionOf,
@@ -56,6 +57,7 @@ it('the short ways to read a session agree with the whole one', () => {
         expect(positionOf(session, user)).toBe(members.indexOf(user))
       }
       for (const id of [session, groupSession(a), `p2p/${a}/${b}`]) {
+        expect(isSession(id)).toBe(readSession(id) !== undefined)
         expect(routingKeyOf(id)).toBe(readSession(id)?.routingKey)
       }
       expect(positionOf(groupSession(a), a)).toBe(-1)

@@ -83,6 +83,13 @@ export function readSession(session: string): SessionParts | undefined {
   return pairOf(session, session.slice(p2pPrefix.length, slash), session.slice(slash + 1))
 }
 
+/** Whether `readSession` accepts the id. Cheaper, because it builds no parts for a plain id. */
+export function isSession(session: string): boolean {
+  if (!plainPair.test(session)) return readEscapedSession(session) !== undefined
+  const slash = session.indexOf('/', p2pPrefix.length)
+  return session.slice(p2pPrefix.length, slash) <= session.slice(slash + 1)
+}
+
 /** The `routingKey` of `readSession`. */
 export function routingKeyOf(session: string): string | undefined {
   if (!plainPair.test(session)) return readEscapedSession(session)?.routingKey

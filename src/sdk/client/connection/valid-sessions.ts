@@ -1,4 +1,4 @@
-import { readSession } from '@ringset/core/protocol/session.ts'
+import { isSession } from '@ringset/core/protocol/session.ts'
 
 /**
  * Whether all session ids in the payload of a received packet are well-formed. The decoder checks
@@ -8,7 +8,7 @@ export function hasValidSessions(value: unknown): boolean {
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return true
   if (Array.isArray(value)) return value.every(hasValidSessions)
   const fields = value as Record<string, unknown>
-  if (typeof fields.session === 'string' && readSession(fields.session) === undefined) return false
+  if (typeof fields.session === 'string' && !isSession(fields.session)) return false
   // Messages are most of the data, and have no session id.
   for (const name in fields)
     if (name !== 'messages' && !hasValidSessions(fields[name])) return false
