@@ -1,6 +1,7 @@
 import type { FeatureSettings } from '@ringset/server/config/feature-settings.ts'
 import { rolesOf } from '@ringset/server/config/rules/rule.ts'
 export const settings: FeatureSettings = {
+  gatewayPort: 'mqttPort',
   rules: {
     'mqtt-in-every-set': (config, report) => {
       const open = rolesOf(config, 'transfer').filter(({ role }) => role.mqttPort !== undefined)

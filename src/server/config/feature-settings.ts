@@ -5,9 +5,10 @@
  */
 
 import type { z } from 'zod'
-import type { Rule } from './rules/rule.ts'
+import { type Rule, rolesOf } from './rules/rule.ts'
 import { archiveSinkType, type SinkType } from './schema/events-schema.ts'
 import { type ClusterConfig, type ClusterConfigInput, coreSchema } from './schema/schema.ts'
+import { type FeaturePort, featurePorts } from './schema/topology-schema.ts'
 
 /** A setting that has an effect only together with another one. */
 export interface Prerequisite {
@@ -22,6 +23,8 @@ export interface FeatureSettings {
   /** Top-level sections by name. Each must accept `{}`. Add their types to `FeatureSections`. */
   readonly sections?: Readonly<Record<string, z.ZodObject>>
   readonly sinkType?: SinkType
+  /** The port of gateways at which it serves its `protocol`. */
+  readonly gatewayPort?: FeaturePort
   /** Checks that involve several fields, by the name that an error shows. */
   readonly rules?: Readonly<Record<string, Rule>>
   readonly prerequisites?: readonly Prerequisite[]
@@ -61,5 +64,10 @@ export const configSchema = fromFeatureSettings(features => {
     .flatMap(({ sections = {} }) => Object.entries(sections))
     .map(([name, section]) => [name, section.prefault({})])
   const schema: z.ZodType = coreSchema(sinkTypes()).extend(Object.fromEntries(sections))
-  return schema as z.ZodType<ClusterConfig, ClusterConfigInput>
+  const unserved = featurePorts.filter(port => features.every(one => one.gatewayPort !== port))
+  return (schema as z.ZodType<ClusterConfig, ClusterConfigInput>).overwrite(config => {
+    for (const port of unserved)
+      for (const { role } of rolesOf(config, 'transfer')) delete role[port]
+    return config
+  })
 })

@@ -420,7 +420,7 @@ class RoleBuilder implements NodeRoles {
         ...this.#identity(),
         id: config.id,
         setId: config.set,
-        clientAddresses: this.#announcedAddresses(config),
+        clientAddresses: announcedAddresses(this.#parts.config, node.host, config),
         standbys: standbyGateways(this.#parts.config),
         hashApiKey: hashOfApiKey,
         handlers: this.#parts.config.handlers,
@@ -450,27 +450,10 @@ class RoleBuilder implements NodeRoles {
     this.#endpoints.push(endpoints.serve(role))
   }
 
-  /** False for an address whose protocol needs a feature that this program lacks. */
-  #canServe(address: string): boolean {
-    const scheme = schemeOf(address)
-    const { features } = this.#parts
-    return (
-      !isTranslated(scheme) || features.some(({ protocol }) => protocol?.schemes.includes(scheme))
-    )
-  }
-
-  #announcedAddresses(gateway: RoleConfigOf<'transfer'>): string[] {
-    const { config, node } = this.#parts
-    return announcedAddresses(config, node.host, gateway).filter(address => this.#canServe(address))
-  }
-
   #clientPorts(gateway: RoleConfigOf<'transfer'>): ClientPort[] {
-    const { certificate, config, log, node } = this.#parts
-    return clientPorts(config, node.host, gateway).flatMap(({ port, address }) => {
-      if (this.#canServe(address))
-        return { host: listenHostOf(node), port, scheme: schemeOf(address), certificate }
-      log.warn('protocol_unsupported', { transfer: gateway.id, address })
-      return []
+    const { certificate, config, node } = this.#parts
+    return clientPorts(config, node.host, gateway).map(({ port, address }) => {
+      return { host: listenHostOf(node), port, scheme: schemeOf(address), certificate }
     })
   }
 

@@ -231,6 +231,13 @@ const transferRole = z
   })
   .meta({ description: 'A gateway: it holds the client connections.' })
 
+/**
+ * The ports of a gateway that need a feature. The included configurations have them, so a program
+ * without that feature accepts and ignores them.
+ */
+export const featurePorts = ['mqttPort'] as const
+export type FeaturePort = (typeof featurePorts)[number]
+
 const logicRole = z
   .strictObject({
     role: z.literal('logic'),
