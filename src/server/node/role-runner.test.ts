@@ -27,7 +27,11 @@ function roleThat(does: Partial<Role>): Role {
   }
 }
 
-function runnerOf(role: Role): RoleRunner {
+function rethrow(error: unknown): void {
+  throw error
+}
+
+function runnerOf(role: Role, onFatal = rethrow): RoleRunner {
   const runner = new RoleRunner({
     tickMs,
     announceMs: 100,
@@ -36,9 +40,7 @@ function runnerOf(role: Role): RoleRunner {
     metrics: noMetrics,
     links: { deliverLocal: () => false, tick: () => {} },
     onLate: () => {},
-    onFatal: error => {
-      throw error
-    }
+    onFatal
   })
   runner.add('router/s/1', role)
   return runner
@@ -144,4 +146,14 @@ it('keeps the timer when a packet brings the next tick of an idle process forwar
     cancelled.mockRestore()
     vi.useRealTimers()
   }
+})
+
+it('ticks no further role after one has broken an invariant', async () => {
+  const tick = vi.fn()
+  await new Promise(resolve => {
+    const runner = runnerOf(roleThat({ tick: () => rethrow(new Error('broken')) }), resolve)
+    runner.add('router/t/1', roleThat({ tick }))
+    runner.start()
+  })
+  expect(tick).not.toHaveBeenCalled()
 })

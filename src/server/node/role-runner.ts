@@ -286,6 +286,7 @@ export class RoleRunner {
         else role.tickRaft!()
       } catch (error) {
         this.#fatal(error)
+        return
       }
       if (!hosted.isDue) this.#touch(hosted)
     }
