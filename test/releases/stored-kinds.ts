@@ -5,6 +5,7 @@ import { collections } from '@ringset/core/protocol/records/collections.ts'
 import { entryKinds } from '@ringset/core/raft'
 import { recordSeparator } from '@ringset/core/roles/router/state/records/records.ts'
 import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { routerGroup } from '@ringset/server/node/sole-groups.ts'
 import { openDatabase } from '@ringset/server/storage'
 import { decodeRow } from '../../src/core/raft/replica/row-format.ts'
@@ -14,6 +15,11 @@ import { commands } from '../../src/core/roles/router/state/commands.ts'
 import { recordRows } from '../../src/core/roles/router/state/records/records.ts'
 import { MapRows } from '../support/map-rows.ts'
 
+/** `collections` has the rules of the features' collections, but not their schemas. */
+const withSchemas = [
+  ...nodeFeatures.flatMap(({ records = {} }) => Object.values(records)),
+  ...collections
+]
 const ignore = () => {}
 const newMachine = () =>
   new RouterMachine({
@@ -62,7 +68,7 @@ export async function replayLogs(directory: string): Promise<string[]> {
   await replayRows(directory, 'release/n1', (kind, _, row) => {
     missing.delete(kind)
     // The tasks of the routers have no collection.
-    collections
+    withSchemas
       .find(({ name }) => `record ${name}` === kind)
       ?.schema.parse(JSON.parse(decodeRow(recordRows, row).content.value.toString()))
   })
