@@ -17,6 +17,9 @@ const doubtMs = 300
 /** The copy has arrived after this time. */
 const copyMs = 10_000
 
+/** What UNREGISTER needs. A whole `Connection` would also keep its queues in memory. */
+type Registration = Pick<Connection, 'connId' | 'uid' | 'route'>
+
 /**
  * Registers the routes of connections. Unregisters those of closed ones, and retries until the set
  * has done it. Otherwise the user would be shown online until the gateway stops.
@@ -26,13 +29,13 @@ export class RouteCloser {
   readonly #metrics: Metrics
   readonly #nowMs: () => number
   readonly #deadlineMs: number
-  readonly #recent = new Map<number, Connection>()
+  readonly #recent = new Map<number, Registration>()
   /** Oldest first. */
-  readonly #waiting = new Set<Connection>()
+  readonly #waiting = new Set<Registration>()
   /** Until when a copy of the REGISTER of a connection may arrive. */
-  readonly #copies = new WeakMap<Connection, number>()
+  readonly #copies = new WeakMap<Registration, number>()
   /** Closed connections with such a copy, oldest first: they are unregistered once more. */
-  readonly #doubtful = new Set<Connection>()
+  readonly #doubtful = new Set<Registration>()
   #retries = 0
 
   constructor(caller: LogicCaller, env: RoleEnv, deadlineMs: number) {
@@ -62,7 +65,7 @@ export class RouteCloser {
     })
   }
 
-  close(connection: Connection): void {
+  close(connection: Registration): void {
     this.#ask(connection, () => {})
   }
 
@@ -100,8 +103,8 @@ export class RouteCloser {
     }
   }
 
-  #ask(connection: Connection, onDone: () => void): void {
-    const { uid, route } = connection
+  #ask(connection: Registration, onDone: () => void): void {
+    const { connId, uid, route } = connection
     this.#caller.request('UNREGISTER', { uid, route: route! }, this.#deadlineMs, result => {
       onDone()
       const failed = result instanceof RingsetError
@@ -112,7 +115,7 @@ export class RouteCloser {
       } else {
         if (this.#nowMs() < (this.#copies.get(connection) ?? 0)) this.#doubtful.add(connection)
         if (this.#doubtful.size > recentMax) dropFirst(this.#doubtful)
-        this.#recent.set(connection.connId, connection)
+        this.#recent.set(connId, { connId, uid, route })
         if (this.#recent.size > recentMax) dropFirst(this.#recent)
       }
     })
