@@ -431,6 +431,16 @@ const layers = {
     'verify/check',
     'sdk/client'
   ],
+  'verify/soak': [
+    'core/base',
+    'core/protocol',
+    'server/config',
+    'sdk/client',
+    'sdk/backend',
+    'operations/launch',
+    'verify/traffic',
+    'verify/chaos'
+  ],
   'verify/chaos': [
     'core/base',
     'core/protocol/table',
@@ -461,7 +471,7 @@ const homes = {
   msgpackr: ['server/storage', 'core/protocol'],
   '@grpc/grpc-js': ['server/services/api', 'server/services/control'],
   '@bufbuild/protobuf': ['server/services/api', 'server/services/control', 'net'],
-  'mqtt-packet': ['features/mqtt'],
+  'mqtt-packet': ['features/mqtt', 'verify/soak'],
   '@nats-io': ['features/nats-sink'],
   '@simplewebauthn/server': ['server/services/foundation/accounts'],
   '@zxcvbn-ts/language-common': ['server/services/foundation/accounts'],

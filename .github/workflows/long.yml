@@ -48,6 +48,26 @@ jobs:
           init-shell: none
       - run: .ci/run long ${{ matrix.part }}
 
+  soak:
+    name: Soak
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: node dist/bin/ringset.js chaos soak --report soak
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: ${{ !success() }}
+        with:
+          name: soak-${{ github.sha }}
+          path: soak
+          retention-days: 14
+
   fuzz:
     name: Fuzzing, Node ${{ matrix.node }}
     runs-on: ubuntu-latest

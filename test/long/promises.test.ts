@@ -36,7 +36,7 @@ it('a third site gets data, and sets come and go, without loss', { timeout }, as
 
 /** These make a cluster or a folder of their own. */
 const independent =
-  /^(bench|sim|chaos (suite|compare)|check|deploy init|pki init|(node|relay) run)\b/
+  /^(bench|sim|chaos (suite|soak|compare)|check|deploy init|pki init|(node|relay) run)\b/
 /** Instead of examples that name another cluster, or that would take minutes. */
 const replacements: Readonly<Record<string, string>> = {
   up: 'up --data deploy',

@@ -59,6 +59,7 @@ import {
 } from '../../output/chaos-output.ts'
 import { PendingJunit } from './chaos-junit.ts'
 import { messageHelp, printJourney } from './print-journey.ts'
+import { configureSoak } from './soak.ts'
 
 interface SeedOptions extends JsonOptions {
   readonly seed?: number
@@ -113,6 +114,7 @@ export function configureChaos(command: Command): void {
   })
   configureRun(command.command('run'))
   configureSuite(command.command('suite'))
+  configureSoak(command.command('soak'))
   configureFollow(command.command('follow'))
   configureUndo(command.command('undo'))
   const compare = command

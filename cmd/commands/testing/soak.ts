@@ -1,0 +1,72 @@
+import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import {
+  type JsonOptions,
+  wholeNumber,
+  withExample,
+  withJson
+} from '@ringset/operations/cli/options.ts'
+import { withProgress } from '@ringset/operations/cli/progress-line.ts'
+import { print, printJson, tableRows } from '@ringset/operations/cli/terminal.ts'
+import type { SoakReport } from '@ringset/verify/soak/soak.ts'
+import type { Command } from 'commander'
+import { makeReportFolder } from '../../report-folder.ts'
+
+interface SoakCommandOptions extends JsonOptions {
+  readonly minutes: number
+  readonly report?: string
+}
+
+export function configureSoak(command: Command): void {
+  command
+    .summary('check that nodes do not grow under a steady load')
+    .description(
+      'Runs three temporary nodes under a steady mixed load with faults. Exit code 0 only if their memory, descriptors, timers and listeners show no trend.'
+    )
+    .option(
+      '--minutes <m>',
+      'duration of the load; in less than an hour, caches may still be filling',
+      wholeNumber(5, 720),
+      60
+    )
+    .option('--report <dir>', 'folder for soak.json, logs and heap snapshots')
+  withExample(withJson(command), 'ringset chaos soak', 'ringset chaos soak --report ./soak')
+  command.action(async ({ minutes, report: reportDirectory, json }: SoakCommandOptions) => {
+    const { runSoak } = await import('@ringset/verify/soak/soak.ts')
+    if (reportDirectory !== undefined) makeReportFolder(reportDirectory)
+    const report = await withProgress('', (line, signal) =>
+      runSoak({
+        durationMs: minutes * 60_000,
+        reportDirectory,
+        signal,
+        onProgress: text => line.show(text)
+      })
+    )
+    if (!report.ok) process.exitCode = exitCodes.refused
+    if (json) printJson(report)
+    else for (const line of reportLines(report)) print(line)
+  })
+}
+
+function reportLines({ ok, problems, operations, nodes }: SoakReport): string[] {
+  const counts = Object.entries(operations).map(([name, { succeeded, failed }]) => [
+    name,
+    `${succeeded}`,
+    `${Object.values(failed).reduce((sum, count) => sum + count, 0)}`
+  ])
+  const sizes = Object.entries(nodes).flatMap(([node, series]) =>
+    series.map(({ name, unit, values, isGrowing, bound }) => {
+      const shown = (value = 0) =>
+        unit === 'bytes' ? `${Math.round(value / 1_024)} KiB` : `${value}`
+      const trend = bound ? `fills up to ${bound}` : isGrowing ? 'GROWS' : 'steady'
+      return [node, name, shown(values[0]), shown(values.at(-1)), trend]
+    })
+  )
+  return [
+    ...tableRows(['operation', 'succeeded', 'failed'], counts).flat(),
+    '',
+    ...tableRows(['node', 'size', 'first', 'last', 'trend'], sizes).flat(),
+    '',
+    ...problems,
+    ok ? 'passed: no node grows' : 'failed'
+  ]
+}

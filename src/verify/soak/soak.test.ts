@@ -1,0 +1,38 @@
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it } from 'vitest'
+import { isGrowing, seriesOf } from './growth.ts'
+import { takeCensus } from './heap-census.ts'
+
+it.each([
+  ['a leak', true, [0, 10, 20, 30, 40, 50, 60, 70, 80]],
+  ['a leak below peaks', true, [500, 10, 20, 30, 900, 50, 60, 70, 80]],
+  ['a table that doubles', true, [32, 32, 64, 64, 64, 64, 128, 128, 128]],
+  ['noise', false, [0, 90, 20, 80, 10, 70, 90, 20, 99]],
+  ['one step', false, [0, 0, 0, 0, 90, 90, 90, 90, 90]],
+  ['a cache that has filled', false, [0, 50, 80, 90, 91, 91, 92, 92, 92]]
+])('%s grows: %s', (_, expected, values) => {
+  expect(isGrowing(values, 30)).toBe(expected)
+})
+
+it('finds a leaking map by its name, and leaking timers and listeners, in a real heap', () => {
+  const program = `
+    class Gateway { #closed = new Map(); close(id) { this.#closed.set(id, Buffer.alloc(100).toString()) } }
+    globalThis.gateway = new Gateway()
+    process.setMaxListeners(0)
+    for (let round = 0; round < 3; round++) {
+      for (let i = 0; i < 200; i++) gateway.close(round * 200 + i)
+      for (let i = 0; i < 20; i++) process.on('never', () => {}), setTimeout(() => {}, 1e6).unref()
+      require('node:v8').writeHeapSnapshot(String(round))
+    }`
+  const cwd = mkdtempSync(join(tmpdir(), 'ringset-heaps-'))
+  execFileSync(process.execPath, ['--eval', program], { cwd })
+  const sizes = ['0', '1', '2'].map(name => ({
+    ...takeCensus(JSON.parse(readFileSync(join(cwd, name), 'utf8'))),
+    descriptors: 20
+  }))
+  const growing = seriesOf(sizes).flatMap(series => (series.isGrowing ? series.name : []))
+  expect(growing).toEqual(['timers', 'listeners', expect.stringContaining('Gateway.#closed')])
+})

@@ -1,0 +1,146 @@
+/*
+ * The soak answers one question: does a node stay the same size under a steady load? It runs in
+ * equal rounds of a fault, a recovery, undisturbed load and a measurement, so that all measurements
+ * see the same phase. docs/operate/chaos.md describes it for users.
+ */
+
+import { copyFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { drillFolder, sweepFolders } from '#chaos/cluster/dead-drills.ts'
+import { LogKeeper } from '#chaos/cluster/log-keeper.ts'
+import { EventReceiver } from '#traffic/features/event-receiver.ts'
+import { type NodeSize, type Series, seriesOf } from './growth.ts'
+import {
+  logBytes,
+  measuredNodes,
+  measureNodes,
+  snapshotFile,
+  soakFaults,
+  startSoakCluster
+} from './soak-cluster.ts'
+import { type OperationCounts, SoakLoad } from './soak-load.ts'
+
+export interface SoakOptions {
+  /** The duration of the load. The measurements add to it. */
+  readonly durationMs: number
+  /** An existing folder for `soak.json`, the logs, and the first and last heap snapshots. */
+  readonly reportDirectory?: string | undefined
+  readonly signal: AbortSignal
+  onProgress(text: string): void
+}
+
+export interface SoakReport {
+  readonly ok: boolean
+  /** One sentence for each reason why the soak has failed. */
+  readonly problems: readonly string[]
+  readonly operations: Readonly<Record<string, OperationCounts>>
+  /** By node: its sizes after the warm-up. */
+  readonly nodes: Readonly<Record<string, readonly Series[]>>
+  /** What all nodes have logged in the undisturbed half of each round after the warm-up. */
+  readonly quietLogBytes: readonly number[]
+}
+
+const warmUpRounds = 6
+/** Each third has each fault once. */
+const measuredRounds = 9
+const rounds = warmUpRounds + measuredRounds
+/** Operations may fail during a fault, but a load that mostly fails would prove nothing. */
+const leastSuccessShare = 0.8
+
+/**
+ * Runs the soak on a temporary cluster, and deletes that in any case. Rejects with CANCELLED, and
+ * with NODE_FAILED or TIMEOUT if a node stops or the cluster does not recover.
+ */
+export async function runSoak(options: SoakOptions): Promise<SoakReport> {
+  const { reportDirectory, signal } = options
+  await sweepFolders()
+  const directory = drillFolder()
+  const receiver = new EventReceiver()
+  let cluster: RunningCluster | undefined
+  let load: SoakLoad | undefined
+  try {
+    options.onProgress('starting three nodes')
+    const onStarted = (started: RunningCluster): void => {
+      cluster = started
+    }
+    cluster = await startSoakCluster(directory, await receiver.listen(directory), {
+      signal,
+      onStarted
+    })
+    load = new SoakLoad(cluster)
+    await load.prepare()
+    const report = await runRounds(cluster, load, options)
+    if (reportDirectory) writeFileSync(join(reportDirectory, 'soak.json'), JSON.stringify(report))
+    return report
+  } catch (error) {
+    throw signal.aborted ? new RingsetError('CANCELLED', 'the soak was stopped') : error
+  } finally {
+    await load?.close()
+    // Without a timeout, because paused processes cannot react to SIGTERM.
+    await cluster?.stopAll({ timeoutMs: 0 })
+    cluster?.close()
+    receiver.close()
+    if (cluster && reportDirectory) new LogKeeper(directory).keep(reportDirectory)
+    rmSync(directory, { recursive: true, force: true })
+  }
+}
+
+async function runRounds(
+  cluster: RunningCluster,
+  load: SoakLoad,
+  options: SoakOptions
+): Promise<SoakReport> {
+  const { durationMs, reportDirectory, signal, onProgress } = options
+  const halfRoundMs = durationMs / rounds / 2
+  const faults = Object.entries(soakFaults)
+  const sizes: NodeSize[][] = []
+  const quietLogBytes: number[] = []
+  for (let round = 0; round < rounds; round++) {
+    const [name, inject] = faults[round % faults.length]!
+    onProgress(
+      `round ${round + 1} of ${rounds}${round < warmUpRounds ? ' (warm-up)' : ''}: ${name}`
+    )
+    await cluster.waitReady({ signal })
+    load.start()
+    await Promise.all([inject(cluster), pause(halfRoundMs, signal)])
+    const beforeBytes = logBytes(cluster)
+    await pause(halfRoundMs, signal)
+    signal.throwIfAborted()
+    await load.pause()
+    if (round < warmUpRounds) continue
+    quietLogBytes.push(logBytes(cluster) - beforeBytes)
+    sizes.push(await measureNodes(cluster, signal))
+    for (const id of reportDirectory === undefined ? [] : measuredNodes) {
+      const file = `${id}-${sizes.length === 1 ? 'first' : 'last'}.heapsnapshot`
+      copyFileSync(snapshotFile(cluster, id), join(reportDirectory!, file))
+    }
+  }
+  const nodes = Object.fromEntries(
+    measuredNodes.map((id, i) => [id, seriesOf(sizes.map(all => all[i]!))])
+  )
+  const facts = { operations: load.counts, nodes, quietLogBytes }
+  const problems = [...problemsOf(facts)]
+  return { ok: problems.length === 0, problems, ...facts }
+}
+
+function* problemsOf({
+  operations,
+  nodes,
+  quietLogBytes
+}: Omit<SoakReport, 'ok' | 'problems'>): Generator<string> {
+  for (const [node, series] of Object.entries(nodes)) {
+    for (const { name, unit, values } of series.filter(one => one.isGrowing && !one.bound)) {
+      yield `${node}: ${name} grew from ${values[0]} to ${values.at(-1)}${unit === 'bytes' ? ' bytes' : ''}`
+    }
+  }
+  // A busy machine can cause an election in some rounds. A line for each request appears in all.
+  if (Math.min(...quietLogBytes) > 0) yield 'the logs grew in every round while there was no fault'
+  for (const [name, { succeeded, failed }] of Object.entries(operations)) {
+    const total = Object.values(failed).reduce((sum, count) => sum + count, succeeded)
+    if (succeeded < leastSuccessShare * total)
+      yield `${name}: only ${succeeded} of ${total} succeeded (${Object.keys(failed).join(', ')})`
+  }
+}
