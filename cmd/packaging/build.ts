@@ -33,6 +33,8 @@ await updateDist({
   ],
   mayBeRunning,
   build: async folder => {
+    const { requireGeneratedTables } = await import('./features/generated-tables.ts')
+    requireGeneratedTables((await import('@ringset/features/node-features.ts')).nodeFeatures)
     const parts = [
       compileModules('tsconfig.build.json', folder).then(async () => {
         await deleteUnusedModules(folder, join('src', 'sdk'))

@@ -24,6 +24,7 @@ import {
 import { decidesAccess, type Place } from '../support/confidentiality/rules.ts'
 import { uncoveredKinds } from '../support/confidentiality/stored-data.ts'
 import { type Caller, isActive, victim, World } from '../support/confidentiality/world.ts'
+import { featureCoverage } from '../support/feature-coverage.ts'
 import { isLongRun } from '../support/sample.ts'
 import { until } from '../support/until.ts'
 
@@ -340,13 +341,13 @@ it('a key that deletes gets only the data of its scopes', { timeout }, async () 
 })
 
 /**
- * These need a role, a password, two scopes, a scope that no key of a tenant has, a handler, a
- * running call, a media server, a running import, or a body that is not JSON.
+ * These need a role, a password, two scopes, a scope that no key of a tenant has, a handler, or a
+ * body that is not JSON.
  */
 const neverPermitted = [
-  /\/(admin|console)\/|\/login$|\/calls\/(answer|decline|leave|media)$|^PUT \/v1\/files/,
-  /^(REQUEST|Request|SetAccountRole|InviteGuest|SendSms|GetCallServers|ImportMessages)$/,
-  /^(DialConference|DemoteMember)$/
+  /\/(admin|console)\/|\/login$|^PUT \/v1\/files/,
+  /^(REQUEST|Request|SetAccountRole|InviteGuest|DemoteMember)$/,
+  ...[...(await featureCoverage()).values()].flatMap(coverage => coverage.neverPermitted ?? [])
 ]
 
 it('each operation has got a request that succeeds for some caller', () => {

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
+import type { Values } from './confidentiality/requests.ts'
 import type { Survivors } from './isolation-calls.ts'
 
 /** The names of collections, by the reason why a check does not apply to them. */
@@ -11,12 +12,24 @@ type Excuses = Readonly<Record<string, readonly string[]>>
  * and collections themselves, and fail for one that nobody has considered.
  */
 export interface FeatureCoverage {
-  /** The prefix of the keys of each collection. One that was released must never change. */
+  /**
+   * The prefix of the keys of each collection: `u/NAME/` with `erasure: 'owner'`, otherwise
+   * `s/NAME/`. One that was released must never change.
+   */
   readonly storedKeys?: readonly string[]
   /** The collections in which the test of confidentiality stores no marked data. */
   readonly unmarked?: Excuses
   /** The collections for which the test of revocations after a restore has no grant. */
   readonly withoutGrant?: Excuses
+  /**
+   * What the test of confidentiality puts into a field, by `Method.field`. Required for each name
+   * of a field that the core does not use.
+   */
+  readonly requestValues?: Readonly<Record<string, Values>>
+  /** The operations that cannot succeed in that test, because they need earlier state or a peer. */
+  readonly neverPermitted?: RegExp
+  /** The methods that name no user, group or room. Their own tests must cover keys of tenants. */
+  readonly withoutNames?: RegExp
   /** Calls each route and method while another set is down (I-5). */
   duringOutage(survivors: Survivors): Promise<void>
 }

@@ -1,4 +1,5 @@
 import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { victimBot } from '@ringset/test/support/confidentiality/world.ts'
 import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
 import { randomIds } from '@ringset/test/support/isolation-calls.ts'
 import { expect } from 'vitest'
@@ -36,6 +37,14 @@ export const coverage: FeatureCoverage = {
       'stream-end'
     ]
   },
+
+  requestValues: {
+    'SetBotCommands.uid': ({ caller }) => [caller.relation === 'bot' ? caller.uid : victimBot],
+    'CreateBot.uid': () => ['acme-new:bot'],
+    'UpdateBot.uid': () => [victimBot],
+    'DeleteBot.uid': () => [victimBot]
+  },
+  withoutNames: /^ListBots$/,
 
   async duringOutage({ api, atEntry, invited, nameOf }) {
     const uid = nameOf('robot', ':bot')

@@ -31,6 +31,13 @@ export const coverage: FeatureCoverage = {
     ]
   },
 
+  requestValues: {
+    'DialConference.numbers': () => [['+12025550100', '+12025550101']],
+    'EndCall.id': ({ place }) => [place.callId]
+  },
+  neverPermitted: /\/calls\/(answer|decline|leave|media)$|^(GetCallServers|DialConference)$/,
+  withoutNames: /Call/,
+
   async duringOutage({ api, atEntry, invited, nameOf }) {
     const uids = [nameOf('uma'), nameOf('val')] as const
     const place = p2pSession(...uids)

@@ -1,3 +1,4 @@
+import { victim } from '@ringset/test/support/confidentiality/world.ts'
 import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
 import { randomIds, refused } from '@ringset/test/support/isolation-calls.ts'
 import { expect } from 'vitest'
@@ -34,6 +35,13 @@ export const coverage: FeatureCoverage = {
       'import-write'
     ]
   },
+
+  requestValues: {
+    'ImportMessages.messages': ({ uid, text }) => [[{ position: 1, from: uid, atMs: 1, text }]],
+    'ImportUsers.users': () => [[{ id: 'U1', name: 'vera', uid: victim }]]
+  },
+  neverPermitted: /^ImportMessages$/,
+  withoutNames: /^Import/,
 
   /** An import is a task of an operator that may need each set. It must fail, and not hang. */
   async duringOutage({ api }) {

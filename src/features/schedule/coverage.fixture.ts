@@ -3,6 +3,11 @@ import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
 import { expect } from 'vitest'
 
 export const coverage: FeatureCoverage = {
+  requestValues: {
+    'UpdateScheduled.id': ({ world }) => [world.ids.changed],
+    'CancelScheduled.id': ({ world }) => [world.ids.cancelled]
+  },
+
   async duringOutage({ api, atEntry, invited, nameOf }) {
     const uid = nameOf('sia')
     const to = nameOf('sol')

@@ -10,6 +10,12 @@ export const coverage: FeatureCoverage = {
   },
   withoutGrant: { 'They are content or bookkeeping, and admit nobody.': ['sms-budget'] },
 
+  requestValues: {
+    'SendSms.to': () => ['+12025550100']
+  },
+  neverPermitted: /^SendSms$/,
+  withoutNames: /^SendSms$/,
+
   async duringOutage({ api }) {
     await refused(api('send-sms', { to: '+4930123456', text: 'a' }), 'BAD_REQUEST')
   }

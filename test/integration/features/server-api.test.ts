@@ -15,6 +15,7 @@ import { HandlerError } from '../../../src/sdk/backend/backend.ts'
 import { reflectionPaths } from '../../../src/server/services/api/reflection.ts'
 import { type ApiCluster, startApiCluster } from '../../support/api-cluster.ts'
 import { eventually } from '../../support/eventually.ts'
+import { featureCoverage } from '../../support/feature-coverage.ts'
 
 const allScopes = Object.keys(apiScopes)
 let cluster: ApiCluster
@@ -516,8 +517,10 @@ const nameFields = 'uid uids from to owner members group groups room session'.sp
 const restrictions = /^(Remove|Mute|Unmute)GroupMembers|^DeclineGroupRequests/
 
 /** Other tests cover these. */
-const withoutNames =
-  /TeamLink|Call|^Import|^(Get(Key|Statistics)|SendSms|SetAccountRole|List(Users|Groups|Accounts|Bots|Guests))$/
+const withoutNames = [
+  /TeamLink|^(GetKey|SetAccountRole|List(Users|Groups|Accounts|Guests))$/,
+  ...[...(await featureCoverage()).values()].flatMap(coverage => coverage.withoutNames ?? [])
+]
 
 /** A request within the tenant, except for the field `foreign`. */
 function requestOf({ fields }: DescMessage, foreign?: string): object {
@@ -568,7 +571,9 @@ describe('a key', () => {
   })
 
   it('with a tenant is refused for a foreign name in any field of any method', async () => {
-    for (const method of ServerApi.methods.filter(({ name }) => !withoutNames.test(name))) {
+    for (const method of ServerApi.methods.filter(
+      ({ name }) => !withoutNames.some(one => one.test(name))
+    )) {
       const inner = method.input.fields.find(({ name }) => name === 'messages')?.message
       const names = (inner ?? method.input).fields
         .map(({ jsonName }) => jsonName)

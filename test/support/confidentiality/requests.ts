@@ -7,6 +7,7 @@ import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { wholeShare } from '@ringset/core/protocol/share.ts'
 import { groupActions } from '../../../src/core/protocol/packets/group-layouts.ts'
 import type { Shape } from '../costs/shapes.ts'
+import { featureCoverage } from '../feature-coverage.ts'
 import { commonEmoji, commonWord, spareGuest, victimDevice, victimLeg } from './fill.ts'
 import type { Operation } from './operations.ts'
 import type { Place } from './rules.ts'
@@ -33,7 +34,7 @@ export const ownSession = ({ uid }: Caller): string => p2pSession(uid || victim,
  * The values of a field. The plain request has the first one, and each other one makes a further
  * request. Undefined omits the field if it is optional.
  */
-type Values = (scene: Scene) => readonly unknown[]
+export type Values = (scene: Scene) => readonly unknown[]
 
 /** All further events of `Sync`. */
 export const syncIncludes = ['conversations', 'typing', 'presence', 'profiles']
@@ -193,16 +194,6 @@ const values: Readonly<Record<string, Values>> = {
   'AddGroupMembers.uids': ({ uid }) => [[uid]],
   'StreamMessage.from': ({ caller }) => [caller.relation === 'bot' ? caller.uid : victimBot],
   'StreamMessage.id': () => [`${++lastNumber}`],
-  'SetBotCommands.uid': ({ caller }) => [caller.relation === 'bot' ? caller.uid : victimBot],
-  'ImportMessages.messages': ({ uid, text }) => [[{ position: 1, from: uid, atMs: 1, text }]],
-  'ImportUsers.users': always([{ id: 'U1', name: 'vera', uid: victim }]),
-  'GetStatistics.tenant': optional(always('acme')),
-  'GetStatistics.set': optional(always('s1')),
-  'SendSms.to': always('+12025550100'),
-  'DialConference.numbers': always(['+12025550100', '+12025550101']),
-  'CreateBot.uid': always('acme-new:bot'),
-  'UpdateBot.uid': always(victimBot),
-  'DeleteBot.uid': always(victimBot),
   'InviteAccount.uid': always('acme-new'),
   'InviteGuest.uid': always('acme-new-guest'),
   'UpdateGuest.groups': always([]),
@@ -210,10 +201,12 @@ const values: Readonly<Record<string, Values>> = {
   'DemoteMember.uid': always(spareGuest),
   'PromoteGuest.uid': always(spareGuest),
   'RevokeTeamLink.id': ({ world }) => [world.ids.teamLink],
-  'UpdateScheduled.id': ({ world }) => [world.ids.changed],
-  'CancelScheduled.id': ({ world }) => [world.ids.cancelled],
-  'EndCall.id': ({ place }) => [place.callId],
-  prefix: optional(always('acme-'))
+  prefix: optional(always('acme-')),
+  ...Object.fromEntries(
+    [...(await featureCoverage()).values()].flatMap(({ requestValues = {} }) =>
+      Object.entries(requestValues)
+    )
+  )
 }
 
 /** These fields name no data of others. They get a plain value if they are required. */

@@ -1,0 +1,26 @@
+import { refusal } from '@ringset/core/base/error-codes/error-code-entry.ts'
+import { accountRecords } from '@ringset/core/protocol/records/account-records.ts'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
+import { expect, it } from 'vitest'
+import { requireGeneratedTables } from './generated-tables.ts'
+
+const error = (number: number) => refusal(number, 'A summary.', 'A remedy.')
+
+it.each([
+  ['the core and new both have the error TIMEOUT', { errors: { TIMEOUT: error(60_000) } }],
+  [
+    'new and new both have the error number 60000',
+    { errors: { A: error(60_000), B: error(60_000) } }
+  ],
+  [
+    'the core and new both have the collection account',
+    { records: { one: accountRecords.account } }
+  ],
+  ['run `npm run gen`', { errors: { NEW: error(60_000) } }]
+])('the build fails with: %s', (text, parts) => {
+  expect(() => requireGeneratedTables([...nodeFeatures, { name: 'new', ...parts }])).toThrow(text)
+})
+
+it('the deletion of features needs no new tables', () => {
+  expect(() => requireGeneratedTables(nodeFeatures.slice(0, 2))).not.toThrow()
+})
