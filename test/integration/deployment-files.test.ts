@@ -210,8 +210,8 @@ it.each([3, 4, 8])('with %d cores, the chart has the nodes of `deploy init`', co
         roles: roles.map(({ role }) => role).sort()
       })
     )
-  const layout = { name: 'c', hosts: ['a', 'b', 'c'], publicUrl, sets: 3, proxies: [] }
-  const nodes = nodesOf(clusterFile({ ...layout, ...chooseProcesses({ cores }) }))
+  const layout = { name: 'c', hosts: ['a', 'b', 'c'], publicUrl, proxies: [] }
+  const nodes = nodesOf(clusterFile({ ...layout, ...chooseProcesses(3, { cores }) }))
   const manifests = chart(`cores=${cores}`)
   expect(nodesOf(fileOf(manifests, 'cluster.yaml'))).toEqual(nodes)
   const pods = JSON.stringify(manifests.find(({ kind }) => kind === 'StatefulSet'))

@@ -26,12 +26,13 @@ import { type Setup, webServers } from '@ringset/operations/deploy/deploy-folder
 import { webServerBlock } from '@ringset/operations/deploy/nginx.ts'
 import {
   chooseProcesses,
+  furtherPortsNote,
   type ProcessOptions,
-  processLayouts
+  processLayouts,
+  setsMax
 } from '@ringset/operations/deploy/processes.ts'
 import { generatedSources } from '@ringset/operations/deploy/revisions.ts'
 import { type DataCentre, interleaved } from '@ringset/operations/deploy/sites.ts'
-import { setsMax } from '@ringset/operations/deploy/templates.ts'
 import { mustKeepPromises } from '@ringset/operations/machines/consent.ts'
 import { isThisMachine } from '@ringset/operations/machines/shell.ts'
 import { defaultDeployDirectory, installed } from '@ringset/server/config/data-folder.ts'
@@ -60,7 +61,6 @@ interface InitCommandOptions extends JsonOptions, ProcessOptions, StoreOptions, 
   readonly acme?: string
   readonly acmeServer?: string
   readonly name: string
-  readonly sets?: number
   readonly proxies?: string[]
   readonly mqtt: boolean
   readonly behind?: Setup['behind']
@@ -100,10 +100,14 @@ export function configureDeploy(command: Command): void {
     .option('--certificate <file>', 'for the public address (default: a temporary one)')
     .option('--key <file>', 'private key of that certificate')
     .option('--name <name>', 'name of the cluster', 'production')
-    .option('--sets <n>', 'number of sets (default: one per machine)', wholeNumber(1, setsMax))
+    .option(
+      '--sets <n>',
+      'number of sets (default: by machines and --cores)',
+      wholeNumber(1, setsMax)
+    )
     .option(
       '--cores <n>',
-      'cores of each machine, which decide the processes',
+      'cores of each machine, which decide the sets and processes',
       wholeNumber(1, 4_096)
     )
     .addOption(
@@ -165,14 +169,13 @@ function machinesOf({ hosts, site: sites = [] }: InitCommandOptions) {
 async function create(directory: string, options: InitCommandOptions): Promise<void> {
   const { hosts, zones } = machinesOf(options)
   const { acme, behind, acmeServer: server = letsEncrypt } = options
-  const { sets = Math.min(hosts.length, setsMax) } = options
   const files = certificateOf(options)
   if (acme && files) throw new RingsetError('USAGE', 'choose --acme or --certificate')
   if (acme && behind) throw new RingsetError('USAGE', `omit --acme: ${behind} has the certificate`)
   if (options.publicUrl === undefined && (hosts.length > 1 || hosts[0]!.includes(':'))) {
     throw new RingsetError('USAGE', 'name the address for users with --public-url')
   }
-  const { processes, reason } = chooseProcesses(options)
+  const { sets, processes, reason } = chooseProcesses(hosts.length, options)
   const deployment = await initDeployment({
     ...options,
     hosts,
@@ -198,14 +201,14 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
   }
   const block = behind && webServerBlock(behind, deployment.publicUrl)
   if (options.json) {
-    printJson({ ...deployment, processes, reason, block })
+    printJson({ ...deployment, sets, processes, reason, block })
     return
   }
   print(reason)
   if (processes !== 'machine') {
     const count = Math.max(...deployment.machines.map(({ nodes }) => nodes.length))
     print(`A machine runs up to ${count} processes: plan 1 GiB of memory for each.`)
-    print('Also open ports 7401 to 7600 to the machines, this computer and your back ends.')
+    print(furtherPortsNote)
   }
   if (block) print(`\nAdd this to the configuration of ${behind}, and reload it:\n\n${block}`)
   print('')

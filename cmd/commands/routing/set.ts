@@ -11,6 +11,7 @@ import {
 import { withProgress } from '@ringset/operations/cli/progress-line.ts'
 import { clean, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
+import { type ProcessLayout, processLayouts } from '@ringset/operations/deploy/processes.ts'
 import {
   bringSet,
   chooseSetId,
@@ -28,7 +29,7 @@ import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
 import { secondsSince } from '@ringset/operations/operators/transfer-operator.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { clientPorts } from '@ringset/server/config/node-ports.ts'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import {
   leaveCluster,
   movedText,
@@ -46,6 +47,7 @@ interface SetOptions extends SetTargetOptions, SiteOptions, MovePace {
 }
 interface AddOptions extends SetOptions {
   readonly weight?: number
+  readonly processes?: ProcessLayout
   /** False with `--no-rebalance`. */
   readonly rebalance?: boolean
 }
@@ -62,6 +64,12 @@ export function configureSet(command: Command): void {
       '--weight <n>',
       'share of the slots, relative to the other sets (default: 1)',
       wholeNumber(1, 100)
+    )
+    .addOption(
+      new Option(
+        '--processes <layout>',
+        'in a deployment: what gets its own process (default: as for the other sets)'
+      ).choices(processLayouts)
     )
     .option('--no-rebalance', 'do not move slots')
   withPace(add)
@@ -114,14 +122,18 @@ function finish(command: Command, ...examples: readonly string[]): void {
 type Change = (scene: SetScene) => Promise<void>
 type Reach = <T>(work: (target: SetTarget) => Promise<T>) => Promise<T>
 
+function isDeployment({ data, config }: SetOptions): boolean {
+  return config === undefined && existsSync(dataFolder(data).connectFile)
+}
+
 /** @param prepare runs before `change`, on a deployment only. False: the command is complete. */
 async function run(
   options: SetOptions,
   change: Change,
   prepare?: (deployed: DeployedSets, reach: Reach) => Promise<boolean>
 ): Promise<void> {
-  const { data, config } = options
-  if (config !== undefined || !existsSync(dataFolder(data).connectFile)) {
+  const { data } = options
+  if (!isDeployment(options)) {
     return await runScene(options, work => withSetTarget(options, work), undefined, change)
   }
   const { DeployedSets } = await import('@ringset/operations/machines/deployed-sets.ts')
@@ -163,12 +175,21 @@ function runAdd(asked: string | undefined, options: AddOptions): Promise<void> {
     const text = '--no-rebalance cannot be combined with --at-once or --per-second'
     throw new RingsetError('USAGE', text)
   }
+  if (options.processes !== undefined && !isDeployment(options)) {
+    const text =
+      '--processes needs a deployment: after `up` a new set always gets its own processes, and with -c the file decides'
+    throw new RingsetError('USAGE', text)
+  }
   let id = asked
   const install = (deployed: DeployedSets, reach: Reach) =>
     reach(async ({ control }) => {
       const operator = new SetOperator(control)
       id ??= await deployed.nextId(operator)
-      const change = await deployed.planAddition(id, options.weight)
+      const change = await deployed.planAddition({
+        id,
+        weight: options.weight,
+        processes: options.processes
+      })
       if (change === undefined) return true
       await operator.mustBeFree(id)
       if (options.dryRun) {

@@ -37,6 +37,8 @@ const setupSchema = z.strictObject({
   acme: z.strictObject({ email: z.string().min(3), server: z.url() }).optional(),
   /** The machines with SeaweedFS. The newest one is last. */
   seaweedfs: z.array(z.string().refine(isHost)).length(3).optional(),
+  /** The cores of each machine, for which the sets and processes were chosen. */
+  cores: z.int().min(1).optional(),
   /** Each machine runs coturn. */
   coturn: z.boolean().optional(),
   /** The operator's web server, which has the public port and the certificate. */

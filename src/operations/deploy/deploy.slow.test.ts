@@ -8,8 +8,8 @@ import { expect, it, onTestFinished } from 'vitest'
 import { isDue } from './acme.ts'
 import { initDeployment, updateDeployment } from './deploy.ts'
 import { write } from './deploy-folder.ts'
-import { chooseProcesses } from './processes.ts'
-import { clusterFile, setsMax } from './templates.ts'
+import { chooseProcesses, setsMax } from './processes.ts'
+import { clusterFile } from './templates.ts'
 
 const layoutOf = (machines: number) => ({
   name: 'c',
@@ -36,10 +36,34 @@ it.each([
 })
 
 it('the cores decide the processes, unless these are given', () => {
-  const chosen = [undefined, 2, 3, 4, 7, 8].map(cores => chooseProcesses({ cores }).processes)
+  const chosen = [undefined, 2, 3, 4, 7, 8].map(cores => chooseProcesses(1, { cores }).processes)
   expect(chosen).toEqual(['machine', 'machine', 'machine', 'set', 'set', 'gateway'])
-  expect(chooseProcesses({ cores: 64, processes: 'machine' }).processes).toBe('machine')
+  expect(chooseProcesses(1, { cores: 64, processes: 'machine' }).processes).toBe('machine')
 })
+
+it.each([
+  [1, { cores: 2 }, 1, 1],
+  [1, { cores: 4 }, 3, 4],
+  [1, { cores: 16 }, 7, 15],
+  [3, { cores: 8 }, 3, 7],
+  [3, { cores: 32 }, 15, 31],
+  [5, { cores: 16 }, 10, 13],
+  [1, { cores: 4_096 }, setsMax, 101],
+  [1, { cores: 16, sets: 2 }, 2, 5],
+  [1, { cores: 16, processes: 'set' }, 15, 16],
+  [3, { cores: 16, processes: 'machine' }, 3, 1],
+  [3, { processes: 'gateway' }, 3, 7]
+] as const)(
+  '%d machines with %o get %d sets and %d nodes each',
+  (machines, options, sets, each) => {
+    const layout = { ...layoutOf(machines), ...chooseProcesses(machines, options), proxies: [] }
+    const config = checkConfigText(clusterFile(layout)).config!
+    expect(config.sets).toHaveLength(sets)
+    for (const host of layout.hosts) {
+      expect(config.nodes.filter(node => node.host === host)).toHaveLength(each)
+    }
+  }
+)
 
 it.each([
   ['set', 3, 3, 4],

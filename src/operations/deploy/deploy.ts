@@ -49,6 +49,7 @@ export interface InitOptions extends Omit<Layout, 'proxies'> {
   readonly certificate?: CertificateFiles | undefined
   readonly acme?: Setup['acme']
   readonly behind?: Setup['behind']
+  readonly cores?: Setup['cores']
   /** Adds coturn. */
   readonly calls?: boolean | undefined
   /** Default: the data folder, which only a single machine can use. */
@@ -89,6 +90,7 @@ export async function initDeployment(options: InitOptions): Promise<Deployment> 
   changeSetup(directory, {
     acme,
     behind: options.behind,
+    cores: options.cores,
     coturn: options.calls,
     lastNumber: hosts.length
   })

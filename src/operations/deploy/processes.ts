@@ -1,3 +1,5 @@
+import { counted } from '@ringset/core/base/counted.ts'
+
 /**
  * How a machine divides its roles: one process, a further one for each set, or one for the router
  * and one for the gateway of each set. One event loop uses one core, but on few cores more
@@ -10,27 +12,86 @@ export interface ProcessOptions {
   /** Of each target machine. Those of this computer say nothing about them. */
   readonly cores?: number | undefined
   readonly processes?: ProcessLayout | undefined
+  readonly sets?: number | undefined
 }
+
+/** The ranges of ports have room for this number. */
+export const setsMax = 50
+/** Of each group. Further machines have no replica of it. */
+export const replicasMax = { arbiter: 5, router: 3 }
+/** A cluster with one process per machine does not use these ports. */
+export const furtherPortsNote =
+  'Ports 7401 to 7600 must be open to the machines, this computer and your back ends.'
 
 /** The Helm chart has the same numbers. */
 const coresMin = { machine: 1, set: 4, gateway: 8 }
 const descriptions = {
   machine: 'one process per machine',
   set: 'a process per set',
-  gateway: 'a process per set, and separate gateways'
+  gateway: 'two processes per set (router and gateway)'
 }
 
-/** The layout, and a sentence that explains the choice. */
-export function chooseProcesses(options: ProcessOptions): {
-  processes: ProcessLayout
-  reason: string
-} {
+/** The number of sets and their layout, with a sentence that explains the choice. */
+export function chooseProcesses(
+  machines: number,
+  options: ProcessOptions
+): { sets: number; processes: ProcessLayout; reason: string } {
   const { cores = 1 } = options
-  const processes =
-    options.processes ?? processLayouts.findLast(layout => cores >= coresMin[layout])!
-  const rule = `sets get their own processes from ${coresMin.set} cores, gateways from ${coresMin.gateway}`
-  const cause = options.processes
-    ? `--processes is ${processes}`
-    : `--cores is ${options.cores ?? 'not given'} (${rule})`
-  return { processes, reason: `Chose ${descriptions[processes]}, because ${cause}.` }
+  const processes = options.processes ?? layoutFor(cores)
+  const sets =
+    options.sets ?? Math.min(machines * setsPerMachine(machines, cores, processes), setsMax)
+  const given = (['cores', 'sets', 'processes'] as const).flatMap(name =>
+    options[name] === undefined ? [] : `--${name} ${options[name]}`
+  )
+  const cause = given.length > 0 ? `for ${given.join(' ')}` : 'because --cores is not given'
+  const reason = `Chose ${counted(sets, 'set')} and ${descriptions[processes]}, ${cause}.`
+  return { sets, processes, reason }
+}
+
+function layoutFor(cores: number): ProcessLayout {
+  return processLayouts.findLast(layout => cores >= coresMin[layout])!
+}
+
+/**
+ * How many sets give a machine about one process per core. The result is a whole number, so that
+ * all machines get the same number of replicas and of leaders.
+ */
+function setsPerMachine(machines: number, cores: number, processes: ProcessLayout): number {
+  if (processes === 'machine') return 1
+  // The first process of a machine has its arbiter, entry point and API.
+  const replicas = Math.floor((cores - 1) / (processes === 'gateway' ? 2 : 1))
+  return Math.max(1, Math.round(replicas / Math.min(machines, replicasMax.router)))
+}
+
+interface MachineSize {
+  readonly cores: number
+  /** The value of `deploy init --cores`, if it was given. */
+  readonly plannedCores: number | undefined
+  readonly processCount: number
+  /** False once the machine has data. */
+  readonly isNew: boolean
+}
+
+/** Says how the cores of a machine differ from the plan, and what to do. Undefined if they fit. */
+export function coresWarning(machine: MachineSize): string | undefined {
+  const { cores, plannedCores, processCount, isNew } = machine
+  const layout = layoutFor(cores)
+  const has = `it has ${counted(cores, 'core')}`
+  const grow = `\`ringset set add --processes ${layout}\` puts more of them to work`
+  if (plannedCores === undefined) {
+    // One process is enough for most teams, so later installations do not repeat this.
+    const isUnderused = isNew && layout !== 'machine' && processCount === 1
+    return isUnderused ? `${has}, but runs one process: under heavy load, ${grow}` : undefined
+  }
+  if (cores === plannedCores) return undefined
+  const sentences = [`${has}, but the deployment was planned for ${plannedCores}`]
+  if (cores > plannedCores && layout !== 'machine') sentences.push(grow)
+  if (cores < plannedCores && cores < processCount) {
+    sentences.push(
+      `Its ${processCount} processes compete for CPU time: use a larger machine, or \`ringset set remove\``
+    )
+  }
+  return [...sentences, 'To accept the difference, change or delete `cores` in setup.yaml'].join(
+    '. '
+  )
 }

@@ -100,7 +100,7 @@ it('a third and a fourth site get replicas, and then the home of a new set', asy
   expectToSurviveAnySite(config)
   expect(replicasOf(config.nodes).filter(({ host }) => host === '10.0.0.5')).toHaveLength(2)
   expect((await follow(directory, {})).steps).toEqual([])
-  const edit = placeSet(config, 's4', undefined)
+  const edit = placeSet(config, { id: 's4' })
   const once = edited(readDeployment(directory).text, edit)
   expect(edited(once, edit)).toBe(once)
   expect(edit.addSet!.zone).toBe('c')

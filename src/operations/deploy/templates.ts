@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { assert } from '@ringset/core/base/errors.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
-import type { ProcessLayout } from './processes.ts'
+import { type ProcessLayout, replicasMax, setsMax } from './processes.ts'
 import { homeOf, spreadOverSites } from './sites.ts'
 
 export interface Layout {
@@ -24,17 +24,25 @@ export interface Layout {
 }
 
 /** The place of one machine in a cluster. */
-export interface Machine extends Pick<Layout, 'publicUrl' | 'processes' | 'mqtt'> {
+export interface Machine extends Pick<Layout, 'publicUrl' | 'mqtt'> {
   readonly host: string
   /** Part of its names, and the number of its replicas. */
   readonly number: number
   readonly zone?: string | undefined
   readonly hasArbiter: boolean
-  /** The sets. `offset` decides the ports of a set, and defaults to the index of the set. */
-  readonly sets: readonly { readonly id: string; readonly hasRouter: boolean; offset?: number }[]
+  readonly sets: readonly MachineSet[]
   /** Its replicas wait until they are added to their groups. */
   readonly joins?: boolean
   readonly listensEverywhere?: boolean | undefined
+}
+
+/** The part of a set that runs on one machine. */
+interface MachineSet {
+  readonly id: string
+  readonly hasRouter: boolean
+  readonly processes: ProcessLayout
+  /** Decides the ports of the set. Default: its index. */
+  readonly offset?: number
 }
 
 interface PlannedNode {
@@ -43,10 +51,6 @@ interface PlannedNode {
   readonly roles: string[]
 }
 
-/** The ranges of ports have room for this number. */
-export const setsMax = 50
-/** Of each group. Further machines have no replica of it. */
-const replicasMax = { arbiter: 5, router: 3 }
 export const gatewayPath = '/gateway/'
 const publicMqttPort = 8883
 
@@ -92,6 +96,7 @@ function machineOf(layout: Layout, index: number): Machine {
     // Each set begins at another machine.
     sets: Array.from({ length: layout.sets }, (_, i) => ({
       id: `s${i + 1}`,
+      processes: layout.processes ?? 'machine',
       hasRouter: zones
         ? spreadOverSites(zones, i, replicasMax.router).includes(index)
         : (index + count - (i % count)) % count < replicasMax.router
@@ -116,7 +121,7 @@ export function processPorts(offset: number): PlannedNode['ports'] {
 
 /** The nodes of one machine. The first one has the same name and ports in each layout. */
 function planNodes(machine: Machine): PlannedNode[] {
-  const { number, sets, publicUrl, mqtt = true, processes = 'machine' } = machine
+  const { number, sets, publicUrl, mqtt = true } = machine
   const replica = `replica: ${number}${machine.joins ? ', join: true' : ''}`
   const roles = [
     `entry, id: e${number}, httpPort: 7080`,
@@ -129,7 +134,7 @@ function planNodes(machine: Machine): PlannedNode[] {
     nodes.push(node)
     return node.roles
   }
-  for (const [index, { id: set, hasRouter, offset: i = index }] of sets.entries()) {
+  for (const [index, { id: set, hasRouter, processes, offset: i = index }] of sets.entries()) {
     const gateway = `${set}-t${number}`
     // Only sets with a replica here get processes, so more machines do not mean more on each.
     let target = roles

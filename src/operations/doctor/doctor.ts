@@ -29,6 +29,7 @@ import {
   type Surroundings
 } from './cluster-checks.ts'
 import { copiedFolders, refusedCopies, restoredCluster } from './copy-checks.ts'
+import { coreChecks } from './cores/core-checks.ts'
 import { deploymentChecks } from './deployment-checks.ts'
 import { fileChecks, storedFileChecks } from './file-checks.ts'
 import { type Finding, fail, orOk, warn, withoutContradictions } from './finding.ts'
@@ -219,6 +220,7 @@ async function clusterFindings(
       ...restoredCluster(sample),
       ...refusedCopies(sample),
       ...storageChecks(sample),
+      ...(await coreChecks(control, sample)),
       ...nodeKeys(sample),
       ...clientPorts(sample),
       ...checks.flatMap(({ inspect }) => inspect?.(sample) ?? []),

@@ -53,7 +53,7 @@ export function orOk(findings: readonly Finding[], check: string, text: string):
 
 /** Groups of checks that judge one subject by different figures. */
 const relatedChecks: readonly (readonly string[])[] = [
-  ['resources', 'event-loops'],
+  ['resources', 'event-loops', 'cores'],
   ['disk-space', 'node-disks', 'disk-forecast'],
   ['config', 'configuration']
 ]

@@ -5,6 +5,7 @@ import { chosenSetId } from '../launch/set-change.ts'
 import { freeSetId } from '../launch/set-layout.ts'
 import type { SetOperator } from '../operators/set-operator.ts'
 import { type Change, mustBeCurrent, openChange, openRequest, runChange } from './machines.ts'
+import { layoutOf, type SetRequest } from './placement.ts'
 import type { Request } from './plan.ts'
 import type { Site } from './site.ts'
 
@@ -47,11 +48,21 @@ export class DeployedSets {
 
   /**
    * Plans the addition of a set; undefined if the machines have the set already. Changes nothing.
+   * Throws USAGE if the set exists, or is being added, with another layout.
    */
-  async planAddition(id: string, weight: number | undefined): Promise<Change | undefined> {
+  async planAddition(set: SetRequest): Promise<Change | undefined> {
+    const { id, processes } = set
+    const { config } = readDeployment(this.#site.directory)
     const open = openRequest(this.#site.directory)?.addSet
+    const addSet = open?.id === id ? open : set
+    const layout = this.has(id) ? layoutOf(config, [set]) : (addSet.processes ?? layoutOf(config))
+    if (processes !== undefined && processes !== layout) {
+      throw new RingsetError('USAGE', `set ${id} already has the layout \`${layout}\``)
+    }
     if (open?.id !== id && this.has(id)) return undefined
-    return await this.#plan({ addSet: open?.id === id ? open : { id, weight } }, `set add ${id}`)
+    const change = await this.#plan({ addSet }, `set add ${id}`)
+    for (const note of change.notes) this.#site.onProgress(note)
+    return change
   }
 
   /** Plans the removal of a set; undefined if the folder does not know the set. Changes nothing. */

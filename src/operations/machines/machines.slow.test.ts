@@ -3,9 +3,10 @@ import { expect, it } from 'vitest'
 import { readDeployment } from '../deploy/deploy.ts'
 import { changeSetup, pathsOf, write } from '../deploy/deploy-folder.ts'
 import { edited } from '../deploy/edits.ts'
+import { DeployedSets } from './deployed-sets.ts'
 import { mustBeCurrent, openChange } from './machines.ts'
 import { replicasOf } from './placement.ts'
-import { planChange, type Request } from './plan.ts'
+import type { Request } from './plan.ts'
 import type { Site } from './site.ts'
 import { awaitStore, copiesFault, eraseFault } from './store.ts'
 
@@ -14,7 +15,7 @@ const store = { kind: 'seaweedfs' } as const
 
 /** Applies each edit twice, as after an interruption. */
 async function follow(directory: string, request: Partial<Request>) {
-  const { steps } = await planChange(directory, { add: [], remove: [], ...request })
+  const { steps } = await openChange(directory, { add: [], remove: [], ...request }, '', false)
   for (const step of steps) {
     if (step.do !== 'configure') continue
     const once = edited(readDeployment(directory).text, step.edit)
@@ -43,6 +44,19 @@ it('one server grows with its layout, and its files move first', async () => {
     steps: 'configure copy roll finish configure join configure roll verify',
     routers: ['m1-s1', 'm2-s1', 'm3-s1']
   })
+})
+
+it('a new set gets its own processes without a restart, and each set keeps its layout', async () => {
+  const { directory } = await testDeployment(1)
+  const nodes = () => readDeployment(directory).config.nodes.map(({ id }) => id)
+  const { steps } = await follow(directory, { addSet: { id: 's2', processes: 'set' } })
+  expect([steps, nodes()]).toEqual(['configure', ['m1', 'm1-s2']])
+  const sets = new DeployedSets({ directory } as Site)
+  expect(await sets.planAddition({ id: 's2', processes: 'set' })).toBeUndefined()
+  await expect(sets.planAddition({ id: 's1', processes: 'set' })).rejects.toThrow('`machine`')
+  await follow(directory, { addSet: { id: 's3' } })
+  await follow(directory, { add: at(2, 3), store })
+  expect(nodes()).toEqual(['m1', 'm2', 'm3'].flatMap(id => [id, `${id}-s2`, `${id}-s3`]))
 })
 
 it('groups and the store keep three machines, and no number is used twice', async () => {

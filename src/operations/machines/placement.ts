@@ -9,8 +9,8 @@ import {
 } from '@ringset/server/config/schema/schema.ts'
 import { Document, parse, stringify, visit } from 'yaml'
 import type { ConfigEdit } from '../deploy/edits.ts'
-import type { ProcessLayout } from '../deploy/processes.ts'
-import { nodeLines, processPorts, setsMax } from '../deploy/templates.ts'
+import { type ProcessLayout, setsMax } from '../deploy/processes.ts'
+import { nodeLines, processPorts } from '../deploy/templates.ts'
 import { arbiterGroup } from '../operators/replica-operator.ts'
 import { Spread } from './spread.ts'
 
@@ -117,7 +117,11 @@ export function placeNodes(
       number: ++number,
       zone,
       hasArbiter: gained.includes(arbiterGroup),
-      sets: config.sets.map(({ id }) => ({ id, hasRouter: gained.includes(id) })),
+      sets: config.sets.map(({ id }) => ({
+        id,
+        hasRouter: gained.includes(id),
+        processes: layoutOf(config, [{ id }])
+      })),
       joins: true
     })
   })
@@ -127,14 +131,21 @@ export function placeNodes(
   return { addNodes: lines.join('\n'), lastNumber: number, moved, homes, machines }
 }
 
+/** The arguments of `set add` that decide the nodes of the set. */
+export interface SetRequest {
+  readonly id: string
+  readonly weight?: number | undefined
+  /** Default: the layout of the present set with the most processes. */
+  readonly processes?: ProcessLayout | undefined
+}
+
 /**
- * A new set, in the layout of the others: a gateway and a logic on each machine, and replicas on
- * the three with the fewest. Its home is the site with the fewest homes. Throws USAGE.
+ * A new set: a gateway and a logic on each machine, and replicas on the three with the fewest.
+ * Its home is the site with the fewest homes. Throws USAGE.
  */
 export function placeSet(
   config: ClusterConfig,
-  id: string,
-  weight: number | undefined
+  { id, weight, processes = layoutOf(config) }: SetRequest
 ): ConfigEdit {
   const machines = machinesOf(config)
   const sites = machines.flatMap(({ site }) => site ?? [])
@@ -155,7 +166,7 @@ export function placeSet(
         zone: first.zone,
         listensEverywhere: first.listenHost !== undefined,
         hasArbiter: false,
-        sets: [{ id, hasRouter: spread.has(host, id), offset }]
+        sets: [{ id, hasRouter: spread.has(host, id), processes, offset }]
       })
       const [main, ...further] = parse(lines.join('\n')) as NodeConfig[]
       const roles = main!.roles.filter(role => 'set' in role)
@@ -211,14 +222,17 @@ function rarest(candidates: readonly string[], taken: readonly string[]): string
 function styleOf(config: ClusterConfig) {
   return {
     publicUrl: config.entry.publicUrl!,
-    processes: layoutOf(config),
     mqtt: config.nodes.some(({ roles }) => roles.some(role => 'mqttPort' in role))
   }
 }
 
-function layoutOf({ nodes, sets }: ClusterConfig): ProcessLayout {
+/** The layout with the most processes among `sets`. The names of the nodes show it. */
+export function layoutOf(
+  config: ClusterConfig,
+  sets: readonly { id: string }[] = config.sets
+): ProcessLayout {
   const has = (end: string) =>
-    nodes.some(node => sets.some(({ id }) => node.id.endsWith(`-${id}${end}`)))
+    config.nodes.some(node => sets.some(({ id }) => node.id.endsWith(`-${id}${end}`)))
   if (has('-gateway')) return 'gateway'
   return has('') ? 'set' : 'machine'
 }

@@ -9,8 +9,17 @@ import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/sc
 import { addressesOf, readDeployment } from '../deploy/deploy.ts'
 import { hostOfUrl, hostsOf, type Setup } from '../deploy/deploy-folder.ts'
 import { type ConfigEdit, edited } from '../deploy/edits.ts'
+import { furtherPortsNote } from '../deploy/processes.ts'
 import { type StoreChoice, storeFields } from '../deploy/store-choice.ts'
-import { type Placement, placeNodes, placeSet, placeStore, replicasOf } from './placement.ts'
+import {
+  layoutOf,
+  type Placement,
+  placeNodes,
+  placeSet,
+  placeStore,
+  replicasOf,
+  type SetRequest
+} from './placement.ts'
 
 /**
  * Machines that come and go, a new store for the files, a new public address, or the nodes of a
@@ -23,7 +32,7 @@ export interface Request {
   readonly zone?: string | undefined
   readonly store?: StoreChoice | undefined
   readonly domain?: { readonly url: string; readonly certificate?: CertificateFiles | undefined }
-  readonly addSet?: { readonly id: string; readonly weight?: number | undefined }
+  readonly addSet?: SetRequest
   /** A set that has left the routing table. */
   readonly removeSet?: string
 }
@@ -160,15 +169,15 @@ export function planSetNodes(directory: string, request: Request): Plan {
   const { config, text, setup } = readDeployment(directory)
   const { addSet, removeSet } = request
   const hosts = hostsOf(config)
-  const edit: ConfigEdit = addSet
-    ? placeSet(config, addSet.id, addSet.weight)
-    : { removeSet: removeSet! }
+  const edit: ConfigEdit = addSet ? placeSet(config, addSet) : { removeSet: removeSet! }
   const after = configOf(edited(text, edit))
   const id = addSet?.id ?? removeSet!
   const routers = replicasOf((addSet ? after : config).nodes).filter(({ group }) => group === id)
   const home = edit.addSet?.zone === undefined ? '' : `, and its home in ${edit.addSet.zone}`
+  const newNodes = after.nodes.slice(config.nodes.length).map(node => node.id)
+  const processes = newNodes.length > 0 ? `; new processes: ${newNodes.join(', ')}` : ''
   const what = addSet
-    ? `install set ${id}, with replicas on ${routers.map(({ host }) => host).join(', ')}${home}`
+    ? `install set ${id}, with replicas on ${routers.map(({ host }) => host).join(', ')}${home}${processes}`
     : `remove set ${id} and its roles from the machines`
   const steps: Step[] = [{ do: 'configure', text: what, edit, setup: {} }]
   const hasOtherRoles = ({ id, roles }: NodeConfig) =>
@@ -179,7 +188,9 @@ export function planSetNodes(directory: string, request: Request): Plan {
     if (config.backup.to)
       steps.push({ do: 'backup', text: 'make a backup, because the earlier ones need that set' })
   }
-  return { request, hosts, storeHosts: setup.seaweedfs ?? [], steps, notes: [] }
+  const needsPorts = layoutOf(config) === 'machine' && layoutOf(after) !== 'machine'
+  const notes = needsPorts ? [furtherPortsNote] : []
+  return { request, hosts, storeHosts: setup.seaweedfs ?? [], steps, notes }
 }
 
 function eraseSteps(replicas: readonly StaleReplica[]): Step[] {

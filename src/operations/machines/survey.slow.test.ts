@@ -27,6 +27,7 @@ const fresh: Survey = {
   host,
   version,
   platform: 'Linux x86_64\n',
+  cores: '2\n',
   memory: 'MemTotal:  985000 kB\n',
   disk: 'Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/vda 30000000 1000 20000000 1% /\n',
   sockets: '',
@@ -119,4 +120,23 @@ it('checks the ports, the DNS, the disk, the memory and the version of a machine
   expect(check(full)).toThrow('98 MiB free')
   expect(check({ ...full, data: '/var/lib/ringset/nodes' })).not.toThrow()
   expect(check({ version: '' })).toThrow('archive for Linux x86_64')
+})
+
+it('warns about a machine with other cores than planned, or too little memory', async () => {
+  const planned = await testDeployment(1, { cores: 4, sets: 3, processes: 'set' })
+  const unplanned = await testDeployment(1)
+  const warnings = (found: Partial<Survey>, { directory } = planned) => {
+    const texts: string[] = []
+    const site = { ...siteOf(directory), onWarning: (text: string) => texts.push(text) }
+    mustBeFit(site, [{ ...fresh, memory: 'MemTotal: 3900000 kB', ...found }])
+    return texts.join('\n')
+  }
+  expect(warnings({ cores: '4\n' })).toBe('')
+  expect(warnings({ cores: '' })).toBe('')
+  expect(warnings({ cores: '2\n' })).toMatch(/2 cores.*planned for 4.*4 processes compete/)
+  expect(warnings({ cores: '16\n' })).toContain('`ringset set add --processes gateway`')
+  expect(warnings({ cores: '4\n', memory: fresh.memory })).toContain('memory for 4 processes')
+  expect(warnings({ cores: '2\n' }, unplanned)).toBe('')
+  expect(warnings({ cores: '4\n' }, unplanned)).toContain('runs one process')
+  expect(warnings({ cores: '4\n', data: '/var/lib/ringset/nodes' }, unplanned)).toBe('')
 })

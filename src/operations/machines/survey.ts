@@ -14,6 +14,7 @@ import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf, pathsOf, type Setup } from '../deploy/deploy-folder.ts'
 import { monitoringPorts } from '../deploy/monitoring.ts'
 import { listenPorts, proxyFiles } from '../deploy/nginx.ts'
+import { coresWarning } from '../deploy/processes.ts'
 import { differences, parseSources, readRevisions, readSources } from '../deploy/revisions.ts'
 import { storePorts } from '../deploy/seaweedfs.ts'
 import { type Archive, commandOf } from './archive.ts'
@@ -36,6 +37,7 @@ const questions = {
     'cd /etc/ringset && find store turn ../systemd/system/ringset-proxy.service -type f -exec sha256sum {} +',
   weed: 'command -v weed',
   platform: 'uname -sm',
+  cores: 'nproc',
   memory: 'grep MemTotal /proc/meminfo',
   disk: `df -Pk ${installed.data} || df -Pk /var/lib`,
   sockets: 'grep -h " 0A " /proc/net/tcp /proc/net/tcp6',
@@ -211,9 +213,14 @@ function restartLines({ directory }: Site, { host, serviceFiles }: Survey): stri
 
 const hashOf = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex')
 
-/** The TCP ports of a machine. One that is not in the configuration yet is like the first. */
+/** A machine that is not in the configuration yet is assumed to be like the first one. */
+function modelHost(config: ClusterConfig, name: string): string {
+  return hostsOf(config).includes(name) ? name : hostsOf(config)[0]!
+}
+
+/** The TCP ports of a machine. */
 function portsOn(config: ClusterConfig, setup: Setup, name: string): number[] {
-  const host = hostsOf(config).includes(name) ? name : hostsOf(config)[0]!
+  const host = modelHost(config, name)
   const proxy = proxyFiles(config, { ...setup, host, thumbprint: setup.acme && '-' })
   return [
     ...listenPorts(proxy['proxy/nginx.conf']),
@@ -225,7 +232,10 @@ function portsOn(config: ClusterConfig, setup: Setup, name: string): number[] {
   ]
 }
 
-/** Throws MACHINE_UNFIT with all problems. @param storeHosts the machines with SeaweedFS. */
+/**
+ * Throws MACHINE_UNFIT with all problems, and warns about machines of another size than planned.
+ * @param storeHosts the machines with SeaweedFS.
+ */
 export function mustBeFit(
   site: Site,
   surveys: readonly Survey[],
@@ -245,7 +255,30 @@ export function mustBeFit(
     ].map(text => `${found.host}: ${text}`)
   )
   if (problems.length > 0) throw new RingsetError('MACHINE_UNFIT', problems.join('\n'))
+  for (const found of surveys) {
+    for (const text of sizeWarnings(found, config, setup)) site.onWarning(`${found.host}: ${text}`)
+  }
 }
+
+function sizeWarnings(found: Survey, config: ClusterConfig, setup: Setup): string[] {
+  const host = modelHost(config, found.host)
+  const processCount = config.nodes.filter(node => node.host === host).length
+  const cores = Number(found.cores)
+  const isNew = found.data === ''
+  const ofCores =
+    cores >= 1 && coresWarning({ cores, plannedCores: setup.cores, processCount, isNew })
+  const warnings = ofCores ? [ofCores] : []
+  const memoryBytes = memoryBytesOf(found)
+  if (isNew && memoryBytes < processCount * memoryBytesMin) {
+    warnings.push(
+      `it has ${mebibytes(memoryBytes)} of memory for ${processCount} processes: plan 1 GiB for each`
+    )
+  }
+  return warnings
+}
+
+const memoryBytesOf = ({ memory }: Survey): number => 1024 * Number(/\d+/.exec(memory)?.[0])
+const mebibytes = (bytes: number): string => `${Math.round(bytes / mebibyte)} MiB`
 
 function programProblems(site: Site, found: Survey): string[] {
   const platform = found.platform.trim()
@@ -282,8 +315,7 @@ function portProblems({ sockets, users }: Survey, ports: readonly number[]): str
 }
 
 function newMachineProblems(found: Survey, { storage }: ClusterConfig): string[] {
-  const mebibytes = (bytes: number) => `${Math.round(bytes / mebibyte)} MiB`
-  const memoryBytes = 1024 * Number(/\d+/.exec(found.memory)?.[0])
+  const memoryBytes = memoryBytesOf(found)
   const freeBytes = 1024 * Number(/(\d+) +\d+%/.exec(found.disk)?.[1])
   const neededBytes = 2 * storage.reserveBytes + installBytes
   const problems = found.unknownHosts

@@ -7,6 +7,8 @@ export interface Advice {
   readonly restart: string
   /** Brings the configuration to all machines. */
   readonly install: string
+  /** Spreads the users over more processes of the same machines. */
+  readonly addProcesses: string
   readonly backupLog: string
   readonly proxyState: string
 }
@@ -16,6 +18,7 @@ const ofSystemd: Advice = {
   startNode: 'start the node with its supervisor, for example with systemctl',
   restart: 'run `ringset roll`',
   install: 'run `ringset deploy install`',
+  addProcesses: 'run `ringset set add --processes set`',
   backupLog: '`journalctl -u ringset-backup` on the machines',
   proxyState: '`systemctl status ringset-proxy` on the machines'
 }
@@ -27,6 +30,8 @@ const ofContainers: Readonly<Record<string, Advice>> = {
     restart: 'run `docker compose up --detach --force-recreate` on one machine at a time',
     install:
       'run `ringset deploy update`, copy the folders to the machines, and recreate the containers',
+    addProcesses:
+      'add a set with its own nodes to cluster.yaml, start them, and run `ringset set add ID -c FILE`',
     backupLog: '`docker compose logs backup` on the machines',
     proxyState: '`docker compose logs proxy` on the machines'
   },
@@ -35,6 +40,8 @@ const ofContainers: Readonly<Record<string, Advice>> = {
     startNode: 'see why its pod does not run with `kubectl describe pod`',
     restart: 'run `kubectl rollout restart statefulset`, or wait for the running upgrade',
     install: 'wait until Kubernetes has updated the files of all pods',
+    addProcesses:
+      'restore a backup into a new release with more `cores`, because a release keeps its layout',
     backupLog: '`kubectl logs POD -c backup`',
     proxyState: '`kubectl logs` of the pods of the proxy'
   }

@@ -37,13 +37,15 @@ export class History {
     const atMs = clock.nowMs()
     const seconds = (atMs - this.#before.atMs) / 1_000
     if (step === this.#step || seconds < 1) return
-    const { totals, levels } = this.#read()
+    const { totals, levels, processors } = this.#read()
     const rates: Figures = {}
     for (const [name, total] of Object.entries(totals)) {
       rates[name] = (total - (this.#before.totals[name] ?? 0)) / seconds
     }
     const { hostBusy = 0, hostIdle = 0, ...own } = rates
-    const all = { ...own, ...levels, cpuShare: hostBusy / (hostBusy + hostIdle) }
+    // A container may not be allowed to use all idle cores of its machine.
+    const idleCores = Math.min(hostIdle / 1_000, processors - own.cores!)
+    const all = { ...own, ...levels, idleCores, cpuShare: hostBusy / (hostBusy + hostIdle) }
     const values = Object.fromEntries(Object.entries(all).filter(([, value]) => value > 0))
     this.#step = step
     this.#before = { atMs, totals }
@@ -65,13 +67,14 @@ export class History {
     return Object.fromEntries(shares)
   }
 
-  #read(): { totals: Figures; levels: Figures } {
+  #read(): { totals: Figures; levels: Figures; processors: number } {
     const { metrics } = this.#parts
     const { counters: counted, gauges } = metrics.values()
     const host = readHost()
     const { user, system } = process.cpuUsage()
     const totals: Figures = {
       cores: (user + system) / 1e6,
+      loopShare: performance.eventLoopUtilization().active / 1_000,
       hostBusy: host.busyMs,
       hostIdle: host.idleMs
     }
@@ -103,6 +106,6 @@ export class History {
       totals[`stored/${setId}`] = role.loads.total
       role.loads.age(this.#parts.clock.nowMs())
     }
-    return { totals, levels }
+    return { totals, levels, processors: host.processors }
   }
 }

@@ -732,7 +732,8 @@ export type HistoryPoint = Message<"ringset.control.v1.HistoryPoint"> & {
    * `ack/BOUND` for the messages that took up to BOUND ms and over half of that. Of the process:
    * `users`, `connections`, `cores`, `rssBytes`. Of the machine, from 0 to 1: `cpuShare`,
    * `memoryShare`, `diskShare`. For scaling: `epoch`, `connections/SET`, and `stored/SET` for the
-   * messages per second that it has stored as the leader.
+   * messages per second that it has stored as the leader. `loopShare` is the utilization of the
+   * event loop, from 0 to 1, and `idleCores` the number of idle cores that the process may use.
    *
    * @generated from field: map<string, double> values = 2;
    */
