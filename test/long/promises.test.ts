@@ -34,6 +34,11 @@ it('a third site gets data, and sets come and go, without loss', { timeout }, as
   expect(output('check.txt')).toMatch(/^pass: /m)
 })
 
+it('a server changes its layout of processes without loss', { timeout }, async () => {
+  const output = await run(readText('test/support/machines/more-processes.sh'))
+  expect(output('check.txt')).toMatch(/^pass: /m)
+})
+
 /** These make a cluster or a folder of their own. */
 const independent =
   /^(bench|sim|chaos (suite|soak|compare)|check|deploy init|pki init|(node|relay) run)\b/

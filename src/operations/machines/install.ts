@@ -17,7 +17,8 @@ import {
   mustKeepData,
   mustKeepDomain,
   type Survey,
-  surveyOwn
+  surveyOwn,
+  warnAboutSizes
 } from './survey.ts'
 
 const renew = `systemctl start ringset-certificate.service ||
@@ -59,6 +60,7 @@ export async function prepareInstall(
 
 /** Checks that installing the edits of the operator keeps the data and the guarantees. */
 export async function mustBeSafe(site: Site, surveys: readonly Survey[]): Promise<void> {
+  warnAboutSizes(site, surveys)
   mustKeepData(site, surveys)
   await mustKeepPromises(site, installedSources(surveys))
 }

@@ -24,7 +24,7 @@ import { runOnMachine } from './repositories.ts'
 import { asNodeUser } from './shell.ts'
 import { persist, type Site, withNodes } from './site.ts'
 import { eraseStore, replicate } from './store.ts'
-import { mustBeFit, mustKeepDomain, surveyOwn } from './survey.ts'
+import { mustBeFit, mustKeepDomain, surveyOwn, warnAboutSizes } from './survey.ts'
 
 /**
  * A plan and its progress. It is in change.json from the first step to the last. It cannot be
@@ -150,6 +150,10 @@ async function checkMachines(site: Site, { hosts, storeHosts }: Change): Promise
     throw new RingsetError('MACHINE_UNFIT', text)
   }
   mustBeFit(site, surveys, storeHosts)
+  warnAboutSizes(
+    site,
+    surveys.filter(({ data }) => data === '')
+  )
 }
 
 /** The leaving machines that do not respond. A change begins only while all others work. */

@@ -6,7 +6,14 @@ import { testDeployment } from '@ringset/test/support/deployment.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { updateDeployment } from '../deploy/deploy.ts'
 import { write } from '../deploy/deploy-folder.ts'
-import { changeLines, conflictOf, mustBeFit, mustKeepData, type Survey } from './survey.ts'
+import {
+  changeLines,
+  conflictOf,
+  mustBeFit,
+  mustKeepData,
+  type Survey,
+  warnAboutSizes
+} from './survey.ts'
 
 const host = '10.0.0.1'
 const fresh: Survey = {
@@ -128,7 +135,7 @@ it('warns about a machine with other cores than planned, or too little memory', 
   const warnings = (found: Partial<Survey>, { directory } = planned) => {
     const texts: string[] = []
     const site = { ...siteOf(directory), onWarning: (text: string) => texts.push(text) }
-    mustBeFit(site, [{ ...fresh, memory: 'MemTotal: 3900000 kB', ...found }])
+    warnAboutSizes(site, [{ ...fresh, memory: 'MemTotal: 3900000 kB', ...found }])
     return texts.join('\n')
   }
   expect(warnings({ cores: '4\n' })).toBe('')

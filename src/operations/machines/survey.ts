@@ -232,10 +232,7 @@ function portsOn(config: ClusterConfig, setup: Setup, name: string): number[] {
   ]
 }
 
-/**
- * Throws MACHINE_UNFIT with all problems, and warns about machines of another size than planned.
- * @param storeHosts the machines with SeaweedFS.
- */
+/** Throws MACHINE_UNFIT with all problems. @param storeHosts the machines with SeaweedFS. */
 export function mustBeFit(
   site: Site,
   surveys: readonly Survey[],
@@ -255,6 +252,11 @@ export function mustBeFit(
     ].map(text => `${found.host}: ${text}`)
   )
   if (problems.length > 0) throw new RingsetError('MACHINE_UNFIT', problems.join('\n'))
+}
+
+/** Warns about machines whose cores or memory do not fit their processes. */
+export function warnAboutSizes(site: Site, surveys: readonly Survey[]): void {
+  const { config, setup } = readDeployment(site.directory)
   for (const found of surveys) {
     for (const text of sizeWarnings(found, config, setup)) site.onWarning(`${found.host}: ${text}`)
   }
