@@ -2,18 +2,15 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import { describe, expect, it } from 'vitest'
+import { readWorkCounts } from '../support/work-counts.ts'
 
 /**
  * The work for each message, by `ringset bench messages --only counts` with the options below.
- * Lower a value after an improvement. Raise one only for a feature that is worth its cost. Measure
- * on an idle machine: on a busy one, more messages of a fixed rate share a batch.
+ * Lower a value in work-counts.json after an improvement. Raise one only for a feature that is
+ * worth its cost, and give the percentage in the changelog. Measure on an idle machine: on a busy
+ * one, more messages of a fixed rate share a batch.
  */
-const recorded = [
-  // layout, load, function calls, allocated bytes of the nodes, allocated bytes of the SDK
-  ['single', '--rate=200', 2_950, 26_100, 8_050],
-  ['single', '--in-flight=512', 1_165, 10_500, 4_750],
-  ['three-machines', '--rate=200', 9_500, 93_300, 7_900]
-] as const
+const { counts: recorded, tolerance } = readWorkCounts()
 
 /** The heartbeats of the users come in waves, and a shorter run may have one more or less. */
 const options = ['--contacts=10', '--warm-up=5', '--seconds=30']
@@ -25,12 +22,12 @@ const options = ['--contacts=10', '--warm-up=5', '--seconds=30']
 const periodicCallsAtSaturation = 19_500_000
 /** Other versions of V8 and of Node's own functions have other counts. */
 const recordedNode = 'v20.'
-const tolerance = 1.1
 
 describe.runIf(process.version.startsWith(recordedNode))('the work for each message', () => {
-  it.each(recorded)(
-    'in %s with %s has not risen by a tenth',
-    async (layout, load, functionCalls, allocatedBytes, allocatedBytesOfTheSdk) => {
+  it.each(Object.entries(recorded))(
+    'in %s has not risen by a tenth',
+    async (scenario, counts) => {
+      const [layout, load] = scenario.split(' ') as [string, string]
       const program = packagePath('dist', 'bin', 'ringset.js')
       const bench = ['bench', 'messages', '--json', '--only=counts', `--layout=${layout}`, load]
       const { stdout } = await promisify(execFile)(process.execPath, [
@@ -43,7 +40,6 @@ describe.runIf(process.version.startsWith(recordedNode))('the work for each mess
         perMessage.functionCalls -= periodicCallsAtSaturation / messagesOfCalls
       }
       console.log(layout, load, perMessage)
-      const counts = { functionCalls, allocatedBytes, allocatedBytesOfTheSdk }
       for (const [name, count] of Object.entries(counts)) {
         expect.soft(perMessage[name], name).toBeLessThanOrEqual(count * tolerance)
         // Otherwise the counting is broken, or the table would allow a large rise.

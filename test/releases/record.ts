@@ -266,6 +266,8 @@ try {
   for (const [name, content] of Object.entries(files)) writeFileSync(fileOf(version, name), content)
   const vectors = 'protocol-vectors.json'
   copyFileSync(new URL(`../../docs/${vectors}`, import.meta.url), fileOf(version, vectors))
+  const counts = 'work-counts.json'
+  copyFileSync(new URL(`../long/${counts}`, import.meta.url), fileOf(version, counts))
 } finally {
   await running?.close()
   service.close().closeAllConnections()
