@@ -124,7 +124,7 @@ export default defineConfig({
         include: [
           'src/**/*.test.ts',
           'cmd/**/*.test.ts',
-          'test/{script,scenario,mutants}/**/*.test.ts'
+          'test/{script,scenario,mutants,compare}/**/*.test.ts'
         ],
         setupFiles: [...setupFiles, 'test/support/cheap-scrypt.ts'],
         testTimeout: 120_000,

@@ -31,7 +31,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: 24
+          node-version-file: cmd/packaging/node-version
           check-latest: true
           package-manager-cache: false
       - name: Pack the archive, and start a cluster from it
@@ -66,7 +66,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: 24
+          node-version-file: cmd/packaging/node-version
           package-manager-cache: false
       - name: Pack the program and the SDK
         run: |

@@ -46,7 +46,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: 24
+          node-version-file: cmd/packaging/node-version
           cache: npm
       - run: npm ci --ignore-scripts
       - run: npm run docs:site

@@ -104,7 +104,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: 24
+          node-version-file: cmd/packaging/node-version
       - run: npm ci
       - run: npm run test:mutants
 

@@ -24,7 +24,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: 24
+          node-version-file: cmd/packaging/node-version
           cache: npm
       - run: npm ci
       - run: node dist/bin/ringset.js sim --minutes 120 --seconds ${{ matrix.seconds }} --keep failures
@@ -45,7 +45,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: 24
+          node-version-file: cmd/packaging/node-version
           cache: npm
       - run: npm ci
       - run: npx vitest run test/long/costs.test.ts

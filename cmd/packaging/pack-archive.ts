@@ -2,6 +2,7 @@
  * Makes the archive of the program for this platform, with the Node.js that runs this script:
  * `npm run pack:archive [FOLDER]` (ADR 216). Needs the output of `npm run build`. Prints its path.
  */
+
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {
@@ -23,6 +24,7 @@ import { type Component, nodeComponent } from './contents/components.ts'
 import { listedLibraries, writeContents } from './contents/contents.ts'
 import { neededGlibc } from './contents/glibc.ts'
 import { installedLibraries } from './contents/libraries.ts'
+import { runsOnShippedNode, shippedNode } from './shipped-node.ts'
 
 const root = join(import.meta.dirname, '../..')
 const readJson = (path: string) => JSON.parse(readFileSync(join(root, path), 'utf8'))
@@ -88,6 +90,9 @@ function hashOf(folder: string): string {
   return hash.digest('hex').slice(0, 8)
 }
 
+if (!runsOnShippedNode) {
+  console.error(`warning: this archive gets Node ${process.version}; releases have ${shippedNode}`)
+}
 const name = `ringset-${version}-${process.platform}-${process.arch}`
 const target = resolve(process.argv[2] ?? '.')
 const staging = mkdtempSync(join(tmpdir(), 'ringset-archive-'))

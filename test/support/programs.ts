@@ -242,6 +242,13 @@ const programs = {
     aptPackage: 'postgresql',
     macInstall: 'brew install postgresql'
   },
+  ejabberd: {
+    executables: ['ejabberdctl'],
+    folders: ['/usr/sbin'],
+    variable: 'RINGSET_EJABBERD',
+    aptPackage: 'ejabberd erlang-p1-pgsql',
+    isForLongTests: true
+  },
   PgBouncer: {
     executables: ['pgbouncer'],
     folders: ['/usr/sbin'],

@@ -2,6 +2,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
+import { shippedNode } from '../../cmd/packaging/shipped-node.ts'
 import { readText, root } from './files.ts'
 
 interface Job {
@@ -20,6 +21,11 @@ describe.each(readdirSync(join(root, '.github/workflows')))('the workflow %s', n
     }
   })
 
+  it('names another Node than the one that ships only in a matrix', () => {
+    const named = readText(`.github/workflows/${name}`).match(/(?<=node-version: |node:)\d+/g) ?? []
+    expect(named.filter(version => version !== shippedNode)).toEqual([])
+  })
+
   it('runs no code of the repository or of npm with a right to write or a secret', () => {
     expect(workflow.permissions).toEqual({ contents: 'read' })
     for (const job of jobs) {
@@ -29,6 +35,15 @@ describe.each(readdirSync(join(root, '.github/workflows')))('the workflow %s', n
       }
     }
   })
+})
+
+it('the archive, the image, the long tests and the comparison have one version of Node', () => {
+  const { steps } = parse(readText('.github/workflows/artefacts.yml')).jobs.archive
+  expect(JSON.stringify(steps)).toContain('"node-version-file":"cmd/packaging/node-version"')
+  // These cannot read that file.
+  expect(readText('cluster-configs/deploy/Containerfile')).toContain(`BASE=node:${shippedNode}-`)
+  expect(readText('.github/workflows/long.yml')).toContain(`node: [${shippedNode}]`)
+  expect(readText('docs/operate/performance.md')).toContain(`Node v${shippedNode}.`)
 })
 
 it('a release waits for every kind of test, and these also run each night', () => {

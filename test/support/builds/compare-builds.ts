@@ -5,8 +5,10 @@
  *
  * See docs/reference/measurements.md. It needs Linux, and the ports of `npm start`.
  */
+
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { medianOf } from './median.ts'
 import { scenarios } from './scenarios.ts'
 
 const { values, positionals: builds } = parseArgs({
@@ -45,11 +47,7 @@ for (const name of values.only.split(',')) {
   }
 }
 
-function medianOf(all: readonly number[]): number {
-  const sorted = [...all].sort((a, b) => a - b)
-  const middle = (sorted.length - 1) / 2
-  return Number(((sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2).toPrecision(3))
-}
+const shown = (all: readonly number[]): number => Number(medianOf(all).toPrecision(3))
 
 console.log(`| | ${builds.join(' | ')} |\n|---|${'---|'.repeat(builds.length)}`)
-for (const [figure, all] of results) console.log(`| ${figure} | ${all.map(medianOf).join(' | ')} |`)
+for (const [figure, all] of results) console.log(`| ${figure} | ${all.map(shown).join(' | ')} |`)

@@ -1,0 +1,122 @@
+/**
+ * `npm run compare` runs ringset, ejabberd with PostgreSQL, and NATS JetStream under the same load,
+ * and prints the result as Markdown. docs/operate/performance.md explains the method.
+ *
+ * The speed of a machine drifts, so the contenders take turns, and each round begins with another
+ * one. Only one runs at a time, always with new processes and empty data.
+ */
+import { statfsSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { grouped } from '@ringset/core/base/counted.ts'
+import { wholeNumber } from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+import { Command, Option } from 'commander'
+import { runsOnShippedNode, shippedNode } from '../../cmd/packaging/shipped-node.ts'
+import { root } from '../tidy/files.ts'
+import type { Contender } from './contender.ts'
+import { ejabberd } from './ejabberd.ts'
+import { nats } from './nats.ts'
+import { report } from './report.ts'
+import { ringset } from './ringset.ts'
+import { type Load, type RunResult, run } from './run.ts'
+
+const contenders = {
+  ringset: () => ringset(root),
+  'nats-push': () => nats('republish'),
+  'nats-consumers': () => nats('consumers'),
+  ejabberd
+}
+type Name = keyof typeof contenders
+
+interface Options extends Load {
+  readonly only?: readonly Name[]
+  readonly build?: readonly string[]
+  readonly rounds: number
+  readonly anyNode?: true
+}
+
+/** TMPFS_MAGIC in statfs(2). */
+const tmpfsType = 0x01021994
+
+/** Throws one error that lists everything that is missing. */
+function prepare({ only, build = [], anyNode }: Options): Contender[] {
+  if (process.platform !== 'linux') throw new Error('The comparison needs Linux.')
+  const problems = new Set<string>()
+  if (!runsOnShippedNode && !anyNode) {
+    problems.add(
+      `ringset ships with Node ${shippedNode}, but this is ${process.version}. Install it from https://nodejs.org or with \`nvm install ${shippedNode}\`, or add --any-node.`
+    )
+  }
+  if (statfsSync(tmpdir()).type === tmpfsType) {
+    problems.add(
+      `${tmpdir()} is in memory, where a sync costs nothing. Set TMPDIR to a folder on a disk, such as /var/tmp.`
+    )
+  }
+  const chosen = only?.map(name => contenders[name]) ?? Object.values(contenders)
+  const found = [...build.map(folder => () => ringset(folder)), ...chosen].flatMap(create => {
+    try {
+      return create()
+    } catch (error) {
+      problems.add((error as Error).message)
+      return []
+    }
+  })
+  if (problems.size > 0) {
+    const list = [...problems].map(text => `- ${text}\n`).join('')
+    throw new Error(
+      `The comparison cannot start:\n${list}To leave out a contender, see \`npm run compare -- --help\`.`
+    )
+  }
+  return found.map((one, i) => {
+    const isAmbiguous =
+      i < build.length && found.some(other => other !== one && other.name === one.name)
+    return isAmbiguous ? { ...one, name: `${one.name} in ${build[i]}` } : one
+  })
+}
+
+async function compare(options: Options): Promise<void> {
+  const rows = prepare(options).map(contender => ({ ...contender, runs: [] as RunResult[] }))
+  const { stop } = new StopSignals()
+  for (let round = 0; round < options.rounds; round++) {
+    for (const i of rows.keys()) {
+      const row = rows[(i + round) % rows.length]!
+      process.stderr.write(`Round ${round + 1} of ${options.rounds}, ${row.name}: `)
+      const result = await run(row, options, stop)
+      row.runs.push(result)
+      const { saturated, steady } = result
+      const otherPercent = Math.max(saturated.otherPercent, steady.otherPercent)
+      console.error(
+        `${grouped(saturated.perSecond)} messages/s, other work ${grouped(otherPercent)} % CPU`
+      )
+    }
+  }
+  console.log(report(rows, options))
+}
+
+await new Command('npm run compare --')
+  .description('Compares the build in dist/ with NATS JetStream and ejabberd, in about 8 minutes.')
+  .addOption(
+    new Option('--only <names...>', 'the contenders (default: all)').choices(
+      Object.keys(contenders)
+    )
+  )
+  .option('--build <folders...>', 'further built checkouts of ringset')
+  .option('--rounds <n>', 'runs of each contender', wholeNumber(1, 100), 3)
+  .option('--seconds <n>', 'measured time of each phase', wholeNumber(1, 3_600), 10)
+  .option(
+    '--warm-up <seconds>',
+    'the same for all (default: what each needs)',
+    wholeNumber(0, 3_600)
+  )
+  .option('--users <n>', 'connected users', wholeNumber(2, 10_000), 500)
+  .option('--rate <n>', 'messages per second in the steady phase', wholeNumber(1, 100_000), 200)
+  .option('--in-flight <n>', 'unfinished messages at saturation', wholeNumber(1, 10_000), 512)
+  .option('--timeout <seconds>', 'until a message counts as lost', wholeNumber(1, 3_600), 60)
+  .option('--any-node', `accept another Node than version ${shippedNode}, which ships`)
+  .action(compare)
+  .parseAsync()
+  .catch(error => {
+    console.error(error.message)
+    // The servers are gone, but the load of a failed run still waits for its messages.
+    process.exit(1)
+  })

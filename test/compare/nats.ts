@@ -1,0 +1,132 @@
+import { execFileSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { jetstream, jetstreamManager } from '@nats-io/jetstream'
+import { connect } from '@nats-io/transport-node'
+import { compareVersions } from '@ringset/core/base/version.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import pRetry from 'p-retry'
+import { certificateFiles } from '../support/certificates.ts'
+import { programPath } from '../support/programs.ts'
+import { type Contender, type Service, userName } from './contender.ts'
+import type { Sandbox } from './sandbox.ts'
+
+/**
+ * `republish`: the stream pushes what it has stored, and remembers no delivery.
+ * `consumers`: each user has a durable consumer, and acknowledges each message.
+ */
+type Delivery = 'republish' | 'consumers'
+
+const stream = 'chat'
+const replicas = 3
+const retrying = { retries: 100, minTimeout: 100, factor: 1, maxRetryTime: 60_000 }
+
+/** NATS JetStream: one stream with three replicas, which sync each write. */
+export function nats(delivery: Delivery): Contender {
+  const program = programPath('NATS')
+  const version = /v([\d.]+)/.exec(`${execFileSync(program, ['--version'])}`)?.[1] ?? '0.0.0'
+  if (compareVersions(version, '2.10.0') < 0) {
+    throw new Error(
+      `${program} has version ${version}, but \`sync_interval\` needs 2.10 or later. Download it from https://nats.io/download, ` +
+        'or unpack the package nats-server of Debian 13 or later with `dpkg -x`. Then set RINGSET_NATS to the path of nats-server.'
+    )
+  }
+  return {
+    name: `NATS JetStream ${version}, ${delivery === 'republish' ? 'push only' : 'durable consumers'}`,
+    guarantee: `on 2 of 3 disks; ${delivery === 'republish' ? 'delivery is not tracked' : 'delivery is tracked on one'}`,
+    warmUpSeconds: 3,
+    start: sandbox => start(program, delivery, sandbox)
+  }
+}
+
+async function startServers(program: string, sandbox: Sandbox) {
+  const addresses = (await freePorts(2 * replicas)).map(port => `127.0.0.1:${port}`)
+  const routes = addresses.splice(replicas)
+  const { certificate, key } = certificateFiles('first')
+  const starts = addresses.map((listen, i) => {
+    const folder = sandbox.folder()
+    const config = {
+      server_name: `n${i}`,
+      listen,
+      jetstream: { store_dir: folder, sync_interval: 'always' },
+      cluster: {
+        name: 'compare',
+        listen: routes[i],
+        routes: routes.map(route => `nats://${route}`),
+        // The nodes of ringset encrypt their links too.
+        tls: { cert_file: certificate, key_file: key, ca_file: certificate }
+      }
+    }
+    const file = join(folder, 'nats.conf')
+    writeFileSync(file, JSON.stringify(config, undefined, 2))
+    return sandbox.serve(program, ['--config', file], { readyText: 'Server is ready' })
+  })
+  return { addresses, pids: await Promise.all(starts) }
+}
+
+async function start(program: string, delivery: Delivery, sandbox: Sandbox): Promise<Service> {
+  const { addresses, pids } = await startServers(program, sandbox)
+  const open = async (user: number) => {
+    // Without `noAsyncTraces`, the client would capture a stack trace for each message.
+    const connection = await connect({
+      servers: addresses[user % replicas]!,
+      reconnect: false,
+      noAsyncTraces: true
+    })
+    sandbox.defer(() => connection.close())
+    return connection
+  }
+  const { streams, consumers } = await jetstreamManager(await open(0), {
+    checkAPI: false,
+    timeout: 2_000
+  })
+  const republish = delivery === 'republish' && { republish: { src: 'to.>', dest: 'inbox.>' } }
+  // This fails until the servers have elected a leader.
+  await pRetry(
+    () =>
+      streams.add({
+        name: stream,
+        subjects: ['to.>'],
+        storage: 'file',
+        num_replicas: replicas,
+        ...republish
+      }),
+    retrying
+  )
+  // With three replicas, each user would be a Raft group. One is the cheaper choice for NATS.
+  const addConsumer = (name: string) =>
+    consumers.add(stream, {
+      durable_name: name,
+      filter_subject: `to.${name}`,
+      deliver_subject: `inbox.${name}`,
+      ack_policy: 'explicit',
+      num_replicas: 1
+    })
+  let refusals = 0
+  return {
+    pids,
+    async connect(user, onMessage) {
+      const connection = await open(user)
+      connection.subscribe(`inbox.${userName(user)}`, {
+        callback(error, message) {
+          if (error) return sandbox.fail(error)
+          onMessage(message.string())
+          if (delivery === 'consumers') message.respond('+ACK')
+        }
+      })
+      await connection.flush()
+      if (delivery === 'consumers') await pRetry(() => addConsumer(userName(user)), retrying)
+      const client = jetstream(connection, { timeout: 30_000 })
+      return (to, text, id) => {
+        const publish = () => client.publish(`to.${userName(to)}`, text, { msgID: `${id}` })
+        const retry = () => {
+          refusals++
+          return publish()
+        }
+        return publish().catch(() => pRetry(retry, retrying))
+      }
+    },
+    refusals: async () => refusals,
+    stored: async () => (await streams.info(stream)).state.messages
+  }
+}

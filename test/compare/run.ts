@@ -1,0 +1,123 @@
+import { within } from '@ringset/core/base/wait.ts'
+import { LatencyRecorder, type LatencySummary } from '@ringset/verify/bench/latency.ts'
+import { closedLoop, type Operation, openLoop } from '@ringset/verify/bench/load.ts'
+import { signInAll } from '@ringset/verify/traffic/driver.ts'
+import type { Contender, Send, Service } from './contender.ts'
+import { type CpuUsage, startCpuMeter } from './cpu-meter.ts'
+import { Ledger } from './ledger.ts'
+import { Sandbox } from './sandbox.ts'
+
+export interface Load {
+  readonly users: number
+  /** Messages per second in the steady phase. */
+  readonly rate: number
+  /** Unfinished messages in the saturated phase. */
+  readonly inFlight: number
+  /** The measured part of each phase. */
+  readonly seconds: number
+  /** Seconds at the steady rate before the first phase. Default: what the contender needs. */
+  readonly warmUp?: number
+  /** Seconds after the end of a phase in which all its messages must arrive. */
+  readonly timeout: number
+}
+
+export interface PhaseResult extends LatencySummary, CpuUsage {
+  readonly perSecond: number
+  /** Includes the warm-up. */
+  readonly refusals: number
+}
+
+export interface RunResult {
+  readonly steady: PhaseResult
+  readonly saturated: PhaseResult
+  readonly messages: number
+  readonly duplicates: number
+}
+
+/** The time in which the queues fill before the saturated phase is measured. */
+const rampUpSeconds = 2
+const signInsAtOnce = 20
+
+/** Starts a contender, measures it, and removes it. Rejects unless all messages have arrived. */
+export async function run(
+  contender: Contender,
+  load: Load,
+  signal?: AbortSignal
+): Promise<RunResult> {
+  const sandbox = new Sandbox()
+  const interrupt = () => sandbox.fail(new Error('Interrupted.'))
+  signal?.throwIfAborted()
+  signal?.addEventListener('abort', interrupt)
+  try {
+    return await Promise.race([sandbox.failure, measure(contender, load, sandbox)])
+  } finally {
+    signal?.removeEventListener('abort', interrupt)
+    await sandbox.close()
+  }
+}
+
+async function measure(contender: Contender, load: Load, sandbox: Sandbox): Promise<RunResult> {
+  const { users, rate, inFlight, warmUp = contender.warmUpSeconds } = load
+  const service = await contender.start(sandbox, users)
+  const ledger = new Ledger(sandbox.fail)
+  const senders = new Array<Send>(users)
+  const connect = async (user: number): Promise<void> => {
+    senders[user] = await service.connect(user, text => ledger.received(user, text))
+  }
+  await signInAll(senders.keys(), connect, undefined, signInsAtOnce)
+
+  // A failed message ends the run and stays pending, so that no loop sends another one for it.
+  const exchange = () =>
+    new Promise(resolve => {
+      const from = Math.floor(Math.random() * users)
+      const to = (from + 1 + Math.floor(Math.random() * (users - 1))) % users
+      const { id, text, arrival } = ledger.add(to)
+      Promise.all([senders[from]!(to, text, id), arrival]).then(resolve, sandbox.fail)
+    })
+  const traffic = { service, ledger, load, exchange }
+  const steady = await phase(traffic, warmUp, { perSecond: rate })
+  const saturated = await phase(traffic, rampUpSeconds, { inFlight })
+  const stored = (await service.stored?.()) ?? ledger.sent
+  if (stored !== ledger.sent) throw new Error(`${stored} of ${ledger.sent} messages were stored.`)
+  return { steady, saturated, messages: ledger.sent, duplicates: ledger.duplicates }
+}
+
+interface Traffic {
+  readonly service: Service
+  readonly ledger: Ledger
+  readonly load: Load
+  /** Sends a message between two random users, and waits for its acknowledgement and arrival. */
+  exchange(): Promise<unknown>
+}
+
+async function phase(
+  { service, ledger, load, exchange }: Traffic,
+  warmupSeconds: number,
+  pace: { perSecond: number } | { inFlight: number }
+): Promise<PhaseResult> {
+  const latencies = new LatencyRecorder()
+  let readCpu: (() => CpuUsage) | undefined
+  let cpu: CpuUsage | undefined
+  const onWindow = async (edge: 'start' | 'end'): Promise<void> => {
+    if (edge === 'start') readCpu = startCpuMeter(service.pids)
+    else cpu = readCpu!()
+  }
+  // Messages that finish after the measured period count too: the slowest ones are among them.
+  const operation: Operation = async (_n, _worker, dueMs) => {
+    await exchange()
+    if (readCpu !== undefined) latencies.record(performance.now() - dueMs)
+  }
+  const refusalsBefore = await service.refusals()
+  const plan = { ...pace, warmupSeconds, seconds: load.seconds, onWindow }
+  const loop = 'inFlight' in plan ? closedLoop(operation, plan) : openLoop(operation, plan)
+  const result = await within((warmupSeconds + load.seconds + load.timeout) * 1_000, loop)
+  if (result === undefined) {
+    const problem =
+      ledger.missing > 0
+        ? `${ledger.missing} of ${ledger.sent} messages have not arrived`
+        : 'Acknowledgements are missing'
+    throw new Error(`${problem} ${load.timeout} s after the load has ended.`)
+  }
+  const refusals = (await service.refusals()) - refusalsBefore
+  return { ...latencies.summary(), ...cpu!, perSecond: result.perSecond, refusals }
+}
