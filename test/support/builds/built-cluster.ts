@@ -3,6 +3,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { parse, stringify } from 'yaml'
 
 /** What processes have used, in all their threads. */
@@ -13,7 +15,7 @@ export interface Usage {
 
 interface Layout {
   readonly cluster: object
-  readonly nodes: { peerPort: number; roles: { tcpPort?: number }[] }[]
+  readonly nodes: { peerPort: number; controlPort: number; roles: { tcpPort?: number }[] }[]
 }
 
 /** A cluster of any build, operated through the command line of that build. It needs Linux. */
@@ -21,7 +23,9 @@ export class BuiltCluster {
   readonly #program: string
   readonly #folder = mkdtempSync(join(tmpdir(), 'ringset-builds-'))
   readonly #layout: Layout
+  readonly #threads = new Map<string, Usage>()
   #pids: number[] = []
+  #control: ClusterControl | undefined
 
   /** @param layout the name of a file in cluster-configs, whose ports must be free. */
   constructor(build: string, layout: string, slotCount = 1_024) {
@@ -56,6 +60,7 @@ export class BuiltCluster {
   }
 
   async stop(): Promise<void> {
+    this.#control?.close()
     await this.run('down')
     rmSync(this.#folder, { recursive: true })
   }
@@ -71,16 +76,43 @@ export class BuiltCluster {
     return Number(/"epoch":\s*(\d+)/.exec(await this.run('status --json'))![1])
   }
 
-  /** Of the nodes with which the cluster has started. */
+  /**
+   * Waits until all replicas have deleted the data of slots that have moved away. From then on,
+   * `usage` includes the nodes that were added.
+   */
+  async settle(): Promise<void> {
+    const address = `127.0.0.1:${this.#layout.nodes[0]!.controlPort}`
+    this.#control ??= await ClusterControl.discover(address, this.secretOf('credential'))
+    const isIdle = async (): Promise<boolean> => {
+      const { nodes } = await this.#control!.sample({ isBrief: true })
+      const statuses = nodes.flatMap(({ status }) => status ?? [])
+      this.#pids = statuses.map(({ pid }) => pid)
+      return statuses.every(({ routers }) => routers.every(({ leaving }) => leaving === 0))
+    }
+    if (await waitUntil(isIdle, { intervalMs: 500, timeoutMs: 3_600_000 })) return
+    throw new Error('the cluster has not deleted its moved slots within an hour')
+  }
+
+  /** Of all nodes. One that has exited counts with what it had used at the last call before. */
   usage(): Usage {
-    const usage = { wakeups: 0, cpuMs: 0 }
     for (const pid of this.#pids) {
-      for (const id of readdirSync(`/proc/${pid}/task`)) {
-        const textOf = (file: string) => readFileSync(`/proc/${pid}/task/${id}/${file}`, 'utf8')
-        usage.wakeups += Number(/^voluntary_ctxt_switches:\s*(\d+)/m.exec(textOf('status'))![1])
-        usage.cpuMs += Number(textOf('schedstat').split(' ')[0]) / 1e6
+      try {
+        for (const id of readdirSync(`/proc/${pid}/task`)) this.#threads.set(id, usageOf(pid, id))
+      } catch (error) {
+        if (!['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code!)) throw error
       }
     }
-    return usage
+    return [...this.#threads.values()].reduce((a, b) => ({
+      wakeups: a.wakeups + b.wakeups,
+      cpuMs: a.cpuMs + b.cpuMs
+    }))
+  }
+}
+
+function usageOf(pid: number, thread: string): Usage {
+  const textOf = (file: string) => readFileSync(`/proc/${pid}/task/${thread}/${file}`, 'utf8')
+  return {
+    wakeups: Number(/^voluntary_ctxt_switches:\s*(\d+)/m.exec(textOf('status'))![1]),
+    cpuMs: Number(textOf('schedstat').split(' ')[0]) / 1e6
   }
 }

@@ -29,21 +29,24 @@ async function withCluster(
   }
 }
 
-/** The costs of a command. Its CPU time is all that the first nodes use meanwhile. */
+/** The costs of a command, including the work that the cluster does for it afterwards. */
 async function costsOf(cluster: BuiltCluster, name: string, words = name): Promise<Figures> {
+  await cluster.settle()
   const epoch = await cluster.epoch()
   const { cpuMs } = cluster.usage()
   const startMs = performance.now()
-  await cluster.run(words)
+  // A node that the command stops can only be read while it runs.
+  const reading = setInterval(() => cluster.usage(), 250)
+  await cluster.run(words).finally(() => clearInterval(reading))
+  const seconds = (performance.now() - startMs) / 1_000
+  await cluster.settle()
   return {
-    [`${name}: s`]: (performance.now() - startMs) / 1_000,
+    [`${name}: s`]: seconds,
+    [`${name}: s until idle`]: (performance.now() - startMs) / 1_000,
     [`${name}: CPU s`]: (cluster.usage().cpuMs - cpuMs) / 1_000,
     [`${name}: epochs`]: (await cluster.epoch()) - epoch
   }
 }
-
-/** The pause before a command, in which the cluster deletes moved slots. */
-const restMsFor = (slots: number): number => Math.max(4_000, slots)
 
 /** Runs commands on the cluster of the README's tour, which has one message. */
 const commands =
@@ -56,7 +59,6 @@ const commands =
       await sleep(seconds * 1_000)
       const figures: Figures = {}
       for (const [name, words] of Object.entries(all)) {
-        await sleep(restMsFor(slots))
         Object.assign(figures, await costsOf(cluster, name, words))
       }
       return figures
