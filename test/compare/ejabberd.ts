@@ -11,6 +11,8 @@ import { connectXmpp, domain, password } from './xmpp-client.ts'
 
 const schemaFile = '/usr/share/ejabberd/sql/pg.sql'
 const host = '127.0.0.1'
+/** By default Erlang spins while it waits for work, which takes CPU time from PostgreSQL. */
+const erlOptions = ['+sbwt', 'none', '+sbwtdcpu', 'none', '+sbwtdio', 'none', '-noinput']
 
 interface Installation {
   readonly erl: string
@@ -29,7 +31,7 @@ export function ejabberd(): Contender {
   const postgres = realpathSync(programPath('PostgreSQL'))
   const probe = `application:load(ejabberd),
     io:format("~p ~p", [application:get_key(ejabberd, vsn), code:which(pgsql)]), halt().`
-  const found = `${execFileSync(erl, ['-noinput', '-eval', probe], { env })}`
+  const found = `${execFileSync(erl, [...erlOptions, '-eval', probe], { env })}`
   if (found.includes('non_existing') || !existsSync(schemaFile)) {
     throw new Error(
       'ejabberd lacks its driver or schema for PostgreSQL. Install them with `apt-get install ejabberd erlang-p1-pgsql`.'
@@ -102,9 +104,7 @@ async function start(
     {ok, Users} = file:consult("users"),
     [ok = ejabberd_auth:try_register(User, <<"${domain}">>, <<"${password}">>) || User <- Users],
     io:format("${readyText}~n").`
-  // By default Erlang spins while it waits for work, which takes CPU time from PostgreSQL.
-  const noSpinning = ['+sbwt', 'none', '+sbwtdcpu', 'none', '+sbwtdio', 'none']
-  const words = [...noSpinning, '-noinput', '-s', 'ejabberd', '-eval', register]
+  const words = [...erlOptions, '-s', 'ejabberd', '-eval', register]
   const pid = await sandbox.serve(erl, words, { cwd, env: { ...env, ...paths }, readyText })
   return {
     pids: [pid, databasePid],

@@ -9,11 +9,15 @@ import { root } from '../tidy/files.ts'
 function compare(words: string) {
   // The command refuses a folder in memory, which /tmp may be.
   const folder = mkdtempSync('/var/tmp/ringset-')
-  onTestFinished(() => rmSync(folder, { recursive: true }))
   chmodSync(folder, 0o755)
   const command = `--import tsx test/compare/compare.ts --any-node --rounds 1 --users 20 ${words}`
   const env = { ...process.env, TMPDIR: folder, TSX_DISABLE_CACHE: '1' }
   const running = promisify(execFile)(process.execPath, command.split(' '), { cwd: root, env })
+  onTestFinished(async () => {
+    running.child.kill()
+    await running.catch(() => {})
+    rmSync(folder, { recursive: true })
+  })
   const leftovers = () => [
     ...readdirSync(folder),
     ...readdirSync('/proc').flatMap(pid =>
