@@ -20,8 +20,8 @@ export interface HeapSnapshot {
 
 export interface HeapCensus {
   /**
-   * The bytes of data by their holder: the last two fields of classes, or variables, on the shortest
-   * path from the root, such as `Transfer.#rooms > Rooms.#byName`.
+   * The bytes of data by their holder: the last two fields of classes, or variables, on the
+   * shortest path from the root, such as `Transfer.#rooms > Rooms.#byName`.
    */
   readonly holders: ReadonlyMap<string, number>
   readonly timers: number
