@@ -40,8 +40,8 @@ export function ejabberd(): Contender {
   const postgresVersion = /\d+/.exec(`${execFileSync(postgres, ['--version'])}`)
   return {
     name: `ejabberd ${/[\d.]+/.exec(found)} with PostgreSQL ${postgresVersion}`,
-    guarantee: 'on one disk',
-    warmUpSeconds: 3,
+    guarantee: 'on one disk; delivery is tracked in memory',
+    warmUpSeconds: 15,
     start: (sandbox, users) => start({ erl, env, postgres }, sandbox, users)
   }
 }

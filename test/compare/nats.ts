@@ -25,16 +25,16 @@ const retrying = { retries: 100, minTimeout: 100, factor: 1, maxRetryTime: 60_00
 export function nats(delivery: Delivery): Contender {
   const program = programPath('NATS')
   const version = /v([\d.]+)/.exec(`${execFileSync(program, ['--version'])}`)?.[1] ?? '0.0.0'
-  if (compareVersions(version, '2.10.0') < 0) {
+  if (compareVersions(version, '2.11.0') < 0) {
     throw new Error(
-      `${program} has version ${version}, but \`sync_interval\` needs 2.10 or later. Download it from https://nats.io/download, ` +
-        'or unpack the package nats-server of Debian 13 or later with `dpkg -x`. Then set RINGSET_NATS to the path of nats-server.'
+      `${program} has version ${version}, but this needs 2.11 or later, which also syncs its Raft log. Download it from https://nats.io/download, ` +
+        'or unpack the package nats-server of Debian sid with `dpkg -x`. Then set RINGSET_NATS to the path of nats-server.'
     )
   }
   return {
     name: `NATS JetStream ${version}, ${delivery === 'republish' ? 'push only' : 'durable consumers'}`,
-    guarantee: `on 2 of 3 disks; ${delivery === 'republish' ? 'delivery is not tracked' : 'delivery is tracked on one'}`,
-    warmUpSeconds: 3,
+    guarantee: `on 2 of 3 disks; ${delivery === 'republish' ? 'delivery is not tracked' : 'each delivery is synced to one'}`,
+    warmUpSeconds: 15,
     start: sandbox => start(program, delivery, sandbox)
   }
 }

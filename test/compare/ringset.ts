@@ -29,7 +29,7 @@ export function ringset(checkout: string): Contender {
   const version = execFileSync(process.execPath, [program, '--version'], { encoding: 'utf8' })
   return {
     name: `ringset ${version.trim()}`,
-    guarantee: 'on 2 of 3 disks; delivery is tracked',
+    guarantee: 'on 2 of 3 disks; deliveries are stored later',
     // Delivery receipts are stored 30 s late. A shorter warm-up would leave out that work.
     warmUpSeconds: 31,
     start: sandbox => start(program, sandbox)

@@ -15,7 +15,7 @@ export interface Load {
   readonly inFlight: number
   /** The measured part of each phase. */
   readonly seconds: number
-  /** Seconds at the steady rate before the first phase. Default: what the contender needs. */
+  /** Seconds of each phase before it is measured. Default: what the contender needs. */
   readonly warmUp?: number
   /** Seconds after the end of a phase in which all its messages must arrive. */
   readonly timeout: number
@@ -23,7 +23,7 @@ export interface Load {
 
 export interface PhaseResult extends LatencySummary, CpuUsage {
   readonly perSecond: number
-  /** Includes the warm-up. */
+  /** Includes the warm-up, so that refusals at the beginning of a burst count. */
   readonly refusals: number
 }
 
@@ -34,8 +34,6 @@ export interface RunResult {
   readonly duplicates: number
 }
 
-/** The time in which the queues fill before the saturated phase is measured. */
-const rampUpSeconds = 2
 const signInsAtOnce = 20
 
 /** Starts a contender, measures it, and removes it. Rejects unless all messages have arrived. */
@@ -76,7 +74,7 @@ async function measure(contender: Contender, load: Load, sandbox: Sandbox): Prom
     })
   const traffic = { service, ledger, load, exchange }
   const steady = await phase(traffic, warmUp, { perSecond: rate })
-  const saturated = await phase(traffic, rampUpSeconds, { inFlight })
+  const saturated = await phase(traffic, warmUp, { inFlight })
   const stored = (await service.stored?.()) ?? ledger.sent
   if (stored !== ledger.sent) throw new Error(`${stored} of ${ledger.sent} messages were stored.`)
   return { steady, saturated, messages: ledger.sent, duplicates: ledger.duplicates }

@@ -28,7 +28,7 @@ export interface HeapCensus {
   readonly listeners: number
 }
 
-/** Their entries belong to the field that holds them. So do those of V8's and Node's own objects. */
+/** The entries of these classes, and of V8's own objects, belong to the field that holds them. */
 const containers =
   /^(Object|Array|(Safe|Weak)*(Map|Set)|Buffer|\w+Array|ArrayBuffer|Promise|_?LRUCache|Queue|SmallMap)$|^\{| \/ /
 /** Compiled code and hidden classes, which grow for as long as V8 optimizes. */
