@@ -405,6 +405,7 @@ export class RouteClient {
 
   #onAnswer(pending: Pending, from: EndpointId, received: Packet): void {
     this.#noteLeader(pending, from, received)
+    if (pending.sends > 1) pending.quota.budget.succeededAfter(pending.code)
     this.#finish(pending, received as RouteResult<RequestKind>)
   }
 

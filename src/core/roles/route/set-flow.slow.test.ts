@@ -98,6 +98,20 @@ describe('a burst of requests', () => {
     expect(harness.client.counters.extraHops).toBeLessThan(1_000)
   })
 
+  it.each(['ROUTER_BEHIND', 'SLOT_SEALED'] as const)('resumes at full speed after %s', code => {
+    const harness = new RouteHarness()
+    harness.client.learn(hint(2, 4))
+    burst(harness, 5_000)
+    for (let turn = 0; turn < 50; turn++) {
+      for (const sent of harness.take()) harness.error(sent, code, { retryAfterMs: 20 })
+      harness.pass(10)
+    }
+    const servesFromMs = harness.env.now
+    serve(harness, 2, 20)
+    expect(succeeded(harness)).toBe(5_000)
+    expect(harness.env.now - servesFromMs).toBeLessThan(1.1 * 2_500)
+  })
+
   it('delays the requests of one user, not those of others', () => {
     const harness = new RouteHarness()
     harness.client.learn(hint(2, 4))

@@ -1,4 +1,8 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { TokenBucket } from '#base/token-bucket.ts'
+
+/** With two, the retries of a backlog double in each round trip while they succeed. */
+const tokensPerSuccess = 2
 
 /**
  * Limits blind retries, which no new leader hint or table has prompted, to a share of the requests.
@@ -15,6 +19,16 @@ class RetryBudget {
 
   sent(): void {
     this.#bucket.add(this.#share)
+  }
+
+  /**
+   * A request has succeeded after an attempt that ended with `code`. After a refusal, this shows
+   * that the set serves again, so more retries may follow. Otherwise a burst that was refused for a
+   * moment would trickle into an idle set until its deadline. Success after a timeout earns
+   * nothing: the retry may have duplicated the work of a set that is merely slow.
+   */
+  succeededAfter(code: ErrorCode): void {
+    if (code !== 'TIMEOUT') this.#bucket.add(tokensPerSuccess)
   }
 
   /** False when the retry has to wait. */
