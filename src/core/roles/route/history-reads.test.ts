@@ -179,6 +179,19 @@ describe('a read of a session that is at home in another set', () => {
     expect(harness.results).toMatchObject([{ stale: false }])
   })
 
+  it('returns to the copy when that is the first to answer again', () => {
+    const harness = new Harness()
+    harness.up.clear()
+    harness.read()
+    harness.pass(2_100)
+    harness.up.add('s1')
+    harness.pass(1_500)
+    expect(harness.results).toMatchObject([{ stale: true }])
+    expect(harness.route.pending).toBe(harness.reads.probes)
+    harness.pass(6_000)
+    expect([harness.results.length, harness.reads.probes]).toEqual([1, 0])
+  })
+
   it('ends at its deadline', () => {
     const harness = new Harness()
     harness.up.clear()

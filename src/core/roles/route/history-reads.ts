@@ -3,7 +3,7 @@ import { RingsetError } from '#base/errors.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { parseSession } from '#protocol/session.ts'
 import type { RouteClient } from './route-client.ts'
-import type { RequestOptions, RouteEnv } from './route-types.ts'
+import type { RequestOptions, RouteEnv, RouteResult } from './route-types.ts'
 
 type HistorySource = 'home' | 'copy'
 
@@ -30,6 +30,8 @@ export class HistoryReads {
   readonly #route: RouteClient
   /** The time until which each silent home set is skipped. Each has one probe in progress. */
   readonly #skippedUntilMs = new Map<string, number>()
+  /** The number of pending requests whose read the other source has answered. */
+  #abandoned = 0
 
   constructor(env: RouteEnv, route: RouteClient) {
     this.#env = env
@@ -38,7 +40,7 @@ export class HistoryReads {
 
   /** Number of pending requests of the route client for which no caller waits. */
   get probes(): number {
-    return this.#skippedUntilMs.size
+    return this.#skippedUntilMs.size + this.#abandoned
   }
 
   /** Options as for `RouteClient.request`. Throws BAD_SESSION. */
@@ -49,33 +51,55 @@ export class HistoryReads {
     const homeSet = view.owner(view.slotOf(keys.home))?.setId ?? ''
     const deadlineAtMs = this.#env.nowMs() + options.deadlineMs
     const read: Read = { range, options, deadlineAtMs, homeSet, keys }
-    if (range.copy) this.#ask(read, 'copy')
-    else if (homeSet === view.owner(view.slotOf(uid))?.setId) this.#ask(read, 'home')
-    else if (this.#skippedUntilMs.has(homeSet)) {
-      this.#skipHome(read)
-      this.#ask(read, 'copy', 'home')
-    } else this.#ask(read, 'home', 'copy', 'home')
+    if (range.copy) this.#ask(read, 'copy', options)
+    else if (homeSet === view.owner(view.slotOf(uid))?.setId) this.#ask(read, 'home', options)
+    else if (this.#skippedUntilMs.has(homeSet)) this.#fallBack(read)
+    else this.#askBriefly(read, 'home', () => this.#fallBack(read))
   }
 
-  /** Tries one place after the other until one answers; the last one may use the remaining time. */
-  #ask(read: Read, place: HistorySource, ...others: readonly HistorySource[]): void {
-    const { range, options, deadlineAtMs, keys } = read
-    const [next, ...rest] = others
-    const leftMs = deadlineAtMs - this.#env.nowMs()
-    const shareMs = Math.min(leftMs, options.deadlineMs / 2, timeoutMs)
-    const payload = { ...range, copy: place === 'copy' }
-    this.#route.request({ key: keys[place] }, 'HISTORY_READ', payload, {
-      ...options,
-      deadlineMs: next === undefined ? leftMs : shareMs,
+  #fallBack(read: Read): void {
+    this.#skipHome(read)
+    this.#askBriefly(read, 'copy', () => this.#askBoth(read))
+  }
+
+  /** Gives one source a part of the time. Calls `onSilence` if the read is still open then. */
+  #askBriefly(read: Read, source: HistorySource, onSilence: () => void): void {
+    const { options, deadlineAtMs } = read
+    this.#ask(read, source, {
+      deadlineMs: Math.min(deadlineAtMs - this.#env.nowMs(), options.deadlineMs / 2, timeoutMs),
       onDone: result => {
-        if (!isSilence(result) || next === undefined || this.#env.nowMs() >= deadlineAtMs) {
-          options.onDone(result)
-          return
-        }
-        if (place === 'home') this.#skipHome(read)
-        this.#ask(read, next, ...rest)
+        if (isSilence(result) && this.#env.nowMs() < deadlineAtMs) onSilence()
+        else options.onDone(result)
       }
     })
+  }
+
+  /**
+   * Gives both sources the remaining time, because either may be the first to return. The first
+   * answer wins. If there is none, the read fails with the error of the home set.
+   */
+  #askBoth(read: Read): void {
+    const deadlineMs = read.deadlineAtMs - this.#env.nowMs()
+    let first: RouteResult<'HISTORY_READ'> | undefined
+    for (const source of ['home', 'copy'] as const) {
+      this.#ask(read, source, {
+        deadlineMs,
+        onDone: result => {
+          if (first === undefined) {
+            first = result
+            if (isSilence(result)) return
+            this.#abandoned++
+            read.options.onDone(result)
+          } else if (!isSilence(first)) this.#abandoned--
+          else read.options.onDone(source === 'copy' && isSilence(result) ? first : result)
+        }
+      })
+    }
+  }
+
+  #ask({ range, options, keys }: Read, source: HistorySource, attempt: Read['options']): void {
+    const payload = { ...range, copy: source === 'copy' }
+    this.#route.request({ key: keys[source] }, 'HISTORY_READ', payload, { ...options, ...attempt })
   }
 
   /** Skips the home set for further reads, until it answers a probe or nobody reads any more. */
