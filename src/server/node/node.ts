@@ -44,7 +44,7 @@ import { createNodeFaults } from './faults/node-faults.ts'
 import { crash } from './faults/process-faults.ts'
 import { DiskForecast } from './guards/disk-forecast.ts'
 import { DiskGuard } from './guards/disk-guard.ts'
-import { LagGuard, lagGuardOptions } from './guards/lag-guard.ts'
+import { LagGuard, lagGuardOptions, type ProcessLoad } from './guards/lag-guard.ts'
 import { RepairGuard } from './guards/repair-guard.ts'
 import { retainedBytes } from './guards/retained-bytes.ts'
 import { ShortageGuard } from './guards/shortage-guard.ts'
@@ -186,7 +186,7 @@ export class Node implements RunningNode {
     const faults = config.cluster.faultControl ? createNodeFaults(bootId) : undefined
     this.#hops = faults && HopLog.open(nodeId)
     const clock = faults?.disturbed(processClock) ?? processClock
-    this.#lagGuard = new LagGuard(lagGuardOptions(config.raft.electionMinMs))
+    this.#lagGuard = new LagGuard(lagGuardOptions(config.raft.electionMinMs), () => this.#load())
     this.#runner = this.#createRunner(config, clock)
     this.#placement = this.#createPlacement()
     this.#network = new PeerNetwork({
@@ -559,11 +559,7 @@ export class Node implements RunningNode {
     this.#meter.late(lateMs)
     const nowMs = performance.now()
     this.#lag.late(nowMs, lateMs)
-    let shedMessages = 0
-    for (const { counts } of this.#roles?.transfers ?? []) {
-      shedMessages += counts.value('transfer_shed_messages_total')
-    }
-    if (!this.#lagGuard.turn(nowMs, lateMs, shedMessages)) return
+    if (!this.#lagGuard.turn(nowMs, lateMs)) return
     // An equally starved successor would only add an election. Both lags need a few seconds.
     const ownLagMs = this.#lag.lagMs(nowMs)
     const isFaster = (_: unknown, to: EndpointId) => 2 * this.#network.peerLagMs(to) < ownLagMs
@@ -572,6 +568,18 @@ export class Node implements RunningNode {
     this.#lagGuard.handedOver(nowMs)
     this.#log.warn('leader_lags', { lateMs: Math.round(lateMs), groups: handed })
     this.#metrics.count('leader_lags_total', handed.length)
+  }
+
+  #load(): ProcessLoad {
+    const load = { shedMessages: 0, commands: 0 }
+    for (const { counts } of this.#roles?.transfers ?? []) {
+      load.shedMessages += counts.value('transfer_shed_messages_total')
+    }
+    for (const { role } of this.#roles?.routers ?? []) {
+      const { leading, pendingCommands, lastEntryCommands } = role.status()
+      if (leading) load.commands += Math.max(pendingCommands, lastEntryCommands)
+    }
+    return load
   }
 
   stop(graceful = true): Promise<void> {

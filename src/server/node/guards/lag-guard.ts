@@ -14,6 +14,17 @@ export interface LagGuardOptions {
   readonly restMs: number
 }
 
+/** A leader with this many commands at once is late because of its own work. */
+const busyCommands = 128
+
+/** The work of a process. */
+export interface ProcessLoad {
+  /** The number of messages that its gateways have refused since its start. */
+  readonly shedMessages: number
+  /** The commands that its leading routers are working on, or have just finished. */
+  readonly commands: number
+}
+
 /** @param electionMinMs minimum election timeout. */
 export function lagGuardOptions(electionMinMs: number): LagGuardOptions {
   return { lateMs: electionMinMs / 2, times: 3, withinMs: 5_000, restMs: 60_000 }
@@ -22,30 +33,33 @@ export function lagGuardOptions(electionMinMs: number): LagGuardOptions {
 /**
  * Monitors the delay of the event loop. One long stall causes an election. Repeated shorter stalls
  * do not, but they delay the group each time. The leader then hands its leadership over while it
- * can, unless it is overloaded: the load would follow the leadership.
+ * can, unless its load explains the stalls: the load would follow the leadership.
  */
 export class LagGuard {
   readonly #options: LagGuardOptions
   readonly #lateAtMs: number[] = []
   #restUntilMs = Number.NEGATIVE_INFINITY
+  readonly #load: () => ProcessLoad
   #shedMessages = 0
 
-  constructor(options: LagGuardOptions) {
+  /** @param load is called only in late turns. */
+  constructor(options: LagGuardOptions, load: () => ProcessLoad) {
+    this.#load = load
     this.#options = options
   }
 
   /**
    * The event loop was late by `lateMs`.
-   * @param shedMessages how many the gateways of this process have refused since its start.
    * @returns whether to hand leadership over now. The caller confirms it with `handedOver`.
    */
-  turn(nowMs: number, lateMs: number, shedMessages = 0): boolean {
+  turn(nowMs: number, lateMs: number): boolean {
     const { lateMs: limitMs, times, withinMs } = this.#options
-    if (shedMessages > this.#shedMessages) {
+    if (lateMs <= limitMs) return false
+    const { shedMessages, commands } = this.#load()
+    if (shedMessages > this.#shedMessages || commands >= busyCommands) {
       this.#shedMessages = shedMessages
       this.#restUntilMs = Math.max(this.#restUntilMs, nowMs + withinMs)
     }
-    if (lateMs <= limitMs) return false
     this.#lateAtMs.push(nowMs)
     while (this.#lateAtMs[0]! < nowMs - withinMs) this.#lateAtMs.shift()
     // Limits the length of the list.
