@@ -52,3 +52,13 @@ it('one refusal cannot keep a client offline for more than two minutes', () => {
   const refusal = new RingsetError('RATE_LIMITED', '', { retryAfterMs: 2 ** 40 })
   expect(new ReconnectDelay(new Prng(1)).nextMs(refusal).idle).toBeLessThanOrEqual(120_000)
 })
+
+it('one refusal after a long outage only doubles the delay', () => {
+  const delay = new ReconnectDelay(new Prng(1))
+  for (let i = 0; i < 50; i++) {
+    delay.started()
+    delay.nextMs(new RingsetError('UNREACHABLE'))
+  }
+  delay.started()
+  expect(delay.nextMs(new RingsetError('OVERLOADED')).sending).toBeLessThanOrEqual(4_000)
+})

@@ -36,6 +36,8 @@ export class ReconnectDelay {
   readonly #random: Random
   /** Attempts since the last stable connection. */
   #attempts = 0
+  /** Those of them that a server has refused for lack of capacity. */
+  #refusals = 0
   /** Time from which the present connection counts as stable. */
   #stableAtMs = 0
   /** Defined after the gateway has asked the client to leave. */
@@ -67,7 +69,7 @@ export class ReconnectDelay {
 
   /** Must be called only while connected. */
   tick(nowMs: number): void {
-    if (nowMs >= this.#stableAtMs) this.#attempts = 0
+    if (nowMs >= this.#stableAtMs) this.#attempts = this.#refusals = 0
   }
 
   /** The gateway asks the client to leave within this time. Returns the delay. */
@@ -79,7 +81,9 @@ export class ReconnectDelay {
 
   /** The delay before the next attempt, for each need. @param error of the last one. */
   nextMs({ code, facts }: RingsetError): Record<Need, number> {
-    const maxMs = overloadCodes.has(code) ? overloadedMaxMs : this.#maxMs
+    // Only refusals raise the limit: the attempts during an outage say nothing about the load.
+    const doublings = overloadCodes.has(code) ? ++this.#refusals : 0
+    const maxMs = backoffMs(doublings, this.#maxMs, overloadedMaxMs)
     const leastMs = Math.min(Number(facts.retryAfterMs ?? 0), overloadedMaxMs)
     const jitter = this.#random.float()
     const delayMs = (crowdMs: number): number => {
