@@ -451,6 +451,19 @@ describe('an outbox', () => {
 })
 
 describe('after OVERLOADED', () => {
+  it('a backlog skips the messages whose answers would come too late, but not its last one', () => {
+    const harness = new Harness()
+    harness.add('refused', 's', 1_000)
+    harness.outbox.refused(0, harness.sent[0]!.sequence, 'OVERLOADED', '', 500)
+    harness.add('old', 's', 1_000)
+    harness.add('fresh', 's', 2_000)
+    harness.add('last', 's', 1_000)
+    harness.pass(600)
+    harness.ack(1)
+    expect(harness.sent.map(({ name }) => name)).toEqual(['refused', 'fresh', 'last'])
+    expect(harness.errors.map(({ code }) => code)).toEqual(['OVERLOADED', 'OVERLOADED'])
+  })
+
   it('no session sends until the stated time, and then answers allow more and more', () => {
     const harness = new Harness()
     harness.add('first', 'a')

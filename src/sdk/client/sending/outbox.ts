@@ -8,6 +8,7 @@
  * - A message keeps its id. New ids stay below `idCeiling`, which the owner raises after it has
  *   reserved them, so that a restarted client does not use one again.
  * - Each message ends exactly once: acknowledged, refused for good, cancelled, or at its deadline.
+ *   Under overload, a message of a backlog may end shortly before its deadline.
  * - While an attempt may have taken effect (`inDoubt`), a refusal is not reported as "not sent".
  */
 
@@ -244,6 +245,7 @@ export class Outbox {
       while (!this.#isFull() && this.#isReady(queue)) {
         const item = queue.waiting.first!
         if (this.#parkIfThrottled(queue, item, nowMs)) break
+        if (this.#shedIfTooLate(item, nowMs)) continue
         queue.waiting.delete(item.waitingLink)
         this.#queued--
         if (item.clientMsgId === 0) {
@@ -376,6 +378,7 @@ export class Outbox {
     for (const queue of this.#due) {
       for (let item = queue.window.nextDue(); item; item = queue.window.nextDue()) {
         if (this.#parkIfThrottled(queue, item, nowMs)) break
+        if (this.#shedIfTooLate(item, nowMs)) continue
         if (!this.#transmit(queue, item, nowMs, send)) return false
       }
       this.#due.delete(queue)
@@ -411,6 +414,17 @@ export class Outbox {
   #parkIfThrottled(queue: SessionQueue, { session }: Outgoing, nowMs: number): boolean {
     if (!this.#throttle.isClosed(nowMs) || !this.#throttle.covers(session)) return false
     this.#throttled.add(queue)
+    return true
+  }
+
+  /**
+   * Gives up the oldest message of a backlog if its answer would come too late. Otherwise an
+   * overloaded set would spend its capacity on messages that are about to time out.
+   */
+  #shedIfTooLate(item: Outgoing, nowMs: number): boolean {
+    if (!this.#throttle.isTooLate(item.session, item.deadlineAtMs, nowMs)) return false
+    if (item.inDoubt > 0 || this.#queued + this.unacked === 1) return false
+    this.#finish(item, new RingsetError('OVERLOADED', 'the set cannot answer before the deadline'))
     return true
   }
 

@@ -3,6 +3,10 @@ const creditsPerAnswer = 4
 const creditsMax = 64
 /** Without an answer, a further one is allowed after this time. */
 const probeMs = 1_000
+/** The time that an overloaded set may need for a message that it admits. */
+const answerMs = 750
+/** The set is assumed to stay overloaded for this time after a pause. */
+const overloadLastsMs = 2_000
 /** Above this number of refused sessions, all are throttled. */
 const sessionsMax = 10_000
 
@@ -18,6 +22,7 @@ export class Throttle {
   #probeAtMs = 0
   /** Nothing was sent since the refusal, so answers do not show that the overload has ended. */
   #isPaused = false
+  #overloadEndMs = 0
 
   /** @param session undefined: all sessions. */
   pause(untilMs: number, session: string | undefined): void {
@@ -27,6 +32,7 @@ export class Throttle {
     this.#credits = 0
     this.#probeAtMs = untilMs
     this.#isPaused = true
+    this.#overloadEndMs = untilMs + overloadLastsMs
   }
 
   end(): void {
@@ -40,6 +46,11 @@ export class Throttle {
   /** Whether no message of a covered session may be sent now. */
   isClosed(nowMs: number): boolean {
     return this.#sessions !== undefined && this.#credits === 0 && nowMs < this.#probeAtMs
+  }
+
+  /** Whether the overload would probably delay the answer to a message beyond its deadline. */
+  isTooLate(session: string, deadlineAtMs: number, nowMs: number): boolean {
+    return nowMs < this.#overloadEndMs && deadlineAtMs - nowMs < answerMs && this.covers(session)
   }
 
   sent(session: string, nowMs: number): void {
