@@ -1,12 +1,13 @@
 import { route } from '@ringset/test/support/router-entries.ts'
 import { oneSetTable, twoSetTable, uidsOf } from '@ringset/test/support/router-table.ts'
 import { RouterWorld } from '@ringset/test/support/router-world.ts'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { ReadState } from '#protocol/packets/layouts.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import { p2pSession } from '#protocol/session.ts'
 import { storeAfterMs } from './leader/delivery/receipts.ts'
+import { Proposals } from './leader/proposals.ts'
 
 const session = p2pSession('ann', 'bob')
 /** The gateways of these tests never renew their leases. */
@@ -151,5 +152,25 @@ describe('a receipt', () => {
     expect(noticed(world)).toMatchObject([{ session: pair, peerDeliveredTo: 2 }])
     world.lead('s1', 3)
     expect(listed(world, ann).peerDeliveredTo).toBe(2)
+  })
+})
+
+describe('the receipts of a burst', () => {
+  it('are stored slowly beside messages, and quickly when the set is idle', () => {
+    const world = threeSent()
+    const burst = 1_500
+    for (let i = 0; i < burst; i++) world.append('router/s1/1', `u${i}`, `v${i}`, 1)
+    for (let i = 0; i < burst; i++) report(world, 1, `v${i}`, 's1', p2pSession(`u${i}`, `v${i}`))
+    world.pass(storeAfterMs - 1_000)
+    const proposed = vi.spyOn(Proposals.prototype, 'own')
+    onTestFinished(() => proposed.mockRestore())
+    for (let id = 4; id < 64; id++) {
+      world.append('router/s1/1', 'ann', 'bob', id)
+      world.pass(50)
+    }
+    expect(proposed.mock.calls.length).toBeGreaterThan(600)
+    expect(proposed.mock.calls.length).toBeLessThan(900)
+    world.pass(1_500)
+    expect(proposed.mock.calls.length).toBeGreaterThanOrEqual(burst)
   })
 })

@@ -71,6 +71,8 @@ interface ProposalsOptions {
 /** Batches commands into log entries, and hands each result to its caller. */
 export class Proposals {
   hasWork = false
+  /** The number of commands that callers have requested so far, as opposed to the router's own. */
+  requestCount = 0
   readonly #options: ProposalsOptions
   readonly #writer = new ByteWriter(64 * 1024)
   #open: OpenEntry | undefined
@@ -152,6 +154,7 @@ export class Proposals {
 
   /** The last written command answers `request`. */
   request(caller: EndpointId, request: Packet): void {
+    this.requestCount++
     this.#add({ caller, request })
   }
 

@@ -39,7 +39,7 @@ const toleratedDelayMs = 25
  * wait for these writes.
  */
 const itemsMax = 50
-/** How long receipts are kept for a new leader: longer than a router takes to store one. */
+/** How long receipts are kept for a new leader: longer than a router usually delays them. */
 const keptMs = 40_000
 /** Further receipts are dropped. The PINGs of the devices repeat them. */
 const receiptsMax = 10_000

@@ -3,7 +3,8 @@
  * messages up to a msgid; the other member, the *viewer*, then sees them as delivered. Logging each
  * receipt would add a command for each message. So this is a write-behind cache: the leader tells
  * the viewer at once (through `Notices`, or the viewer's set), and logs only the newest receipt
- * after `storeAfterMs`. If the member has read the messages by then, none is needed.
+ * after `storeAfterMs`, or later if `ReceiptPacer` lets messages go first. If the member has read
+ * the messages by then, none is needed.
  *
  * Invariants:
  * - A stored receipt only moves forward.
@@ -23,6 +24,7 @@ import { blocks } from '../conversations/user-views.ts'
 import type { SessionRoute } from '../session-routes.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import type { Notices } from './notices.ts'
+import { ReceiptPacer } from './receipt-pacer.ts'
 
 type Item = PayloadOf<'RECEIPTS'>['items'][number]
 
@@ -45,9 +47,10 @@ interface Receipt {
 
 /** A receipt is stored after this time, unless the user has read the messages by then. */
 export const storeAfterMs = 30_000
-const storesPerTick = 64
-/** Messages wait while receipts are stored, so a tick stores fewer unless they are overdue. */
-const timelyStoresPerTick = 12
+/** A due receipt yields to messages for at most this time. */
+const yieldMaxMs = 300_000
+/** Limit of the due receipts that one tick examines, including those that need no command. */
+const visitsPerTick = 64
 /** Receipts are due at multiples of this time, so that they share entries. */
 const gridMs = 500
 /** Margin for the time that a connection takes to open, and for clock skew. */
@@ -62,6 +65,8 @@ const repeatedNoticesMax = 80
  * of the devices repeat them.
  */
 const receiptsMax = 65_536
+/** From this number on, receipts no longer yield to messages. */
+const urgentReceipts = 0.75 * receiptsMax
 /** Limit of one packet to another set. */
 const itemsMax = 1_000
 
@@ -77,6 +82,7 @@ export class Receipts {
   /** The receipts of this turn for the viewers in other sets, by set. */
   #outgoing = new Map<string, Item[]>()
   #repeatedNotices = 0
+  readonly #pacer = new ReceiptPacer()
 
   constructor(ports: SharedPorts, notices: Notices) {
     this.#ports = ports
@@ -194,15 +200,21 @@ export class Receipts {
 
   tick(nowMs: number): number {
     this.#repeatedNotices = 0
-    let count = 0
+    const [oldest] = this.#queue
+    const lateMs = nowMs - (oldest?.dueAtMs ?? nowMs)
+    const isUrgent = lateMs > yieldMaxMs || this.#queue.size > urgentReceipts
+    let room = this.#pacer.tick(nowMs, this.#ports.proposals, isUrgent)
+    let visits = 0
     for (const receipt of this.#queue) {
       if (receipt.dueAtMs > nowMs) break
-      const isOverdue = nowMs - receipt.dueAtMs > gridMs
-      if (count++ >= (isOverdue ? storesPerTick : timelyStoresPerTick)) return 0
+      if (room === 0 || visits++ === visitsPerTick) return 0
       if (receipt.waits) {
         receipt.waits = false
         this.#delay(receipt)
-      } else this.#store(receipt, () => {})
+      } else if (this.#store(receipt, () => {})) {
+        this.#pacer.stored()
+        room--
+      }
     }
     return restMs - (nowMs % restMs)
   }
@@ -235,6 +247,7 @@ export class Receipts {
     }
     const receipt = { session, viewer, member, msgid, dueAtMs: 0, shownAtMs: 0, waits }
     receipts.set(session, receipt)
+    if (!waits) this.#pacer.arrived()
     this.#delay(receipt)
     return true
   }
@@ -257,8 +270,9 @@ export class Receipts {
   /**
    * Proposes the command that stores a receipt.
    * @param done is called exactly once, also if nothing can be stored now.
+   * @returns whether it has proposed a command.
    */
-  #store(receipt: Receipt, done: () => void): void {
+  #store(receipt: Receipt, done: () => void): boolean {
     const { machine, rows } = this.#ports.parts
     const { session, member, msgid } = receipt
     const route = this.#ports.routes.route(session)
@@ -269,13 +283,13 @@ export class Receipts {
     if (isStored()) {
       this.#forget(receipt)
       done()
-      return
+      return false
     }
     this.#delay(receipt)
     const writer = this.#ports.proposals.open()
     if (writer === undefined) {
       done()
-      return
+      return false
     }
     const isOwn = (route.localMembers & (1 << member)) !== 0
     const slot = route.memberSlots[isOwn ? member : 1 - member]!
@@ -295,6 +309,7 @@ export class Receipts {
       if (isStored()) this.#forget(receipt)
       done()
     })
+    return true
   }
 
   #forget(receipt: Receipt): void {
