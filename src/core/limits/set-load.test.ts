@@ -47,6 +47,11 @@ class LoadedGateway extends TransferHarness {
     return forwarded.length
   }
 
+  /** Fills the queue until the gateway refuses messages. */
+  overload(): void {
+    expect(this.offer(4_000)).toBeLessThan(3_600)
+  }
+
   answer(count: number): void {
     for (const append of this.unanswered.splice(0, count)) this.reply(append, 'APPEND_OK', stored)
   }
@@ -83,8 +88,12 @@ describe('an overloaded gateway', () => {
     expect(gateway.offer(200)).toBe(200)
     expect(gateway.others()).toEqual(['HISTORY_READ', 'REGISTER', 'SYNC'])
     expect(gateway.offer(400)).toBe(400)
-    expect(gateway.others()).toEqual(['REGISTER', 'SYNC'])
-    expect(gateway.offer(2_000)).toBeLessThan(900)
+    for (const { connId, session } of gateway.users) {
+      const range = { session, from: 1, limit: 4 }
+      gateway.client(connId, packet('HISTORY', range, { bootId: 9, sequence: 9_999 }))
+    }
+    expect(gateway.take('HISTORY_READ'), 'an eighth of the queue').toHaveLength(85)
+    gateway.overload()
     expect(gateway.others()).toEqual(['REGISTER', 'SYNC'])
     const refusals = gateway.links.sent.flatMap(({ packet: p }) => (p.kind === 'ERROR' ? p : []))
     expect(refusals.length).toBeGreaterThan(1_100)
@@ -92,13 +101,13 @@ describe('an overloaded gateway', () => {
       expect(payload.code).toBe(errorCodes.SET_OVERLOADED.number)
       expect(payload.retryAfterMs).toBeGreaterThan(100)
     }
-    gateway.answer(2_000)
+    gateway.answer(4_000)
     expect(gateway.forwarded(), 'they have waited').toEqual(['HISTORY_READ'])
   })
 
   it('refuses a read that has waited for two seconds, and says when to retry', () => {
     const gateway = new LoadedGateway()
-    gateway.offer(700)
+    gateway.overload()
     gateway.others()
     for (let turn = 0; turn < 205; turn++) {
       gateway.answer(10)
@@ -107,16 +116,29 @@ describe('an overloaded gateway', () => {
       gateway.links.sent.splice(0, turn < 195 ? gateway.links.sent.length : 0)
     }
     expect(gateway.forwarded()).not.toContain('HISTORY_READ')
-    const refusal = gateway.links.sent.find(({ packet: sent }) => sent.sequence === 701)?.packet
+    const refusal = gateway.links.sent.find(({ packet: sent }) => sent.sequence === 4_001)?.packet
     expect(refusal?.kind === 'ERROR' && refusal.payload.retryAfterMs).toBeGreaterThanOrEqual(1_000)
   })
 
   it('does not refuse others because of a few users, or because a set is down', () => {
     const gateway = new LoadedGateway()
-    expect(gateway.offer(2_700, 3)).toBeLessThan(1_600)
-    expect(gateway.offer(200)).toBeGreaterThanOrEqual(197)
-    gateway.pass(200)
-    expect(gateway.offer(2_000)).toBe(2_000)
+    expect(gateway.offer(5_400, 6)).toBeLessThan(3_600)
+    expect(gateway.offer(200)).toBeGreaterThanOrEqual(194)
+    const ofDeadSet = new LoadedGateway()
+    ofDeadSet.offer(200)
+    ofDeadSet.pass(200)
+    expect(ofDeadSet.offer(5_000)).toBe(5_000)
+  })
+
+  it('admits no flood during a stall, or in place of requests that have timed out', () => {
+    const gateway = new LoadedGateway()
+    gateway.overload()
+    for (let turn = 0; turn < 6; turn++) {
+      gateway.answer(1)
+      gateway.pass(500)
+      gateway.take('APPEND')
+      expect(gateway.offer(200)).toBe(0)
+    }
   })
 })
 
@@ -175,12 +197,27 @@ describe('the load of a set', () => {
     expect(Math.min(...served), 'each user has a turn').toBeGreaterThan(perTick)
   })
 
+  it('shares the allowance for a burst with the other sets, unless they are down', () => {
+    const loads: SetLoad[] = []
+    loads.push(new SetLoad(0, loads), new SetLoad(0, loads))
+    for (const load of loads) for (let i = 0; i < 400; i++) load.entered(`u${i}`)
+    const [slow, other] = loads as [SetLoad, SetLoad]
+    for (let nowMs = 10; nowMs <= 200; nowMs += 10) {
+      slow.answered()
+      for (const load of loads) load.tick(nowMs)
+    }
+    const sender: Sender = { uid: 'alice', pause: undefined }
+    expect(slow.retryAfterMs(sender, 200)).toBe(0)
+    other.answered()
+    expect(slow.retryAfterMs(sender, 200)).toBeGreaterThan(0)
+  })
+
   it('refuses all messages of a sender until its retry, although the queue is empty', () => {
     const load = new SetLoad(0)
     const sender: Sender = { uid: 'alice', pause: undefined }
-    for (let i = 0; i < 2_000; i++) load.entered(`u${i}`)
+    for (let i = 0; i < 4_000; i++) load.entered(`u${i}`)
     const pauseMs = load.retryAfterMs(sender, 0)
-    for (let i = 0; i < 2_000; i++) load.left(`u${i}`)
+    for (let i = 0; i < 4_000; i++) load.left(`u${i}`)
     expect(new SetLoad(0).retryAfterMs(sender, 0), 'another set').toBe(0)
     expect(load.retryAfterMs(sender, pauseMs - 1)).toBe(1)
     expect(load.retryAfterMs(sender, pauseMs)).toBe(0)

@@ -1,11 +1,14 @@
 import { Tally } from '#base/collections/tally.ts'
 import { RoundTrip } from '#base/retry/round-trip.ts'
 import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
+import { type ObservedQueue, OverloadDetector } from './overload-detector.ts'
 
 /** Queueing delays above which signals are dropped, and reads wait. */
 const signalDelayMs = 25
 const deferDelayMs = 75
-/** Queueing delays above which messages are refused, for the lowest and the highest `rankOf`. */
+/** The share of a standing queue that reads may fill at any delay, so that they do not starve. */
+const deferrableShare = 1 / 8
+/** Delays above which an overloaded set refuses messages, for the lowest and highest `rankOf`. */
 const lowestRankDelayMs = 150
 const highestRankDelayMs = 300
 /** Each user passes through all ranks in this time. */
@@ -19,13 +22,18 @@ const shortQueue = 64
 const countedPerUser = 32
 /** Answers per millisecond, before any were measured. */
 const firstCapacity = 5
+/** The first measurement replaces that guess when it covers this time and these answers. */
+const firstSampleAnswers = 16
+const firstSampleMs = 100
 /** Time constant of the moving average of the capacity. */
 const averageMs = 1_000
 /**
- * A set that has not answered for this number of ticks is unavailable, not overloaded. Ticks do not
- * count the time in which this process was too busy to read answers.
+ * A set without an answer for this number of ticks, and for its usual round trip, is unavailable,
+ * not overloaded. Ticks do not count the time in which this process was too busy to read answers.
  */
 const silentTicksMax = 10
+/** An overloaded set may stall this long. Taking that for an outage would admit the whole flood. */
+const stallMaxMs = 2_000
 /** A refused connection waits this long, and twice as long if it is then refused again. */
 const firstPauseMs = 125
 const repeatedPauseMaxMs = 1_000
@@ -46,21 +54,31 @@ export interface Sender {
 
 /**
  * Load shedding at a gateway: estimates the queueing delay of one set, and decides which requests
- * to admit. As the delay grows, signals such as typing are dropped first, then reads are deferred,
- * and finally the messages of more and more users are refused.
+ * to admit. As the delay grows, signals such as typing are dropped first, then reads are deferred.
+ * Messages queue up until `OverloadDetector` finds an overload. Then the messages of as many users
+ * are refused as it takes to keep the queue short.
  *
  * The delay follows from Little's law: unanswered requests divided by the rate of answers. This
  * covers all queues on the way, and rises before any answer is late. The mean time spent in the
  * operator's hook is subtracted, because refusing requests would not shorten it.
  */
-export class SetLoad {
+export class SetLoad implements ObservedQueue {
   readonly roundTrip = new RoundTrip()
-  /** Requests in their first attempt, by user. */
-  readonly #requests = new Tally()
+  readonly #allLoads: readonly SetLoad[]
+  readonly #detector = new OverloadDetector(this)
+  /** The number of requests in the queue, of their users, and of the deferrable ones. */
+  requests = 0
+  users = 0
+  #deferrable = 0
+  /** Those requests, by user. */
+  readonly #byUser = new Tally()
   /** Their sum, with at most `countedPerUser` of each user. */
   #queued = 0
   /** Answers per millisecond while the queue is not short. */
   #capacity = firstCapacity
+  /** The totals of the first `averageMs` with such a queue. */
+  #measuredMs = 0
+  #measuredAnswers = 0
   /** The number of answers since the last tick. */
   #answers = 0
   /** The moving average of the time for which requests wait for the hook. */
@@ -68,21 +86,41 @@ export class SetLoad {
   #wasLong = false
   #tickedAtMs: number
   #silentTicks = 0
+  #silentMs = 0
   /** The end of the schedule over which the retries of refused connections are spread. */
   #nextRetryAtMs = 0
 
-  constructor(nowMs: number) {
+  /** @param allLoads those of all sets at this gateway. */
+  constructor(nowMs: number, allLoads: readonly SetLoad[] = []) {
+    this.#allLoads = allLoads
     this.#tickedAtMs = nowMs
   }
 
   /** How long a new request would wait; 0 while the set is unavailable. */
   get delayMs(): number {
     if (this.#queued < shortQueue || this.isSilent) return 0
-    return Math.max(0, this.#queued / this.#capacity - this.#hookMs)
+    return this.drainMs(this.#queued)
+  }
+
+  drainMs(requests: number): number {
+    return Math.max(0, requests / this.#capacity - this.#hookMs)
+  }
+
+  otherRequests(): number {
+    let sum = 0
+    for (const load of this.#allLoads) if (load !== this && !load.isSilent) sum += load.requests
+    return sum
+  }
+
+  get isOverloaded(): boolean {
+    return this.#detector.isOverloaded
   }
 
   get isSilent(): boolean {
-    return this.#silentTicks >= silentTicksMax
+    if (this.#silentTicks < silentTicksMax) return false
+    return (
+      this.#silentMs >= (this.isOverloaded ? stallMaxMs : this.roundTrip.timeoutMs(0, stallMaxMs))
+    )
   }
 
   get admitsSignals(): boolean {
@@ -90,7 +128,8 @@ export class SetLoad {
   }
 
   get admitsDeferrable(): boolean {
-    return this.delayMs <= deferDelayMs
+    if (this.delayMs <= deferDelayMs) return true
+    return !this.#detector.isOverloaded && this.#deferrable < deferrableShare * this.#queued
   }
 
   /**
@@ -101,9 +140,11 @@ export class SetLoad {
     const { pause } = sender
     if (pause?.load === this && nowMs < pause.untilMs) return Math.ceil(pause.untilMs - nowMs)
     if (pause?.load === this) sender.pause = undefined
-    if (this.#queued < shortQueue) return 0
+    if (this.#queued < shortQueue || this.isSilent) return 0
+    this.#detector.observe(nowMs)
+    if (!this.#detector.isOverloaded) return 0
     // In a fair queue, a user with twice as many requests waits twice as long.
-    const weight = Math.max(1, this.#requests.get(sender.uid) / countedPerUser)
+    const weight = Math.max(1, this.#byUser.get(sender.uid) / countedPerUser)
     const leastRank =
       (weight * this.delayMs - lowestRankDelayMs) / (highestRankDelayMs - lowestRankDelayMs)
     if (leastRank <= 0 || leastRank <= rankOf(sender.uid, nowMs)) return 0
@@ -114,20 +155,27 @@ export class SetLoad {
     this.#nextRetryAtMs = Math.min(nextRetryAtMs, nowMs + pauseMaxMs)
     const pauseMs = Math.ceil(Math.max(backoffMs, this.#nextRetryAtMs - nowMs))
     sender.pause = { load: this, untilMs: nowMs + pauseMs, backoffMs }
+    this.#detector.paused(pauseMs)
     return pauseMs
   }
 
-  /** The first attempt of a request begins. */
-  entered(uid: string): void {
-    const userRequests = this.#requests.add(uid, 1)
+  /** A request joins the queue. */
+  entered(uid: string, isDeferrable = false): void {
+    const userRequests = this.#byUser.add(uid, 1)
+    this.requests++
+    if (userRequests === 1) this.users++
+    if (isDeferrable) this.#deferrable++
     if (userRequests > countedPerUser) return
     this.#queued++
     if (this.#queued >= shortQueue) this.#wasLong = true
   }
 
-  /** The first attempt of a request has ended. */
-  left(uid: string): void {
-    const userRequests = this.#requests.add(uid, -1)
+  /** A request has ended, or no longer waits for the capacity of the set. */
+  left(uid: string, isDeferrable = false): void {
+    const userRequests = this.#byUser.add(uid, -1)
+    this.requests--
+    if (userRequests === 0) this.users--
+    if (isDeferrable) this.#deferrable--
     if (userRequests < countedPerUser) this.#queued--
   }
 
@@ -138,21 +186,35 @@ export class SetLoad {
   answered(hookMs = 0): void {
     this.#hookMs += (hookMs - this.#hookMs) / shortQueue
     this.#answers++
-    this.#silentTicks = 0
+    this.#silentTicks = this.#silentMs = 0
   }
 
   tick(nowMs: number): void {
     const passedMs = nowMs - this.#tickedAtMs
     if (passedMs <= 0) return
-    if (this.#answers === 0 && this.#queued > 0) this.#silentTicks++
-    if (this.#wasLong && !this.isSilent) {
-      // One stall must not replace the whole average.
-      const weight = Math.min(passedMs / averageMs, 1 / 4)
-      this.#capacity += weight * (this.#answers / passedMs - this.#capacity)
+    if (this.#answers === 0 && this.#queued > 0) {
+      this.#silentTicks++
+      this.#silentMs += passedMs
     }
+    if (this.#wasLong && !this.isSilent) this.#measureCapacity(passedMs)
+    this.#detector.tick(nowMs, passedMs)
     this.#tickedAtMs = nowMs
     this.#answers = 0
     this.#wasLong = this.#queued >= shortQueue
+  }
+
+  /** Begins with a plain mean, because a moving average would take seconds to forget the guess. */
+  #measureCapacity(passedMs: number): void {
+    if (this.#measuredMs >= averageMs) {
+      // One stall must not replace the whole average.
+      const weight = Math.min(passedMs / averageMs, 1 / 4)
+      this.#capacity += weight * (this.#answers / passedMs - this.#capacity)
+      return
+    }
+    this.#measuredMs += passedMs
+    this.#measuredAnswers += this.#answers
+    if (this.#measuredMs < firstSampleMs || this.#measuredAnswers < firstSampleAnswers) return
+    this.#capacity = this.#measuredAnswers / this.#measuredMs
   }
 }
 

@@ -84,6 +84,8 @@ class Call implements PendingEntry {
   readonly sequence: number
   readonly set: SetCalls
   readonly kind: LogicRequest
+  /** Whether it yields to messages. A sign-in has already waited in the `SignInQueue`. */
+  readonly isDeferrable: boolean
   readonly payload: PayloadOf<LogicRequest>
   /** The size of the request's message; 0 if it has none. */
   sizeBytes = 0
@@ -93,8 +95,10 @@ class Call implements PendingEntry {
   /** The logic that has the current attempt; undefined while no attempt is in flight. */
   sentTo: EndpointId | undefined = undefined
   sentAtMs = 0
-  /** It is in its first attempt, and counts in the load of its set. */
+  /** It is in its first attempt. */
   isFirst = false
+  /** It counts in the load of its set. */
+  isQueued = false
   avoid: EndpointId = ''
   failures = 0
   maybeDone = false
@@ -116,6 +120,7 @@ class Call implements PendingEntry {
     this.sequence = sequence
     this.set = set
     this.kind = kind
+    this.isDeferrable = kind !== 'APPEND' && kind !== 'SYNC' && kind !== 'REGISTER'
     this.payload = payload
     this.deadlineAtMs = deadlineAtMs
     this.onDone = onDone
@@ -133,6 +138,7 @@ export class LogicCaller {
   readonly #calls: PendingTable<Call>
   readonly #quotas = new SetQuotas({ retryShare: 0.1, retryFloorPerSecond: 50, retryBurst: 2_000 })
   readonly #sets = new Map<string, SetCalls>()
+  readonly #loads: SetLoad[] = []
   /** Size of unanswered messages. */
   #heldBytes = 0
   #sequence = 0
@@ -193,9 +199,7 @@ export class LogicCaller {
     call.sizeBytes = bytes
     this.#heldBytes += bytes
     quota.heldBytes += bytes
-    // A sign-in has already waited in the `SignInQueue`.
-    const isDeferrable = kind !== 'APPEND' && kind !== 'SYNC' && kind !== 'REGISTER'
-    if (isDeferrable && (deferred.size > 0 || !load.admitsDeferrable)) {
+    if (call.isDeferrable && (deferred.size > 0 || !load.admitsDeferrable)) {
       deferred.add(call)
       this.#wake(call, nowMs + deferMaxMs)
     } else this.#start(call)
@@ -205,15 +209,16 @@ export class LogicCaller {
     const known = this.#sets.get(setId)
     if (known !== undefined) return known
     const quota = this.#quotas.of(setId, nowMs)
-    const set = { quota, load: new SetLoad(nowMs), deferred: new Set<Call>() }
+    const set = { quota, load: new SetLoad(nowMs, this.#loads), deferred: new Set<Call>() }
     this.#sets.set(setId, set)
+    this.#loads.push(set.load)
     return set
   }
 
   #start(call: Call): void {
     call.set.quota.budget.sent()
-    call.set.load.entered(call.payload.uid)
-    call.isFirst = true
+    call.set.load.entered(call.payload.uid, call.isDeferrable)
+    call.isFirst = call.isQueued = true
     this.#attempt(call)
   }
 
@@ -225,9 +230,18 @@ export class LogicCaller {
     }
   }
 
-  /** The present attempt has ended. */
+  #leaveQueue(call: Call): void {
+    if (call.isQueued) call.set.load.left(call.payload.uid, call.isDeferrable)
+    call.isQueued = false
+  }
+
+  /**
+   * The present attempt has ended. A retry usually waits for the end of a fault, and is no load.
+   * Under overload it still waits for capacity, and must not make room for a new message.
+   */
   #settle(call: Call): void {
-    if (call.isFirst) call.set.load.left(call.payload.uid)
+    const waitsForCapacity = call.code === 'TIMEOUT' || call.code === 'OVERLOADED'
+    if (!waitsForCapacity || !call.set.load.isOverloaded) this.#leaveQueue(call)
     call.isFirst = false
     call.sentTo = undefined
   }
@@ -271,6 +285,7 @@ export class LogicCaller {
       load.answered(hookMs)
       const tookMs = this.#env.nowMs() - call.sentAtMs
       if (call.isFirst) load.roundTrip.sample(tookMs)
+      else call.set.quota.budget.succeededAfter(call.code)
       const isOwnMessage =
         call.kind === 'APPEND' && call.set === this.#sets.get(this.#options.setId)
       if (isOwnMessage && call.isFirst)
@@ -410,6 +425,7 @@ export class LogicCaller {
     this.#countIfLate(call)
     const isDown = result instanceof RingsetError && result.code === 'SET_UNAVAILABLE'
     if (call.lateAtMs !== undefined) this.#meter.count(!isDown)
+    this.#leaveQueue(call)
     this.#settle(call)
     const { quota, deferred } = call.set
     deferred.delete(call)
