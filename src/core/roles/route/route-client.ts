@@ -258,7 +258,7 @@ export class RouteClient {
         return
       }
     }
-    if (now < pending.deadlineAtMs && !pending.quota.budget.take(now)) {
+    if (now < pending.deadlineAtMs && !this.#mayRetry(pending, now)) {
       this.#wakeAt(pending, now + this.#jitter(2_000 / this.#options.retryFloorPerSecond))
       return
     }
@@ -269,6 +269,19 @@ export class RouteClient {
     }
     pending.hops = 0
     this.#attempt(pending)
+  }
+
+  /**
+   * Charges a retry to the budget. While the leader is unknown, only the probes pay: the other
+   * requests merely join the queue, and must not take the tokens that the search needs.
+   */
+  #mayRetry(pending: Pending, nowMs: number): boolean {
+    const { flow, phase, quota } = pending
+    if (flow !== undefined && phase === 'waiting') {
+      const probes = this.#flows.probeLimit(flow)
+      if (probes !== undefined && !flow.tryAdmit(pending, probes)) return true
+    }
+    return quota.budget.take(nowMs)
   }
 
   /**

@@ -112,6 +112,21 @@ describe('a burst of requests', () => {
     expect(harness.env.now - servesFromMs).toBeLessThan(1.1 * 2_500)
   })
 
+  it('finds the next leader although refusals have spent the retry budget', () => {
+    const harness = new RouteHarness()
+    harness.client.learn(hint(2, 4))
+    burst(harness, 5_000)
+    for (let turn = 0; turn < 150; turn++) {
+      const code = turn < 50 ? 'ROUTER_BEHIND' : 'NO_LEADER'
+      for (const sent of harness.take()) harness.error(sent, code, { retryAfterMs: 20 })
+      harness.pass(10)
+    }
+    const servesFromMs = harness.env.now
+    serve(harness, 3, 200)
+    expect(succeeded(harness)).toBe(5_000)
+    expect(harness.env.now - servesFromMs).toBeLessThan(500)
+  })
+
   it('delays the requests of one user, not those of others', () => {
     const harness = new RouteHarness()
     harness.client.learn(hint(2, 4))
