@@ -1,4 +1,4 @@
-import { it, describe, expect } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { Prng } from '#base/prng.ts'
 import { type Sender, SetLoad } from './set-load.ts'
 
