@@ -18,10 +18,10 @@ import {
   needsSecret,
   ownSession,
   requestsOf,
-  type Scene,
   unknownFields
 } from '../support/confidentiality/requests.ts'
 import { decidesAccess, type Place } from '../support/confidentiality/rules.ts'
+import type { Scene } from '../support/confidentiality/scene.ts'
 import { uncoveredKinds } from '../support/confidentiality/stored-data.ts'
 import { type Caller, isActive, victim, World } from '../support/confidentiality/world.ts'
 import { featureCoverage } from '../support/feature-coverage.ts'

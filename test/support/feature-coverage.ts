@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
-import type { Values } from './confidentiality/requests.ts'
+import type { Values } from './confidentiality/scene.ts'
 import type { Survivors } from './isolation-calls.ts'
 
 /** The names of collections, by the reason why a check does not apply to them. */

@@ -11,30 +11,11 @@ import { featureCoverage } from '../feature-coverage.ts'
 import { commonEmoji, commonWord, spareGuest, victimDevice, victimLeg } from './fill.ts'
 import type { Operation } from './operations.ts'
 import type { Place } from './rules.ts'
-import { type Caller, friend, victim, victimBot, type World } from './world.ts'
-
-/** Who makes a request, and what it is about. */
-export interface Scene {
-  readonly world: World
-  readonly caller: Caller
-  /** The user as whom the request acts: the caller, or the victim. */
-  readonly uid: string
-  /** The source of all ids. */
-  readonly place: Place
-  /** The conversation that the request names: that of `place`, or one of the caller. */
-  readonly session: string
-  /** Has the marker of the caller. */
-  readonly text: string
-}
+import type { Scene, Values } from './scene.ts'
+import { type Caller, friend, victim, victimBot } from './world.ts'
 
 /** A conversation in which the caller may do everything. */
 export const ownSession = ({ uid }: Caller): string => p2pSession(uid || victim, uid || victim)
-
-/**
- * The values of a field. The plain request has the first one, and each other one makes a further
- * request. Undefined omits the field if it is optional.
- */
-export type Values = (scene: Scene) => readonly unknown[]
 
 /** All further events of `Sync`. */
 export const syncIncludes = ['conversations', 'typing', 'presence', 'profiles']
