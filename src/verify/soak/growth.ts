@@ -26,6 +26,7 @@ const bounds: readonly (readonly [holder: RegExp, bound: string])[] = [
   [/KeptTables\.#tables|> partsOf$/, '64 earlier routing tables'],
   [/GroupLog\.#records/, 'the 10,000 entries that a log keeps for slow followers'],
   [/History\.#points/, 'the time span of the charts'],
+  [/> Chains\.#texts$/, 'the length of the change log'],
   [/> texts$/, 'the fixed size of the cache of short texts'],
   [/Table\.(young|old)$/, '`storage.cacheBytes`']
 ]
