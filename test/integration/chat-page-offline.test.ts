@@ -115,6 +115,27 @@ it('what was seen offline becomes read, but not the messages that the copy lacks
   expect((await unread())['group/long']).toBeGreaterThan(40)
 })
 
+it('a copy with an outdated read cursor moves on to the first unread message', async () => {
+  await api().createGroup({ group: 'news', owner: 'bob', members: ['ann'] })
+  const sent = await Promise.all(
+    Array.from({ length: 45 }, (_, i) => write('news', `News ${i}.\nMore\nMore`))
+  )
+  await expect.poll(stored).toContain('News 44.')
+  await setOffline(true)
+  await ann.page.reload()
+  await ann.listed(/news/).click()
+  const isInView = async (index: number): Promise<boolean> => {
+    const view = (await ann.page.locator('.scroller').boundingBox())!
+    const { y } = (await ann.page.locator('.bubble', { hasText: `News ${index}.` }).boundingBox())!
+    return y >= view.y && y < view.y + view.height
+  }
+  expect([await isInView(0), await isInView(31)]).toEqual([true, false])
+  await api().markRead({ uid: 'ann', session: 'group/news', msgid: sent[30]!.msgid })
+  await setOffline(false)
+  await ann.page.evaluate(`dispatchEvent(new Event('online'))`)
+  await expect.poll(() => isInView(31)).toBe(true)
+})
+
 it('the next tab takes over the copy, and deletes what the user can no longer read', async () => {
   const first = ann
   ann = await openTab()

@@ -257,7 +257,8 @@ describe('the chat page', () => {
     expect(await isVisible('unread 50')).toBe(true)
     await annPage.reload()
     await bubbles(annPage).getByText('unread 100').waitFor()
-    expect(await isVisible('unread 55')).toBe(true)
+    // The stored copy may come first, and its read cursor may be half a second old.
+    await expect.poll(() => isVisible('unread 55')).toBe(true)
     await left.click()
     await markSkipped()
     await expect.poll(() => annPage.title()).toBe('ringset')

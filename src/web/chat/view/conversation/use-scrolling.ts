@@ -54,6 +54,8 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
   useLayoutEffect(() => handleKeys(scroller.current!), [])
   useKeptPosition({ chat, open }, scroller, () => isPlaced.peek() && !open.isSeeking, atEnd)
   const wasStored = useRef(false)
+  /** The newest visible message when the view was placed. */
+  const placedAt = useRef<HTMLElement | undefined>(undefined)
   // Measured before the new rows are in the document. Safari has no scroll anchoring.
   const anchor = useMemo(
     () => (atEnd.peek() || !scroller.current ? undefined : anchorOf(scroller.current)),
@@ -67,6 +69,8 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
     if (!isPlaced.peek()) revealAbove(current!, current!.querySelector('.separator.unread'))
     else if ((wasStored.current && !isStored) || (atEnd.peek() && !open.hasSkipped.peek()))
       revealAbove(current!, messageOf(current!, open.firstToKeepVisible()))
+    if (!isPlaced.peek()) placedAt.current = newestVisible(current!)
+    else if (wasStored.current && !isStored) skipRead(current!, open, placedAt.current)
     wasStored.current = isStored
     onScroll()
     isPlaced.value = true
@@ -228,6 +232,18 @@ function revealAbove(scroller: Element, element: Element | null): void {
   const before = element.previousElementSibling
   const first = before?.matches('.separator.unread') ? before : element
   first.scrollIntoView()
+}
+
+/**
+ * A stored copy opens at the read cursor that the device has stored. If the cluster has a later
+ * one, this moves on to the first unread message, unless the user has scrolled meanwhile.
+ */
+function skipRead(scroller: HTMLElement, open: OpenConversation, placedAt?: HTMLElement): void {
+  const visible = newestVisible(scroller)
+  if (!visible || !placedAt || open.isSeeking || msgidOf(visible) !== msgidOf(placedAt)) return
+  if (open.snapshot.peek().readTo <= msgidOf(visible)) return
+  const target = messageOf(scroller, open.firstUnread()) ?? messagesOf(scroller).at(-1)
+  target?.scrollIntoView()
 }
 
 /** A visible message, which keeps its place when the rows change. */
