@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
-import type { Readable, Writable } from 'node:stream'
+import { PassThrough, type Readable, type Writable } from 'node:stream'
 import { text as readAll } from 'node:stream/consumers'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { isLoopback } from '@ringset/core/base/host-port.ts'
@@ -68,7 +68,9 @@ export async function withTar(
   // The variable keeps the attributes of macOS out of an archive.
   const child = spawn('tar', words, { env: { ...process.env, COPYFILE_DISABLE: '1' } })
   const ended = Promise.all([readAll(child.stderr), once(child, 'close')])
-  await use(child).catch(async error => {
+  // When a child exits, Node discards the output that nobody has begun to read.
+  const stdout = child.stdout.pipe(new PassThrough())
+  await use({ stdin: child.stdin, stdout }).catch(async error => {
     child.kill()
     child.stdout.destroy()
     await ended

@@ -1,0 +1,20 @@
+import type { ChildProcess } from 'node:child_process'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { once } from 'node:events'
+import { buffer } from 'node:stream/consumers'
+import { gunzipSync } from 'node:zlib'
+import { expect, it, onTestFinished } from 'vitest'
+import { withTar } from './shell.ts'
+
+it('keeps the output of tar for a reader that starts late, as after a slow DNS lookup', async () => {
+  let closed: Promise<unknown> | undefined
+  const onSpawn = (message: unknown): void => {
+    closed = once((message as { process: ChildProcess }).process, 'close')
+  }
+  subscribe('child_process', onSpawn)
+  onTestFinished(() => void unsubscribe('child_process', onSpawn))
+  await withTar(['-c', '-z', '-f', '-', '-C', import.meta.dirname, 'shell.ts'], async tar => {
+    await closed
+    expect(`${gunzipSync(await buffer(tar.stdout))}`).toContain('withTar')
+  })
+})
