@@ -18,12 +18,19 @@ async function restore(original: Site, backup: string, model: AccessModel): Prom
 
 const restores: Record<string, Way> = {
   async 'with the folders of the former cluster'(former, model) {
+    const group = 'passed-on'
+    await former.api.createGroup({ group, owner: 'owner' })
     const [restored, backup] = [model.phase, await former.backUp()]
+    await former.api.addGroupMembers({ group, uids: ['heir'] })
+    await former.api.setGroupRole({ group, uids: ['heir'], role: 'owner' })
     const covered = await model.live(former, 0.2, 0.8)
     await former.test.killAll()
     const site = await restore(former, backup, model)
     const plan = await open(site, '--newer', former.test.directory)
     expect(plan).toMatchObject({ gap: null, voidsSignIns: false })
+    expect(plan.valid).toHaveProperty('former owners of groups', [
+      'owner of passed-on (later: heir)'
+    ])
     expect(plan.auditEntries).toBeGreaterThan(0)
     await model.check(site, plan, { restored, covered })
     return site

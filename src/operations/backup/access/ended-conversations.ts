@@ -96,6 +96,20 @@ export function* endedInGroups(comparison: Comparison): Generator<Ending> {
   }
 }
 
+/**
+ * The owners who have passed their group on to somebody who is no member in the closed data. They
+ * own it again, because a group needs an owner, and the opening admits nobody.
+ */
+export function* reinstatedOwners(comparison: Comparison): Generator<string> {
+  for (const { name, session, info, member } of closedGroups(comparison)) {
+    const set = comparison.newerSetOf(name)
+    const newer = set && groupIn(set, session)
+    if (newer?.info.createdAtMs !== info.createdAtMs || newer.info.dissolved) continue
+    if (!isPresent(member(newer.info.owner)) && isPresent(newer.member(info.owner)))
+      yield `${info.owner} of ${name} (later: ${newer.info.owner})`
+  }
+}
+
 /** @param newer undefined if the member has left, and so many others since that it is forgotten. */
 function* compareMember(
   name: string,

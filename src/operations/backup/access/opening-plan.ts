@@ -21,7 +21,13 @@ import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
 import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { Comparison, Ending } from './comparison.ts'
-import { closedGroups, endedInGroups, endedInRooms, missedRecalls } from './ended-conversations.ts'
+import {
+  closedGroups,
+  endedInGroups,
+  endedInRooms,
+  missedRecalls,
+  reinstatedOwners
+} from './ended-conversations.ts'
 import {
   accessSettings,
   changedSettings,
@@ -263,6 +269,7 @@ function validAfter(
     'team links': after(teamRecords.link).flatMap(({ key, value }) =>
       value.used < value.limit ? key : []
     ),
+    'former owners of groups': [...reinstatedOwners(comparison)],
     'group invitations': [...closedGroups(comparison)].flatMap(({ name, home }) =>
       home.invite !== '' && isUnexpired(home.inviteUntilMs) && !uninviting.has(name) ? name : []
     )
