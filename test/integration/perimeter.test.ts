@@ -137,7 +137,7 @@ describe.for(deployments)('the proxy of %s', deployment => {
     const ended = new Set<unknown>()
     const watch = (stream: ClientHttp2Stream) =>
       stream.on('response', head => stream.resume().on('end', () => ended.add(head[':status'])))
-    watch(client.start({ method: 'GET', path: '/gateway/unknown' }))
+    for (const path of ['/gateway/unknown', '/api']) watch(client.start({ method: 'GET', path }))
     for (const path of ['/api/v1/sync', '/v1/login', '/gateway/unknown']) {
       watch(client.open({ method: 'POST', path }, huge)).write('{')
     }
@@ -145,7 +145,7 @@ describe.for(deployments)('the proxy of %s', deployment => {
       const other = Object.assign(new PublicClient(https, client.address), { windowBytes: 0 })
       onTestFinished(() => other.close())
       for (let n = 0; n < 100; n++) watch(other.start(pollingRequest(0)))
-      return [404, 413, 429].filter(status => !ended.has(status))
+      return [301, 404, 413, 429].filter(status => !ended.has(status))
     }
     await expect.poll(exceedRate, { interval: 100 }).toEqual([])
     expect(nginx.log.slice(logged)).not.toMatch(/too large|limiting|delaying/)
