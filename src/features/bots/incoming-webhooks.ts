@@ -137,7 +137,7 @@ export class IncomingWebhooks {
     if (manager === undefined) {
       throw new RingsetError(
         'FORBIDDEN',
-        'this webhook is suspended: it or its creator is banned or has left the group or its tenant, or no admin can take it over'
+        'this webhook is suspended: it or its creator is banned, erased or a guest, or has left the group or its tenant, or no admin can take it over'
       )
     }
     const session = groupSession(group)
@@ -196,12 +196,12 @@ export class IncomingWebhooks {
     const [role, ...states] = await Promise.all([
       this.#context.asUser(uid).roleIn(group),
       this.#stateOf(uid),
-      this.#stateOf(managedBy)
+      this.#stateOf(managedBy, value.createdAtMs)
     ])
     const [ofWebhook, ofManager] = states
     const hasBan =
       (ofWebhook !== 'active' && ofWebhook !== 'unknown') ||
-      (ofManager === 'banned' && managedBy === createdBy) ||
+      (ofManager === 'revoked' && managedBy === createdBy) ||
       (wasBanned && states.includes('unknown'))
     let manager: string | undefined
     if (role && !hasBan) {
@@ -228,13 +228,28 @@ export class IncomingWebhooks {
     return undefined
   }
 
-  /** A deactivation also bans the user, but not for abuse. */
-  async #stateOf(uid: string): Promise<'active' | 'banned' | 'deactivated' | 'unknown'> {
+  /**
+   * `revoked`: the user is banned, is a guest now, or was erased. A deactivation also bans the
+   * user, but not for abuse.
+   * @param sinceMs after an erasure since this time, the name belongs to another person.
+   */
+  async #stateOf(
+    uid: string,
+    sinceMs?: number
+  ): Promise<'active' | 'revoked' | 'deactivated' | 'unknown'> {
     const { asBackend, records } = this.#context
+    const wasErased = async (): Promise<boolean> =>
+      sinceMs !== undefined && ((await asBackend().erasure(uid)).finishedAtMs ?? 0) > sinceMs
     try {
-      if (!(await asBackend().isBanned(uid))) return 'active'
+      const [{ users }, isOtherPerson] = await Promise.all([
+        asBackend().request(uid, 'LOOKUP', { uids: [uid] }),
+        wasErased()
+      ])
+      const { guest, bannedSinceMs } = users[0]!
+      if (isOtherPerson || guest !== undefined) return 'revoked'
+      if (bannedSinceMs === 0) return 'active'
       const deactivation = await records.collection(teamRecords.deactivation).get(uid, uid)
-      return deactivation?.value.staysBanned === false ? 'deactivated' : 'banned'
+      return deactivation?.value.staysBanned === false ? 'deactivated' : 'revoked'
     } catch (error) {
       return ignoring('SET_UNAVAILABLE')(error as RingsetError) ?? 'unknown'
     }
