@@ -2,10 +2,11 @@ import { createHmac } from 'node:crypto'
 import type { Readable } from 'node:stream'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
-import { Limiter, limiterEnv } from '@ringset/core/limits'
+import { Limiter, limiterEnv, SharedPool } from '@ringset/core/limits'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import type { FileRecord } from '@ringset/core/protocol/records/file-records.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
+import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import { missingFileStore } from '#config/rules/file-rules.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
@@ -74,7 +75,7 @@ export class Files {
   readonly #options: FilesOptions
   /** By uid. */
   readonly #uploads: Limiter
-  #uploadCount = 0
+  readonly #uploadPool = new SharedPool(() => uploadLimits.uploads)
 
   constructor(options: FilesOptions) {
     const { config, filesFolder: directory } = options
@@ -279,13 +280,16 @@ export class Files {
   /** Counts an upload until the returned function is called. */
   #enter(uid: string): () => void {
     const budget = this.#uploads.of(uid)
-    if (budget.hasSeat && this.#uploadCount >= uploadLimits.uploads)
-      throw new RingsetError('OVERLOADED', undefined, { retryAfterMs: 1_000 })
     budget.enter()
-    this.#uploadCount++
+    const tenant = tenantOf(uid, this.#options.table()?.tenants ?? [])
+    const release = this.#uploadPool.tryAcquire(tenant?.id)
+    if (release === undefined) {
+      budget.leave()
+      throw new RingsetError('OVERLOADED', undefined, { retryAfterMs: 1_000 })
+    }
     return () => {
       budget.leave()
-      this.#uploadCount--
+      release()
     }
   }
 

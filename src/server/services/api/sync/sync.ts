@@ -1,6 +1,8 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Random } from '@ringset/core/base/ports.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
+import { SharedPool } from '@ringset/core/limits'
+import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Forwarder } from '../../foundation/devices/forwarder.ts'
@@ -116,6 +118,8 @@ class Turn {
  */
 interface Client {
   readonly key: string
+  /** Releases its place among the devices of this node. */
+  readonly release: () => void
   device: SyncDevice | undefined
   /** The client's newest call; undefined between calls. */
   turn: Turn | undefined
@@ -130,6 +134,7 @@ export class SyncDevices {
   readonly #options: SyncOptions
   readonly #store: SessionStore
   readonly #random: Random
+  readonly #pool = new SharedPool(() => this.#options.devicesMax())
   readonly #clients = new Map<string, Client>()
   /** The newest device of each token. */
   readonly #bySecret = new Map<string, SyncDevice>()
@@ -151,7 +156,7 @@ export class SyncDevices {
    */
   async serve(call: SyncCall): Promise<SyncAnswer> {
     if (call.since !== undefined) checkPosition(call.since)
-    const client = this.#clientOf(`${call.device} ${call.uid}`)
+    const client = this.#clientOf(call)
     client.device?.checkPoller(call.poller)
     const turn = new Turn()
     client.turn?.interrupt(takenOver())
@@ -185,13 +190,24 @@ export class SyncDevices {
     }
   }
 
-  #clientOf(key: string): Client {
+  #clientOf({ device, uid }: SyncCall): Client {
+    const key = `${device} ${uid}`
     let client = this.#clients.get(key)
     if (client !== undefined) return client
     if (this.#isClosed) throw new RingsetError('UNREACHABLE')
-    if (this.#clients.size >= this.#options.devicesMax()) throw new RingsetError('OVERLOADED')
+    const tenant = tenantOf(uid, this.#context.table().table?.tenants ?? [])
+    const release = this.#pool.tryAcquire(tenant?.id)
+    if (release === undefined) throw new RingsetError('OVERLOADED')
     const finished = Promise.resolve()
-    client = { key, device: undefined, turn: undefined, finished, idleSinceMs: 0, activeUntilMs: 0 }
+    client = {
+      key,
+      release,
+      device: undefined,
+      turn: undefined,
+      finished,
+      idleSinceMs: 0,
+      activeUntilMs: 0
+    }
     this.#clients.set(key, client)
     const idleMs = Math.min(tickMs.idle, this.#context.config.presence.heartbeatMinMs / 2)
     this.#idleTimer ??= setInterval(() => this.#tickAll(), idleMs).unref()
@@ -205,6 +221,7 @@ export class SyncDevices {
 
   #remove(client: Client): void {
     this.#closeDevice(client)
+    client.release()
     this.#clients.delete(client.key)
     this.#active.delete(client)
   }

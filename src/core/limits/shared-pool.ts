@@ -1,0 +1,41 @@
+/** A tenant may hold this multiple of the free places, which is 80 % of a pool for it alone. */
+const heldPerFreePlace = 4
+
+/**
+ * Counts the places of a pool that tenants share, such as the uploads in progress. A tenant's limit
+ * is a multiple of what is still free, like the dynamic threshold of a switch's shared buffer. So
+ * no tenant can fill the pool, and idle tenants need no reservation.
+ */
+export class SharedPool {
+  readonly #capacity: () => number
+  /** By tenant. */
+  readonly #held = new Map<string | undefined, number>()
+  #used = 0
+
+  constructor(capacity: () => number) {
+    this.#capacity = capacity
+  }
+
+  /**
+   * Takes a place. Returns the function that releases it, or undefined if the tenant gets none.
+   * @param tenant undefined for the operator's own users, who may take any free place.
+   */
+  tryAcquire(tenant: string | undefined): (() => void) | undefined {
+    const free = this.#capacity() - this.#used
+    const held = tenant === undefined ? 0 : (this.#held.get(tenant) ?? 0)
+    if (held >= heldPerFreePlace * free) return undefined
+    this.#add(tenant, 1)
+    let isHeld = true
+    return () => {
+      if (isHeld) this.#add(tenant, -1)
+      isHeld = false
+    }
+  }
+
+  #add(tenant: string | undefined, count: number): void {
+    const held = (this.#held.get(tenant) ?? 0) + count
+    this.#used += count
+    if (held === 0) this.#held.delete(tenant)
+    else this.#held.set(tenant, held)
+  }
+}
