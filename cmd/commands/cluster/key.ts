@@ -54,7 +54,7 @@ export function configureKey(command: Command): void {
 
 function scopes(text: string, before: readonly string[] = []): string[] {
   const known = Object.keys(apiScopes)
-  const given = text === 'all' ? usualScopes : text.split(',').map(one => one.trim())
+  const given = text.split(',').flatMap(one => (one.trim() === 'all' ? usualScopes : one.trim()))
   if (given.every(isScope)) return [...before, ...given]
   throw new InvalidArgumentError(`The scopes are ${known.join(', ')}, and handlers:NAME.`)
 }
