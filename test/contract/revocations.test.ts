@@ -47,9 +47,9 @@ const withoutGrant = {
     ),
   'They follow from the operations that `ringset open` repeats.': [
     ...words(`presence user user-page user-group-page user-left-runs user-left-group group-staged
-      group-outsider slot-group group-copy group-listing replaced-buckets replaced-bucket
+      slot-group group-copy group-listing replaced-buckets replaced-bucket
       restatements late-amendments late-session amended-message amended-session restriction-task
-      restriction-count restriction settings postponed-erasures`),
+      restriction-count restriction postponed-erasures`),
     ...records(`account-list default-group local-open-group deactivation-change deactivation-notice
       guest-change group-guest informed-set file file-message file-session file-sweep own-file`)
   ],
@@ -61,9 +61,9 @@ const withoutGrant = {
       imported-copy dedup former-logs sequence tenant-bytes room-counter room-requests
       room-range room-message journal journal-presence journal-aside journal-block thread-replies
       thread-involvements thread-marks group-mentions thread-blocks thread-block group-activity
-      timers stubs slot-retention retention tombstone archive-use base stored-bytes record-count
+      stubs slot-retention retention tombstone archive-use base stored-bytes record-count
       record record-writes order-position order order-time`),
-    ...records(`profile profile-picture profile-change wanted-handle handle person group-name
+    ...records(`profile-picture profile-change wanted-handle handle person group-name
       file-usage file-store saved-message quiet-hours local-entry index-change audit
       audit-api local-audit audit-head open-alert past-alert stopped-task
       counted-files`)

@@ -1,4 +1,4 @@
-import { closeSync, existsSync, openSync, statSync, writeSync } from 'node:fs'
+import { closeSync, existsSync, openSync, rmSync, statSync, writeSync } from 'node:fs'
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
@@ -30,6 +30,7 @@ interface OpenOptions extends ClusterOptions {
   readonly resetPasswords?: PasswordReset
   readonly links?: string
   readonly again?: boolean
+  readonly skipRefused?: boolean
   readonly yes?: boolean
 }
 
@@ -47,6 +48,7 @@ export function configureOpen(command: Command): void {
     .addOption(reset.choices(['administrators', 'all']))
     .option('--links <file>', 'write a link for each user who needs one into this new file')
     .option('--again', 'compare a cluster that is open, which closes it for a moment')
+    .option('--skip-refused', 'open even if some revocations cannot be repeated')
     .option('--yes', 'do it; without this, only show the plan')
   withCluster(
     command,
@@ -86,10 +88,15 @@ async function open(control: ClusterControl, options: OpenOptions): Promise<void
   }
   // The file is created first: a wrong path must not leave users without their links.
   const file = yes && links !== undefined ? openSync(links, 'wx', 0o600) : undefined
-  if (yes) await opening.run()
+  const removeFile = (error: unknown): never => {
+    if (links !== undefined) rmSync(links)
+    throw error
+  }
+  const refused = yes ? await opening.run().catch(removeFile) : []
+  if (!json) for (const step of new Set(refused)) note(`warning: skipped ${clean(step)}`)
   if (file !== undefined)
     await writeLinks(control, opening.needLinks, file).finally(() => closeSync(file))
-  if (json) printJson({ ...reportOf(opening), done: yes })
+  if (json) printJson({ ...reportOf(opening), refused, done: yes })
   else if (!yes) print('\nNothing was changed. Add --yes to open.')
   else if (modeOf(opening.table) === 'production')
     print('\nThe cluster is open. Create a backup of it now.')
@@ -115,6 +122,7 @@ async function prepare(
       newer,
       untilMs,
       resetPasswords,
+      skipsRefused: options.skipRefused,
       isRepeated: options.again,
       onProgress
     })

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs'
 import { withExample, withJson } from '@ringset/operations/cli/options.ts'
 import { clean, print, printJson, printText } from '@ringset/operations/cli/terminal.ts'
 import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
@@ -116,7 +115,7 @@ async function restore(site: Site, backup: string, options: RestoreOptions): Pro
     acceptsLoss: options.acceptLoss
   }
   let plan: RestorePlan | undefined
-  await restoreDeployment(site, request, found => {
+  const copies = await restoreDeployment(site, request, found => {
     plan = found
     if (json) return yes
     const { manifest, hosts, aside, warnings } = found
@@ -128,14 +127,17 @@ async function restore(site: Site, backup: string, options: RestoreOptions): Pro
     warnings.forEach(site.onWarning)
     return yes
   })
-  if (json) printJson({ ...plan, done: yes })
+  if (json) printJson({ ...plan, copies, done: yes })
   else if (yes) {
-    const newer = existsSync(plan!.copy) ? ` --newer ${plan!.copy}` : ''
+    const newer = copies.length > 0 ? ` --newer ${copies.join(' ')}` : ''
     print(
       `The restored cluster runs${isTrial ? ' as a trial' : ''}. It admits no users until you run:`
     )
     print(`  ringset open --data ${site.directory}${newer}`)
-    if (newer) print('That folder has the former messages. Delete it afterwards.')
+    if (newer)
+      print(
+        'Delete these copies afterwards: they have the former messages. The machines keep theirs.'
+      )
   } else print(unchanged)
 }
 

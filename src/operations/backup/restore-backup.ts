@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
 import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
+import { ancestorsOf } from '@ringset/core/protocol/table/lineage.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
@@ -43,6 +44,8 @@ export interface RestoreOptions {
 export interface RestoredCluster {
   readonly manifest: Manifest
   readonly clusterId: string
+  /** The ids of the clusters from which it descends. */
+  readonly ancestors: readonly string[]
   readonly nodeIds: readonly string[]
   readonly secrets: RestoredSecrets
   /** What the operator must know or do before the cluster has all its data. */
@@ -103,7 +106,14 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
     ...idle.map(id => `the backup has no set ${id}, so its roles stay idle`),
     ...(manifest.files === undefined ? [] : storeWarnings(config, isOwnStore ? undefined : store))
   ]
-  return { manifest, clusterId, nodeIds: nodes.map(({ id }) => id), secrets, warnings }
+  return {
+    manifest,
+    clusterId,
+    ancestors: ancestorsOf(table),
+    nodeIds: nodes.map(({ id }) => id),
+    secrets,
+    warnings
+  }
 }
 
 const hasSet = ({ sets }: RoutingTable, setId: string): boolean =>

@@ -1,8 +1,11 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { familyOf } from '@ringset/core/protocol/table/lineage.ts'
 import { dataFolder, installed } from '@ringset/server/config/data-folder.ts'
 import { readCredential } from '@ringset/server/config/secrets.ts'
+import { nodeFoldersIn, tableOfFolders } from '#backup/access/node-folders.ts'
+import type { RestoredCluster } from '#backup/restore-backup.ts'
 import type { Manifest } from '../backup/backup-folder.ts'
 import { restoreBackup } from '../backup/restore-backup.ts'
 import { planTakeover } from '../backup/takeover.ts'
@@ -26,8 +29,6 @@ export interface RestorePlan {
   readonly hosts: readonly string[]
   /** On each machine, the folder that gets its present data. */
   readonly aside: string
-  /** The local folder that gets a copy of the present nodes, for `ringset open --newer`. */
-  readonly copy: string
   readonly warnings: readonly string[]
 }
 
@@ -35,12 +36,13 @@ export interface RestorePlan {
  * Replaces the data of all machines by a backup. The nodes stop only when each machine has its new
  * data, and the former data stays on the machines. May be repeated.
  * @param confirm gets the plan before any machine is changed. False: do nothing.
+ * @returns the local folders with copies of former nodes, for `ringset open --newer`.
  */
 export async function restoreDeployment(
   site: Site,
   request: RestoreRequest,
   confirm: (plan: RestorePlan) => boolean
-): Promise<void> {
+): Promise<string[]> {
   const { directory, shell } = site
   const { config, text } = readDeployment(directory)
   const hosts = hostsOf(config)
@@ -75,9 +77,8 @@ export async function restoreDeployment(
         'the backup was made with another secret, so users must sign in again; --secrets names the original folder'
       )
     }
-    const aside = `${installed.data}/replaced-${new Date().toISOString().replaceAll(':', '-')}`
-    const copy = join(directory, basename(aside))
-    if (!confirm({ manifest: restored.manifest, hosts, aside, copy, warnings })) return
+    const aside = `${installed.data}/${asideName(Date.now())}`
+    if (!confirm({ manifest: restored.manifest, hosts, aside, warnings })) return []
 
     if (secretsDirectory !== directory) {
       write(dataFolder(directory).secretFile, readCredential(data.secretFile))
@@ -106,25 +107,50 @@ export async function restoreDeployment(
     for (const host of hosts) await shell(host, swap)
     await installAll(site, prepared, false)
     await awaitNodes(site, [])
-    await copyFormerNodes(site, hosts, aside, copy)
-    if (request.isTrial) return
-    await takeOver(site, { backupDirectory, acceptsLoss: request.acceptsLoss })
+    const copies = await copyFormerNodes(site, hosts, restored)
+    if (!request.isTrial)
+      await takeOver(site, { backupDirectory, acceptsLoss: request.acceptsLoss })
+    return copies
   } finally {
     rmSync(work, { recursive: true, force: true })
   }
 }
 
-/** The former nodes know what was revoked after the backup. No folder is left if there are none. */
-async function copyFormerNodes(site: Site, hosts: readonly string[], aside: string, copy: string) {
-  mkdirSync(copy, { mode: 0o700 })
-  const script = `cd ${aside} 2>/dev/null || cd /; { ls -d nodes/*/db nodes/*/table.bin 2>/dev/null || true; } | tar -c -T -`
+/** These names sort by time. */
+const asideName = (atMs: number): string =>
+  `replaced-${new Date(atMs).toISOString().replaceAll(':', '-')}`
+
+/**
+ * Copies the nodes that this restore and earlier ones have replaced since the backup, because each
+ * of them may know a revocation that the others lack. Returns the folders of the copies.
+ */
+async function copyFormerNodes(
+  site: Site,
+  hosts: readonly string[],
+  { manifest, ancestors }: RestoredCluster
+): Promise<string[]> {
+  const isLater = (name: string): boolean =>
+    /^replaced-[\dT.-]+Z$/.test(name) && name > asideName(manifest.atMs)
   for (const host of hosts) {
     site.onProgress(`copying the former data from ${host}`)
-    await withTar(['-x', '-f', '-', '-C', copy], ({ stdin }) =>
-      site.shell(host, script, '', stdin)
-    ).catch(error => site.onWarning(`${aside} was not copied from ${host}: ${error.message}`))
+    const names = (await site.shell(host, `ls ${installed.data}`)).split('\n')
+    for (const name of names.filter(isLater)) {
+      const copy = join(site.directory, name)
+      mkdirSync(copy, { mode: 0o700, recursive: true })
+      const script = `cd ${installed.data}/${name}; { ls -d nodes/*/db nodes/*/table.bin 2>/dev/null || true; } | tar -c -T -`
+      await withTar(['-x', '-f', '-', '-C', copy], ({ stdin }) =>
+        site.shell(host, script, '', stdin)
+      ).catch(error => site.onWarning(`${name} was not copied from ${host}: ${error.message}`))
+    }
   }
-  if (readdirSync(copy).length === 0) rmSync(copy, { recursive: true })
+  const copies = readdirSync(site.directory)
+    .filter(isLater)
+    .map(name => join(site.directory, name))
+  // Spare machines may have run an unrelated cluster.
+  return copies.filter(copy => {
+    const table = tableOfFolders(nodeFoldersIn(copy))
+    return table !== undefined && familyOf(table).some(id => ancestors.includes(id))
+  })
 }
 
 async function takeOver(site: Site, options: Parameters<typeof planTakeover>[1]): Promise<void> {

@@ -18,19 +18,30 @@ async function restore(original: Site, backup: string, model: AccessModel): Prom
 
 const restores: Record<string, Way> = {
   async 'with the folders of the former cluster'(former, model) {
-    const group = 'passed-on'
-    await former.api.createGroup({ group, owner: 'owner' })
+    const groups = ['passed-on', 'left']
+    for (const group of groups) await former.api.createGroup({ group, owner: 'owner' })
+    const hecklers = Array.from({ length: 1_000 }, (_, i) => `heckler-${i}`)
+    await former.api.updateRoom({ room: 'full', ban: hecklers })
     const [restored, backup] = [model.phase, await former.backUp()]
-    await former.api.addGroupMembers({ group, uids: ['heir'] })
-    await former.api.setGroupRole({ group, uids: ['heir'], role: 'owner' })
+    await former.api.updateRoom({ room: 'full', unban: hecklers, ban: ['latecomer'] })
+    for (const group of groups) {
+      await former.api.addGroupMembers({ group, uids: ['heir'] })
+      await former.api.setGroupRole({ group, uids: ['heir'], role: 'owner' })
+    }
+    await former.api.leaveGroup({ group: 'left', uid: 'owner' })
     const covered = await model.live(former, 0.2, 0.8)
     await former.test.killAll()
     const site = await restore(former, backup, model)
-    const plan = await open(site, '--newer', former.test.directory)
-    expect(plan).toMatchObject({ gap: null, voidsSignIns: false })
+    const plan = await open(site, '--newer', former.test.directory, '--skip-refused')
+    expect(plan).toMatchObject({
+      refused: ['roomBan of full (TOO_MANY_ROOM_BANS)'],
+      gap: null,
+      voidsSignIns: false
+    })
     expect(plan.valid).toHaveProperty('former owners of groups', [
       'owner of passed-on (later: heir)'
     ])
+    expect(Object.values(plan.endings)).toContainEqual(['left (later owner: heir)'])
     expect(plan.auditEntries).toBeGreaterThan(0)
     await model.check(site, plan, { restored, covered })
     return site
@@ -52,6 +63,21 @@ const restores: Record<string, Way> = {
       { ...plan, endings: { ...plan.endings, first: Object.values(first.endings).flat() } },
       { restored, covered }
     )
+    return site
+  },
+  async 'after the restore of an older backup'(former, model) {
+    const older = await former.backUp()
+    const [restored, backup] = [await model.live(former, 1, 0), await former.backUp()]
+    const covered = await model.live(former, 0, 0.7)
+    await former.test.killAll()
+    const first = await restore(former, older, model)
+    await open(first, '--newer', former.test.directory)
+    await first.test.killAll()
+    const site = await restore(former, backup, model)
+    expect((await site.cli.json<Plan>('open', '--newer', first.test.directory)).gap).not.toBeNull()
+    const plan = await open(site, '--newer', first.test.directory, former.test.directory)
+    expect(plan.gap).toBeNull()
+    await model.check(site, plan, { restored, covered })
     return site
   },
   async 'after the loss of all machines'(former, model) {

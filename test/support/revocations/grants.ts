@@ -59,6 +59,18 @@ async function useSignIn(
   return await Promise.any(attempts).catch(({ errors }) => Promise.reject(errors[0]))
 }
 
+/** Acts through the SDK. It would wait for the opening, so a call by HTTP fails first. */
+async function asUser(
+  site: Site,
+  uid: string,
+  act: (client: ReturnType<Site['test']['client']>) => Promise<unknown>
+) {
+  await site.call('profiles', { uids: [] }, site.test.token(uid))
+  await using client = site.test.client(uid)
+  await client.connect()
+  return await act(client)
+}
+
 async function erase({ api }: Site, uid: string): Promise<void> {
   await api.eraseUser({ uid, exact: true })
   await expect.poll(async () => (await api.getErasure({ uid })).state).toBe('finished')
@@ -268,6 +280,56 @@ const groupKinds: Record<string, GrantKind> = {
       end: ({ api }) => api.demoteMember({ uid, groups: [kept] })
     }
   }),
+  'later-member': inGroup({ ...ofRoster, storedIn: ['group-outsider'] }, async ({ api }, group) => {
+    await api.updateGroup({ group, settings: { joining: 'open' } })
+    const visitor = { group, uid: 'visitor' }
+    let hasEnded = false
+    return {
+      // An earlier attempt would leave the visitor in the roster of the backup.
+      use: async ({ api }) => !hasEnded || (await api.joinGroup(visitor)),
+      async end({ api }) {
+        await api.joinGroup(visitor)
+        await api.removeGroupMembers({ group, uids: [visitor.uid] })
+        hasEnded = true
+      }
+    }
+  }),
+  'cleared-history': inGroup(
+    { storedIn: ['settings'], isObserved: true },
+    async ({ api }, group) => {
+      const { msgid } = await api.sendMessage({ from: 'owner', group, text: 'a secret' })
+      const reader = { uid: 'member', group }
+      return {
+        use: async ({ api }) => JSON.stringify(await api.listMessages(reader)).includes('a secret'),
+        end: ({ api }) => api.updateConversation({ ...reader, settings: { clearedTo: msgid } })
+      }
+    }
+  ),
+  timer: inGroup({ storedIn: ['timers'], isObserved: true }, async (_, group) => ({
+    use: site =>
+      asUser(site, 'owner', async client => (await client.retention({ group })).maxAgeMs === 0),
+    end: site =>
+      asUser(site, 'owner', client => client.setRetention({ group }, { maxAgeMs: 86_400_000 }))
+  })),
+  'group-adds': {
+    storedIn: ['privacy'],
+    create: async (_, uid) => ({
+      use: site => asUser(site, uid, async client => (await client.privacy()).groupAdds !== 'none'),
+      end: site => asUser(site, uid, client => client.updatePrivacy({ groupAdds: 'none' }))
+    })
+  },
+  listing: {
+    storedIn: ['record profile'],
+    isObserved: true,
+    async create({ api }, uid) {
+      await api.updateProfile({ uid, isListed: true })
+      return {
+        use: async ({ api }) =>
+          JSON.stringify(await api.exportUser({ uid, exact: true })).includes('"isListed":true'),
+        end: ({ api }) => api.updateProfile({ uid, isListed: false })
+      }
+    }
+  },
   dissolution: inGroup(ofRoster, async (_, group) => ({
     use: site => post(site, group),
     end: ({ api }) => api.dissolveGroup({ group })

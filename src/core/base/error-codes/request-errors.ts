@@ -137,7 +137,7 @@ export const requestErrors = {
   SET_UNAVAILABLE: temporaryRefusal(
     67,
     'The set that has this user, group or room is down.',
-    'Retry later. Other sets are not affected.'
+    'Retry later. Other sets may still be available.'
   ),
   SET_OVERLOADED: temporaryRefusal(
     91,

@@ -135,6 +135,7 @@ export const settingsPatch = settingsRecord<SettingsPatch>(
  * | `leave` | | also withdraws a request, as `decline` |
  * | `remove` | `uids` | |
  * | `role` | `uids`, `role` | `owner` transfers the group; the former owner becomes an admin |
+ * | `remove` of a back end | also `untilMs` | keeps even users out who never were members |
  * | `mute` | `uids`, `untilMs` | 0 ends it |
  * | `dissolve` | | |
  * | `decline` | `uids` | refuses their requests |

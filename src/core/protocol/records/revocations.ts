@@ -25,6 +25,13 @@ export const revocationSchema = z.discriminatedUnion('type', [
   }),
   step('demote', { untilMs: z.number(), invitedBy: z.string(), groups: z.array(z.string()) }),
   step('block', { uid }),
+  step('privacy', {
+    firstMessage: z.literal('request').optional(),
+    groupAdds: z.enum(['everyone', 'contacts', 'none']).optional()
+  }),
+  step('unlist', {}),
+  step('clear', { session: z.string(), clearedTo: z.number() }),
+  step('timer', { session: z.string(), maxAgeMs: z.number(), maxCount: z.number() }),
   /** Deletes the password, and voids the link and the sign-ins of an account. */
   step('lockAccount', { withFactors: z.boolean(), changesMs: z.array(z.number()) }),
   /** Replaces fields of a record; null removes a field. Without `fields`, deletes the record. */
@@ -34,12 +41,13 @@ export const revocationSchema = z.discriminatedUnion('type', [
     fields: z.record(z.string(), z.unknown()).optional()
   }),
   step('leave', { uid, isRemoved: z.boolean() }),
+  step('exclude', { uid, untilMs: z.number() }),
   step('groupRole', { uid, role: z.enum(['owner', 'member']) }),
   step('mute', { uid, untilMs: z.number() }),
   step('groupSettings', { settings: z.record(z.string(), z.string()) }),
   step('groupInvitation', {}),
   step('dissolve', {}),
-  step('roomBan', { uid }),
+  step('roomBan', { uids: z.array(uid) }),
   step('roomReadOnly', {}),
   step('recall', { session: z.string(), msgid: z.number(), uid }),
   /** Keeps an entry of the abandoned audit log. */

@@ -1,7 +1,7 @@
 import type { CollectionFormat } from '@ringset/core/protocol/records/declaration.ts'
 import type { Revocation } from '@ringset/core/protocol/records/revocations.ts'
 import { isClosedTo } from '@ringset/core/protocol/table/access/access-rules.ts'
-import { ancestorsOf } from '@ringset/core/protocol/table/lineage.ts'
+import { ancestorsOf, familyOf } from '@ringset/core/protocol/table/lineage.ts'
 import { type ClusterState, setOf } from './cluster-state.ts'
 import type { Found, SetState } from './set-state.ts'
 
@@ -63,17 +63,32 @@ export class Comparison {
     return this.newer.flatMap(({ sets }) => [...sets.values()])
   }
 
-  /** Whether something was created after the restore, so that no other history can have it. */
+  /** Whether something was created after the histories forked, so that no newer state has it. */
   isOwn(createdAtMs: number): boolean {
-    // A cluster that was restored from this one shares its history up to that backup.
-    const descendants = this.newer.filter(({ table }) =>
-      ancestorsOf(table).includes(this.present.table.clusterId)
-    )
-    const forkMs = Math.max(
-      this.sinceMs,
-      ...descendants.map(({ table }) => table.origin!.backupAtMs)
-    )
+    const forksMs = this.newer.map(state => this.#forkMs(state))
+    const forkMs = forksMs.length === 0 ? this.sinceMs : Math.max(...forksMs)
     return forkMs > 0 && createdAtMs > forkMs + backupSpreadMs
+  }
+
+  /**
+   * Whether a state is known to descend from the closed data. A restore of an older backup does
+   * not: it lacks the accounts and groups that were created in between, and so their revocations.
+   */
+  descendsFromClosedData({ table }: ClusterState): boolean {
+    const { clusterId, origin } = this.present.table
+    if (familyOf(table).includes(clusterId) || table.clusterId === origin?.clusterId) return true
+    if (origin === undefined || table.origin?.clusterId !== origin.clusterId) return false
+    return table.origin.backupAtMs >= origin.backupAtMs
+  }
+
+  /** Up to this time, a state may share the history of the closed data. */
+  #forkMs({ table }: ClusterState): number {
+    const { clusterId, origin } = this.present.table
+    if (table.origin === undefined || table.clusterId === clusterId) return this.sinceMs
+    const { backupAtMs } = table.origin
+    if (ancestorsOf(table).includes(clusterId)) return Math.max(this.sinceMs, backupAtMs)
+    const isSibling = table.origin.clusterId === origin?.clusterId
+    return isSibling ? Math.min(this.sinceMs, backupAtMs) : this.sinceMs
   }
 
   /** The present set of a name; undefined unless its slot is closed. */

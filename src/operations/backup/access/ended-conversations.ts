@@ -1,8 +1,9 @@
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import type { GroupSettings } from '@ringset/core/protocol/group-settings.ts'
 import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
-import { isPresent, type Member } from '@ringset/core/roles/router/state/groups/member.ts'
+import { endless, isPresent, type Member } from '@ringset/core/roles/router/state/groups/member.ts'
 import type { Comparison, Ending } from './comparison.ts'
-import type { SetState } from './set-state.ts'
+import { parseMemberId, type SetState } from './set-state.ts'
 
 /** The settings of a group that decide about access. The strictest value of each is first. */
 const strictness = {
@@ -13,6 +14,10 @@ const strictness = {
   adding: ['admins', 'members'],
   status: ['archived', 'active']
 } satisfies { [Name in keyof GroupSettings]?: GroupSettings[Name][] }
+
+const bansPerStep = 200
+/** For more bans in one room, the plan gives only their number. */
+const namedBansMax = 5
 
 type Group = ReturnType<typeof groupIn>
 
@@ -26,8 +31,20 @@ function groupIn(set: SetState, session: string) {
     info: tables.groups.info(rows, at),
     home: tables.groups.home(rows, at),
     members: () => tables.groups.members(rows, at),
-    member: (uid: string) => tables.groups.member(rows, at, uid)
+    member: (uid: string) => tables.groups.member(rows, at, uid),
+    /** Until this time, only an admin can make the user a member. */
+    excludedUntilMs: (uid: string) =>
+      tables.groups.member(rows, at, uid)?.removed
+        ? endless
+        : tables.groups.outsider(rows, at, uid).excludedUntilMs
   }
+}
+
+/** The same group in the newest state; undefined if that has none, or another of this name. */
+function newerGroup(comparison: Comparison, { name, session, info }: Group): Group | undefined {
+  const set = comparison.newerSetOf(name)
+  const newer = set && groupIn(set, session)
+  return newer?.info.createdAtMs === info.createdAtMs ? newer : undefined
 }
 
 /** The groups whose home is in a closed slot, without the dissolved ones. */
@@ -41,17 +58,29 @@ export function* closedGroups(comparison: Comparison): Generator<Group> {
   }
 }
 
-/** The groups of a user that the newest copy of the user's set has, as of `untilMs`. */
+/**
+ * The groups of a user that the newest copy of the user's set has, as of `untilMs`, and those that
+ * the user has joined in a time that this copy does not know.
+ */
 export function keptGroups(comparison: Comparison, uid: string): string[] {
-  const set = comparison.newerSetOf(uid)!
-  return set
-    .ids('group-info')
-    .filter(isGroup)
-    .flatMap(session => {
-      const group = groupIn(set, session)
-      const member = group.member(uid)
-      return isPresent(member) || (member?.changedAtMs ?? 0) > comparison.untilMs ? group.name : []
-    })
+  const groupsWith = (set: SetState, isKept: (member: Member) => boolean): string[] =>
+    set
+      .ids('group-info')
+      .filter(isGroup)
+      .flatMap(session => {
+        const group = groupIn(set, session)
+        const member = group.member(uid)
+        return member !== undefined && isKept(member) ? group.name : []
+      })
+  const kept = groupsWith(
+    comparison.newerSetOf(uid)!,
+    member => member.changedAtMs > comparison.untilMs || isPresent(member)
+  )
+  const unknown = groupsWith(
+    comparison.closedSetOf(uid)!,
+    member => comparison.isOwn(member.changedAtMs) && isPresent(member)
+  )
+  return [...new Set([...kept, ...unknown])]
 }
 
 /** Memberships, roles, invitations and settings of groups that a newer state has restricted. */
@@ -59,8 +88,8 @@ export function* endedInGroups(comparison: Comparison): Generator<Ending> {
   for (const group of closedGroups(comparison)) {
     const { name, session, info, home } = group
     const set = comparison.newerSetOf(name)
-    const newer = set && groupIn(set, session)
-    if (newer?.info.createdAtMs !== info.createdAtMs) continue
+    const newer = newerGroup(comparison, group)
+    if (newer === undefined) continue
     if (home.invite !== '' && home.invite !== newer.home.invite) {
       yield {
         action: 'revoke the invitation to',
@@ -79,10 +108,7 @@ export function* endedInGroups(comparison: Comparison): Generator<Ending> {
         steps
       }
     }
-    for (const member of group.members()) {
-      if (comparison.isOwn(member.changedAtMs)) continue
-      yield* compareMember(name, member, newer.member(member.uid), comparison.present.atMs)
-    }
+    yield* compareMembers(comparison, group, newer)
     yield* stricterSettings(name, info.settings, newer.info.settings)
     if (newer.info.dissolved) {
       const atMs = set!.lastEventMs.get(session)
@@ -101,12 +127,57 @@ export function* endedInGroups(comparison: Comparison): Generator<Ending> {
  * own it again, because a group needs an owner, and the opening admits nobody.
  */
 export function* reinstatedOwners(comparison: Comparison): Generator<string> {
-  for (const { name, session, info, member } of closedGroups(comparison)) {
-    const set = comparison.newerSetOf(name)
-    const newer = set && groupIn(set, session)
-    if (newer?.info.createdAtMs !== info.createdAtMs || newer.info.dissolved) continue
+  for (const group of closedGroups(comparison)) {
+    const { name, info, member } = group
+    const newer = newerGroup(comparison, group)
+    if (newer === undefined || newer.info.dissolved) continue
     if (!isPresent(member(newer.info.owner)) && isPresent(newer.member(info.owner)))
       yield `${info.owner} of ${name} (later: ${newer.info.owner})`
+  }
+}
+
+function* compareMembers(comparison: Comparison, group: Group, newer: Group): Generator<Ending> {
+  const { name, info } = group
+  const endings = [...group.members()]
+    .filter(member => !comparison.isOwn(member.changedAtMs))
+    .flatMap(member => [
+      ...compareMember(name, member, newer.member(member.uid), comparison.present.atMs)
+    ])
+  yield* endings
+  const leaves = endings.filter(
+    ({ steps, atMs = 0 }) => steps[0]!.type === 'leave' && atMs <= comparison.untilMs
+  )
+  // A group ends when its last member leaves, which cannot be undone.
+  if (leaves.length === info.memberCount && !newer.info.dissolved) {
+    const action = 'dissolve, unless you first add one of the later members to'
+    yield { action, subject: `${name} (later owner: ${newer.info.owner})`, steps: [] }
+  }
+}
+
+/**
+ * The users whom a newer state keeps out of a group, because they were removed, or left while they
+ * were muted. They may have joined only after the time of the closed data.
+ */
+export function* missedExclusions(comparison: Comparison): Generator<Ending> {
+  const outsiders = new Map<string, string[]>()
+  for (const id of comparison.newerSets.flatMap(set => set.ids('group-outsider'))) {
+    const { session, uid } = parseMemberId(id)
+    getOrInsert(outsiders, session, () => []).push(uid)
+  }
+  for (const group of closedGroups(comparison)) {
+    const { name, session } = group
+    const newer = newerGroup(comparison, group)
+    if (newer === undefined || newer.info.dissolved) continue
+    const removed = [...newer.members()].flatMap(({ uid, removed }) => (removed ? uid : []))
+    for (const uid of new Set([...removed, ...(outsiders.get(session) ?? [])])) {
+      const untilMs = newer.excludedUntilMs(uid)
+      if (untilMs <= Math.max(group.excludedUntilMs(uid), comparison.present.atMs)) continue
+      const [own, later] = [group.member(uid), newer.member(uid)]
+      // `compareMember` repeats the removal of a present member.
+      if (isPresent(own) && (later?.removed || comparison.isOwn(own!.changedAtMs))) continue
+      const steps = [{ type: 'exclude', name, uid, untilMs } as const]
+      yield { action: 'keep out', subject: `${uid} of ${name}`, atMs: later?.changedAtMs, steps }
+    }
   }
 }
 
@@ -167,13 +238,13 @@ export function* endedInRooms(comparison: Comparison): Generator<Ending> {
       set?.tables.rooms.settings(set.rows, set.slotOf(name), name)
     )
     if (present === undefined || newer === undefined) continue
-    for (const uid of newer.banned.filter(uid => !present.banned.includes(uid))) {
-      yield {
-        action: 'ban from a room',
-        subject: `${uid} in ${name}`,
-        steps: [{ type: 'roomBan', name, uid }]
-      }
-    }
+    const known = new Set(present.banned)
+    const missed = newer.banned.filter(uid => !known.has(uid))
+    const who = missed.length > namedBansMax ? `${missed.length} users` : missed.join(' and ')
+    const steps = []
+    while (missed.length > 0)
+      steps.push({ type: 'roomBan' as const, name, uids: missed.splice(0, bansPerStep) })
+    if (steps.length > 0) yield { action: 'ban from a room', subject: `${who} in ${name}`, steps }
     if (newer.readOnly && !present.readOnly) {
       yield {
         action: 'make the room read-only',

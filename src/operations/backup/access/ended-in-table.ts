@@ -38,8 +38,10 @@ export function* endedInTable(comparison: Comparison, settings: SettingValues): 
   const newer = newerTables(comparison)
   if (newer.length === 0) return
   for (const { name, hash, scopes: held, createdAtMs } of table.apiKeys ?? []) {
-    if (comparison.isOwn(createdAtMs)) continue
-    const kept = newer.map(({ apiKeys }) => apiKeys?.find(key => key.hash === hash))
+    const sharing = comparison.separately().filter(one => !one.isOwn(createdAtMs))
+    const kept = sharing
+      .flatMap(newerTables)
+      .map(({ apiKeys }) => apiKeys?.find(key => key.hash === hash))
     const scopes = held.filter(scope => kept.every(key => key?.scopes.includes(scope)))
     if (scopes.length === 0)
       yield { action: 'revoke the API key', subject: name, steps: [{ type: 'revokeKey', hash }] }

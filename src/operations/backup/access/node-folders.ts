@@ -26,6 +26,11 @@ export function nodeFoldersIn(path: string): string[] {
     .filter(isOfNode)
 }
 
+/** A routing table that one of these folders of nodes has cached, which names their cluster. */
+export function tableOfFolders(folders: readonly string[]): RoutingTable | undefined {
+  return folders.flatMap(folder => cachedTableIn(folder) ?? [])[0]
+}
+
 /**
  * Reads the folders of stopped nodes of one cluster. Opening a database changes it, and these may
  * be evidence, so it works on copies in `TMPDIR`. Rejects with USAGE and the errors of storage.

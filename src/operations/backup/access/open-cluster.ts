@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
 import type { Revocation } from '@ringset/core/protocol/records/revocations.ts'
 import { hasSlot, isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
 import { familyOf } from '@ringset/core/protocol/table/lineage.ts'
@@ -13,7 +14,7 @@ import { SettingsOperator } from '../../operators/settings-operator.ts'
 import { repeated } from '../cut.ts'
 import { type ClusterState, readBackup, readRunning } from './cluster-state.ts'
 import { Comparison } from './comparison.ts'
-import { nodeFoldersIn, readNodeFolders } from './node-folders.ts'
+import { nodeFoldersIn, readNodeFolders, tableOfFolders } from './node-folders.ts'
 import {
   type FeatureAccess,
   type OpeningPlan,
@@ -34,6 +35,8 @@ export interface OpenOptions {
   readonly resetPasswords?: PasswordReset | undefined
   /** Treats an open cluster as closed. The run then closes it first. */
   readonly isRepeated?: boolean | undefined
+  /** Opens even if the cluster refuses some revocations, as a full list of bans does. */
+  readonly skipsRefused?: boolean | undefined
   readonly onProgress?: ((text: string) => void) | undefined
 }
 
@@ -41,8 +44,11 @@ export interface Opening extends OpeningPlan {
   /** The routing table with the closure. */
   readonly table: RoutingTable
   readonly sources: readonly Pick<ClusterState, 'source' | 'atMs' | 'isComplete'>[]
-  /** The closure ends last, so after a failure the opening can be planned and run again. */
-  run(): Promise<void>
+  /**
+   * The closure ends last, so after a failure the opening can be planned and run again.
+   * @returns the refused revocations. Without `skipsRefused`, they cause PLAN_UNCONFIRMED.
+   */
+  run(): Promise<string[]>
 }
 
 /**
@@ -97,16 +103,16 @@ export async function prepareOpening(
     await arbiters.spread(epoch)
     return await arbiters.table(epoch)
   }
-  const run = async (): Promise<void> => {
+  const run = async (): Promise<string[]> => {
     const { closure } = assumed ? await close() : table
-    await open(control, plan, closure!.epoch, onProgress)
+    return await open(control, plan, closure!.epoch, options)
   }
   return { ...plan, table, sources, run }
 }
 
 async function readNewer(sources: readonly (ClusterControl | string)[]): Promise<ClusterState[]> {
   const states: ClusterState[] = []
-  const nodeFolders: string[] = []
+  const foldersByCluster = new Map<string, string[]>()
   for (const source of sources) {
     if (typeof source !== 'string') states.push(await readRunning(source))
     else if (existsSync(join(source, 'manifest.json'))) states.push(await readBackup(source))
@@ -114,10 +120,16 @@ async function readNewer(sources: readonly (ClusterControl | string)[]): Promise
       const found = nodeFoldersIn(source)
       if (found.length === 0)
         throw new RingsetError('USAGE', `${source} is no backup, and has no folders of nodes`)
-      nodeFolders.push(...found)
+      const clusterId = tableOfFolders(found)?.clusterId ?? ''
+      getOrInsert(foldersByCluster, clusterId, () => []).push(...found)
     }
   }
-  return nodeFolders.length === 0 ? states : [...states, await readNodeFolders(nodeFolders)]
+  // A folder without a routing table can be assigned only if the others are of one cluster.
+  const unassigned = foldersByCluster.get('')
+  const isAssignable = foldersByCluster.size === 2 && foldersByCluster.delete('')
+  for (const folders of foldersByCluster.values())
+    states.push(await readNodeFolders(isAssignable ? [...folders, ...unassigned!] : folders))
+  return states
 }
 
 /** An older state lacks later grants, so a comparison would take them for revoked. */
@@ -152,12 +164,28 @@ function withAllClosedSlots(state: ClusterState): ClusterState {
   return state
 }
 
+/** Executes revocations, and describes the refused ones. One refusal does not stop the others. */
+async function repeatAll(control: ClusterControl, steps: readonly Revocation[]): Promise<string[]> {
+  try {
+    const revocations = steps.map(step => JSON.stringify(step))
+    const arbiters = new ArbiterCalls(control, operatorTimeoutMs)
+    await arbiters.ask(({ calls }) => calls.repeatRevocations({ revocations }))
+    return []
+  } catch (error) {
+    if (!isFinalRefusal(error)) throw error
+    if (steps.length === 1) return [`${steps[0]!.type} of ${steps[0]!.name} (${error.code})`]
+    const refused: string[] = []
+    for (const step of steps) refused.push(...(await repeatAll(control, [step])))
+    return refused
+  }
+}
+
 async function open(
   control: ClusterControl,
   plan: OpeningPlan,
   closureEpoch: number,
-  onProgress: (text: string) => void
-): Promise<void> {
+  { skipsRefused, onProgress = () => {} }: OpenOptions
+): Promise<string[]> {
   const arbiters = new ArbiterCalls(control, operatorTimeoutMs)
   const revocations = plan.auditEntries.map(
     (entry): Revocation => ({ type: 'audit', name: entry.id, entry })
@@ -171,10 +199,14 @@ async function open(
     else if (step.type === 'signOutAll') await signOutAll(control, step.tenant, step.beforeMs)
     else revocations.push(step)
   }
+  const refused: string[] = []
   for (let done = 0; done < revocations.length; done += stepsPerCall) {
     onProgress(`${done} of ${revocations.length} changes are done`)
-    const batch = revocations.slice(done, done + stepsPerCall).map(step => JSON.stringify(step))
-    await arbiters.ask(({ calls }) => calls.repeatRevocations({ revocations: batch }))
+    refused.push(...(await repeatAll(control, revocations.slice(done, done + stepsPerCall))))
+  }
+  if (refused.length > 0 && !skipsRefused) {
+    const text = `the cluster stays closed, because it has refused: ${[...new Set(refused)].join(', ')}. Remove the causes, or add --skip-refused`
+    throw new RingsetError('PLAN_UNCONFIRMED', text)
   }
   for (const { type, name: uid } of revocations) {
     if (type !== 'erase') continue
@@ -184,7 +216,7 @@ async function open(
   const order = { change: 'open', sets: [], epoch: closureEpoch, voidsSignIns: plan.voidsSignIns }
   const { epoch } = await arbiters.ask(({ calls }) => calls.changeAccess(order))
   await arbiters.spread(epoch)
-  if ((await arbiters.table(epoch)).closure === undefined) return
+  if ((await arbiters.table(epoch)).closure === undefined) return refused
   throw new RingsetError(
     'PLAN_UNCONFIRMED',
     'more data was closed meanwhile: run `ringset open` again'

@@ -25,6 +25,7 @@ import {
   closedGroups,
   endedInGroups,
   endedInRooms,
+  missedExclusions,
   missedRecalls,
   reinstatedOwners
 } from './ended-conversations.ts'
@@ -47,6 +48,7 @@ import {
   voidLinkAction
 } from './ended-secrets.ts'
 import { auditedEndings, deactivatedElsewhere, endedUsers, lostGrants } from './ended-users.ts'
+import { privacyChoices } from './privacy-choices.ts'
 import { auditCollections, type Found, type SetState } from './set-state.ts'
 
 /** Whose passwords the operator deletes as a precaution. */
@@ -104,10 +106,12 @@ export function planOpening(
   // A state with a later clock need not contain an earlier one, so the revocations of each count.
   const inEach = (find: (one: Comparison) => Iterable<Ending>): Ending[] =>
     comparison.separately().flatMap(one => [...find(one)])
-  // Recalls come first, because a ban or the end of a group could prevent them.
+  // Recalls and choices come first, because a ban or the end of a group could prevent them.
   const found = [
     ...missedRecalls(comparison),
+    ...inEach(privacyChoices),
     ...inEach(endedInGroups),
+    ...inEach(missedExclusions),
     ...inEach(endedInRooms),
     ...endedInTable(comparison, settings),
     ...inEach(endedTeamLinks),
@@ -148,7 +152,8 @@ export function planOpening(
 
 const lineOf = ({ action, subject }: Ending): string => `${action} ${subject}`
 
-function gapOf({ present, newer, untilMs }: Comparison): OpeningPlan['gap'] {
+function gapOf(comparison: Comparison): OpeningPlan['gap'] {
+  const { present, newer, untilMs } = comparison
   const { sinceMs } = present.table.closure!
   // Nothing proves that the remains of a lost set are complete.
   if (!isClosed(present.table)) return { sinceMs }
@@ -156,9 +161,15 @@ function gapOf({ present, newer, untilMs }: Comparison): OpeningPlan['gap'] {
   const continuesHistory = (table: RoutingTable): boolean =>
     table.closure === undefined &&
     (table.clusterId === present.table.origin?.clusterId || modeOf(table) !== 'trial')
-  const best = newer.find(({ isComplete, table }) => isComplete && continuesHistory(table))
+  const best = newer.find(
+    state =>
+      state.isComplete && continuesHistory(state.table) && comparison.descendsFromClosedData(state)
+  )
   if (best === undefined) return { sinceMs }
-  const isCovered = best === newer[0] && best.isLatest && untilMs === Number.POSITIVE_INFINITY
+  const fromBestOn = newer.slice(0, newer.indexOf(best) + 1)
+  const isCovered =
+    fromBestOn.every(state => state.isComplete && state.isLatest) &&
+    untilMs === Number.POSITIVE_INFINITY
   return isCovered ? undefined : { sinceMs: Math.max(Math.min(best.atMs, untilMs), sinceMs ?? 0) }
 }
 

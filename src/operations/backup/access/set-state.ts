@@ -10,6 +10,7 @@ import {
   keyIn
 } from '@ringset/core/protocol/records/declaration.ts'
 import { pushRecords } from '@ringset/core/protocol/records/device-records.ts'
+import { directoryRecords } from '@ringset/core/protocol/records/directory-records.ts'
 import { operatorRecords } from '@ringset/core/protocol/records/operator-records.ts'
 import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
 import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
@@ -26,12 +27,15 @@ const comparedRows: ReadonlySet<string> = new Set([
   'access',
   'deactivated',
   'privacy',
+  'settings',
+  'timers',
   'erasures',
   'erased-user',
   'group-info',
   'group-roster',
   'group-bucket',
   'group-home',
+  'group-outsider',
   'room-settings'
 ])
 
@@ -47,6 +51,7 @@ const comparedCollections: ReadonlySet<string> = new Set(
     accountRecords.account,
     accountRecords.signIn,
     accountRecords.ticket,
+    directoryRecords.profile,
     teamRecords.link,
     teamRecords.deactivation,
     teamRecords.guest,
@@ -178,6 +183,12 @@ export class SetState {
     const recall = recallIn(session, message)
     if (recall !== undefined) this.recalls.set(`${session}/${sortable(recall.msgid)}`, recall)
   }
+}
+
+/** The parts of the id of a row that belongs to one user in one conversation. */
+export function parseMemberId(id: string): { session: string; uid: string } {
+  const at = id.lastIndexOf('/')
+  return { session: id.slice(0, at), uid: id.slice(at + 1) }
 }
 
 /** What follows the slot and the kind in the key of a row. */

@@ -26,7 +26,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "TOKEN_REVOKED": (58, False, False, "The token or renewal secret was issued before the user was signed out or banned.", "Sign in again, or get a new token."),
     "ORIGIN_REFUSED": (59, False, False, "The web page has an origin that may not use the cluster.", "Add the origin of the page to `cluster.origins`."),
     "MOVED": (63, False, True, "This set does not own the slot.", "Route the request again with the table in the response."),
-    "SET_UNAVAILABLE": (67, False, True, "The set that has this user, group or room is down.", "Retry later. Other sets are not affected."),
+    "SET_UNAVAILABLE": (67, False, True, "The set that has this user, group or room is down.", "Retry later. Other sets may still be available."),
     "SET_OVERLOADED": (91, False, True, "The home set of the session is overloaded.", "Retry after the time that the response gives. Other sets are not affected."),
     "NO_TABLE": (68, False, True, "The process has no routing table yet.", "Wait until the arbiter has a leader."),
     "DISK_NEARLY_FULL": (73, False, True, "The free space for the data folder of the leader is below `storage.reserveBytes`.", "Free space on the disk, or lower `storage.reserveBytes`. See docs/operate/troubleshooting.md."),

@@ -1,12 +1,14 @@
+import { randomInt } from 'node:crypto'
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { blankChange } from '@ringset/core/protocol/packets/group-layouts.ts'
 import { accountRecords, voidLink } from '@ringset/core/protocol/records/account-records.ts'
 import { collections } from '@ringset/core/protocol/records/collections.ts'
 import { pushRecords } from '@ringset/core/protocol/records/device-records.ts'
 import { operatorRecords } from '@ringset/core/protocol/records/operator-records.ts'
 import { type Revocation, revocationSchema } from '@ringset/core/protocol/records/revocations.ts'
 import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
 import { newAccountId } from '../accounts/accounts.ts'
 import { auditKeepMs, operatorsOwner } from '../audit/audit-log.ts'
 import type { ServiceContext } from '../context/context.ts'
@@ -26,6 +28,8 @@ const ifPresent = ignoring(
   'GROUP_NOT_FOUND',
   'GROUP_DISSOLVED',
   'TARGET_NOT_MEMBER',
+  'NOT_MEMBER',
+  'CONVERSATION_EMPTY',
   'MESSAGE_NOT_FOUND'
 )
 
@@ -85,6 +89,28 @@ const executors: Executors = {
       return settings?.blocked || conflict
     })
   },
+  async privacy({ name: uid, firstMessage, groupAdds }, { asBackend }) {
+    // Nobody else changes them while the user's slot is closed.
+    const { version } = await asBackend().request(uid, 'PRIVACY', { uid, version: 0 })
+    await asBackend().request(uid, 'PRIVACY', { uid, version, firstMessage, groupAdds })
+  },
+  unlist: ({ name }, { directory }) => directory.update(name, { isListed: false }),
+  async clear({ name: uid, session, clearedTo }, { asBackend }) {
+    const request = { uid, session, patch: { clearedTo } }
+    let version = 0
+    const msgid = await compareAndSet(async () => {
+      const { settings, latest } = await asBackend().request(uid, 'SETTINGS', {
+        ...request,
+        version
+      })
+      version = settings?.version ?? 0
+      const stored = settings?.clearedTo ?? 0
+      return stored >= Math.min(clearedTo, latest) ? stored : conflict
+    })
+    if (msgid > 0) await asBackend().request(uid, 'READ', { uid, session, msgid })
+  },
+  timer: ({ session, maxAgeMs, maxCount }, { asBackend }) =>
+    asBackend().setRetention(session, { maxAgeMs, maxCount }),
   async lockAccount({ name, withFactors, changesMs }, { records, accounts }) {
     await records.collection(accountRecords.account).update(name, '', before => {
       if (before === undefined) return undefined
@@ -126,6 +152,11 @@ const executors: Executors = {
       await asBackend().group(name, { uid }).leave()
     if (isRemoved) await group.remove([uid])
   },
+  exclude({ name, uid, untilMs }, { asBackend }) {
+    const change = { ...blankChange, action: 'remove' as const, uids: [uid], untilMs }
+    const request = { uid: '', session: groupSession(name), id: randomInt(1, 2 ** 48), change }
+    return asBackend().request(name, 'GROUP_CHANGE', request)
+  },
   groupRole({ name, uid, role }, { asBackend }) {
     const group = asBackend().group(name)
     return role === 'owner'
@@ -137,7 +168,7 @@ const executors: Executors = {
   groupSettings: ({ name, settings }, { asBackend }) => asBackend().group(name).update(settings),
   groupInvitation: ({ name }, { asBackend }) => asBackend().group(name).revokeInvitation(),
   dissolve: ({ name }, { asBackend }) => asBackend().group(name).dissolve(),
-  roomBan: ({ name, uid }, { asBackend }) => asBackend().configureRoom(name, { ban: [uid] }),
+  roomBan: ({ name, uids }, { asBackend }) => asBackend().configureRoom(name, { ban: uids }),
   roomReadOnly: ({ name }, { asBackend }) => asBackend().configureRoom(name, { readOnly: true }),
   recall: ({ session, msgid, uid }, { asBackend }) => asBackend().recall({ uid, session, msgid }),
   audit({ entry: { action: _, ...entry } }, { records }) {

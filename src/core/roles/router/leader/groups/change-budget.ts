@@ -44,7 +44,8 @@ export class ChangeBudget {
   /** Refuses a change of a user or a back end if the tenant of the group has reached its quota. */
   tenantRefusal({ uid, session, id, change }: PayloadOf<'GROUP_CHANGE'>): ErrorCode | undefined {
     if (freeActions.has(change.action) || !this.#limits.retention.quotas?.length) return undefined
-    if (this.#isRetry(uid, session, id)) return undefined
+    const isDemotion = change.action === 'role' && change.role === 'member'
+    if (isDemotion || this.#isRetry(uid, session, id)) return undefined
     const { slot } = sessionRowOf(this.#parts, session)
     // Moderation must go on, and the deactivation of an owner gives the group to another member.
     const atQuota = ['role', 'mute', 'update'].includes(change.action) ? 'rationed' : 'refused'

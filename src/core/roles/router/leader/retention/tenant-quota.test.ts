@@ -15,9 +15,14 @@ const full = 'STORAGE_QUOTA_EXCEEDED'
 const half = 'x'.repeat(5_000)
 
 /** The tenant has slots in both sets. `ann` lives in the first, and `bob` in the second. */
-function setUp(level: number = featureLevels.tenantBytes) {
+function setUp(level: number = featureLevels.tenantBytes, closure?: { epoch: number }) {
   const tenants = [{ id: 'acme', prefix: 'acme-', first: 16, count: 48 }]
-  const view = compileTable({ ...twoSetTable().table!, tenants, level })
+  const view = compileTable({
+    ...twoSetTable().table!,
+    tenants,
+    level,
+    ...(closure && { closure })
+  })
   const quotas = [{ tenant: 'acme', storedBytes: 10_000 }]
   const retention = { ...defaultRouterLimits.retention, graceMs: 0, quotas }
   const world = new UserWorld({ retention }, {}, view)
@@ -102,6 +107,24 @@ it('refuses a file that does not fit, rations new profiles, and never refuses a 
   )
   expect([pictures[200], pictures.at(-1)]).toEqual(['OK', full])
   expect(write({ [keyIn(accountRecords.signIn) + id]: '{}' })).toBe('OK')
+})
+
+it('lets an admin be demoted when the ration is spent', () => {
+  const { world, ann, bob } = setUp()
+  const group = groupSession('acme-team')
+  const setRole = (role: 'admin' | 'member', uids: string[]) =>
+    world.changeGroup('', group, { action: 'role', role, uids })
+  world.changeGroup(ann, group, { action: 'create', uids: [bob] })
+  // A long list costs much, although it changes only one member.
+  const many = Array(100).fill(bob)
+  const outcomes = Array.from({ length: 1_000 }, () => setRole('admin', many))
+  expect(new Set(outcomes)).toEqual(new Set(['OK', full]))
+  expect(setRole('member', many)).toBe('OK')
+})
+
+it('refuses nothing while the operator opens a restored cluster', () => {
+  const { ann, note } = setUp(featureLevels.tenantBytes, { epoch: 1 })
+  expect([1, 2, 3].map(() => note(ann, half))).toEqual(['OK', 'OK', 'OK'])
 })
 
 it('counts the ban lists of rooms', () => {

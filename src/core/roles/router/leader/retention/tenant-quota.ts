@@ -4,6 +4,7 @@ import { Limiter } from '#limits/limiter.ts'
 import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import type { AtQuota } from '#protocol/records/declaration.ts'
+import { hasSlot } from '#protocol/table/access/access-rules.ts'
 import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { Tenant } from '#protocol/table/table.ts'
 import { tenantOfSlot } from '#protocol/table/tenants/placements.ts'
@@ -68,7 +69,10 @@ export class TenantQuota {
     const { quotas } = this.#ports.limits.retention
     if (quotas === undefined || quotas.length === 0) return false
     const { env, machine, rows } = this.#ports.parts
-    const tenant = tenantOfSlot(env.table().table!, slot)
+    const table = env.table().table!
+    // All tenants wait while `ringset open` repeats the revocations, so no quota may refuse those.
+    if (table.closure !== undefined && hasSlot(table, table.closure.slots, slot)) return false
+    const tenant = tenantOfSlot(table, slot)
     const quota = quotas.find(one => one.tenant === tenant?.id)
     if (!tenant || !quota || !machine.tenantBytes.isCounting(rows)) return false
     const estimate = this.#estimateOf(tenant)

@@ -149,7 +149,9 @@ export function updateOutsiders(
   const update = (one: string, fields: Partial<OutsiderRow>): void => {
     groups.outsiders.touch(Object.assign(groups.outsider(rows, group, one), fields))
   }
-  if (change.action === 'remove') {
+  if (change.action === 'remove' && uid === '' && change.untilMs > 0) {
+    for (const uid of change.uids) update(uid, { excludedUntilMs: change.untilMs })
+  } else if (change.action === 'remove') {
     for (const uid of change.uids) {
       if (stateOf(groups.member(rows, group, uid)) !== 'left') continue
       update(uid, { excludedUntilMs: endless })
