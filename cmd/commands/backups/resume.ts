@@ -168,7 +168,7 @@ function planLines({ groups }: ResumePlan): string[] {
   if (!isDecided || sets.length === 0) return lines
   return [
     ...lines,
-    'The chosen histories replace all others. To keep another one, copy its folders first.',
+    'The chosen histories replace all others. First copy the folders of all nodes for `ringset open --newer`: the merge can also undo recalls and removals of a chosen history.',
     'Conversations continue after a break, devices load them again, and scheduled messages wait for confirmation.',
     ...(sets.every(({ isComplete }) => isComplete) ? [] : [undoneRemovals])
   ]

@@ -19,7 +19,8 @@ function ringset({ directory }: TestCluster, ...words: string[]) {
 it('two of three machines go back in time, halt, and resume with one history', async () => {
   const test = await TestCluster.startOnThree()
   onTestFinished(() => test.close())
-  const [ann, bob] = (await test.usersOf('s1', 2)) as [string, string]
+  const [ann = '', bob = '', bannedOnNewest = '', bannedOnOlder = ''] = await test.usersOf('s1', 4)
+  const { api } = test.cluster.control
   const say = async (...bodies: string[]) => {
     const client = test.logicClient({ deadlineMs: timeout })
     for (const body of bodies) await client.append({ uid: ann, to: bob, body })
@@ -31,6 +32,7 @@ it('two of three machines go back in time, halt, and resume with one history', a
   await test.killAll()
   for (const id of older) cpSync(nodeFolder(id), join(test.directory, id), { recursive: true })
   await test.startAll()
+  await api.banUser({ uid: bannedOnNewest, exact: true })
   await say('newest 1', 'newest 2')
   const routers = async () => (await test.status()).sets[0]!.router.replicas
   await expect
@@ -43,6 +45,7 @@ it('two of three machines go back in time, halt, and resume with one history', a
   }
   await Promise.all(older.map(id => test.cluster.startNode(id)))
   await say('older 1', 'older 2', 'older 3')
+  await api.banUser({ uid: bannedOnOlder, exact: true })
   const device = test.client(bob, { token: () => test.token(bob) })
   let resets = 0
   device.on('reset', () => resets++)
@@ -66,12 +69,22 @@ it('two of three machines go back in time, halt, and resume with one history', a
   expect((await ringset(test, 'resume', '--from', 'm3', '--yes')).text).toMatch(
     /lacks at least 3 acknowledged messages.*LOSS_NOT_ACCEPTED/
   )
+  const copies = join(test.directory, 'copies')
+  for (const id of [...older, 'm3']) {
+    test.cluster.pauseNode(id)
+    cpSync(nodeFolder(id), join(copies, id), { recursive: true })
+    test.cluster.resumeNode(id)
+  }
   const pids = test.pids()
   expect(await ringset(test, 'resume', '--from', 'm3', '--accept-loss')).toMatchObject({
     isOk: true
   })
   expect(test.pids()).toEqual(pids)
-  await test.open()
+  // Now each of the two histories has a ban that the cluster lacks.
+  await api.unbanUser({ uid: bannedOnNewest, exact: true })
+  const { text } = await ringset(test, 'open', '--newer', copies, '--yes')
+  expect(text).toContain('another history')
+  expect(text).toContain(`ban: ${[bannedOnNewest, bannedOnOlder].sort().join(', ')}`)
   await expect.poll(() => resets, { timeout }).toBe(1)
 
   // The other two have the chosen history on their disks, and their votes.

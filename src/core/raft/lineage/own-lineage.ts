@@ -87,3 +87,11 @@ export class OwnLineage implements LogLineage {
     this.branch = branches.at(-1)?.id ?? 0
   }
 }
+
+/** The lineage of the log in the store of a replica that does not run. */
+export function storedLineage(store: GroupStore): LogLineage {
+  const { applied, hardState } = store.recovered
+  const lineage = new OwnLineage()
+  lineage.load(store, { applied, commit: Math.max(applied, hardState.commit) })
+  return lineage
+}

@@ -4,7 +4,15 @@ import { ByteReader } from '@ringset/core/base/bytes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { entryKinds, type GroupStore, type Rows, type StateMachine } from '@ringset/core/raft'
+import {
+  entryKinds,
+  type GroupStore,
+  type LogLineage,
+  type Rows,
+  relationOf,
+  type StateMachine,
+  storedLineage
+} from '@ringset/core/raft'
 import { ArbiterMachine } from '@ringset/core/roles/arbiter'
 import { readEntryHeader } from '@ringset/core/roles/router/state/commands.ts'
 import { arbiterGroup, routerGroup } from '@ringset/server/node/sole-groups.ts'
@@ -34,8 +42,9 @@ export function tableOfFolders(folders: readonly string[]): RoutingTable | undef
 /**
  * Reads the folders of stopped nodes of one cluster. Opening a database changes it, and these may
  * be evidence, so it works on copies in `TMPDIR`. Rejects with USAGE and the errors of storage.
+ * @returns one state, or after a fork one for each history that the folders have.
  */
-export async function readNodeFolders(folders: readonly string[]): Promise<ClusterState> {
+export async function readNodeFolders(folders: readonly string[]): Promise<ClusterState[]> {
   const tables = folders.flatMap(folder => cachedTableIn(folder) ?? [])
   if (new Set(tables.map(({ clusterId }) => clusterId)).size !== 1) {
     throw new RingsetError(
@@ -50,7 +59,7 @@ export async function readNodeFolders(folders: readonly string[]): Promise<Clust
   const failed = new Promise<never>((_, reject) => {
     onFatal = reject
   })
-  const read = async (): Promise<ClusterState> => {
+  const read = async (): Promise<ClusterState[]> => {
     for (const [i, folder] of folders.entries()) {
       const directory = join(work, `${i}`)
       cpSync(join(folder, 'db'), directory, { recursive: true, mode: constants.COPYFILE_FICLONE })
@@ -70,7 +79,11 @@ export async function readNodeFolders(folders: readonly string[]): Promise<Clust
       )
     }
     const source = `the folders of ${folders.map(folder => basename(folder)).join(', ')} of cluster ${tables[0]!.clusterId}`
-    return { source, ...(await readDatabases([...databases.values()], tables)) }
+    const histories = await readHistories([...databases.values()], tables)
+    return histories.map((state, i) => ({
+      source: i === 0 ? source : `another history in ${source}`,
+      ...state
+    }))
   }
   try {
     // After a failure of the disk, a database calls nothing back.
@@ -81,28 +94,53 @@ export async function readNodeFolders(folders: readonly string[]): Promise<Clust
   }
 }
 
-async function readDatabases(databases: readonly Database[], cached: readonly RoutingTable[]) {
+async function readHistories(databases: readonly Database[], cached: readonly RoutingTable[]) {
   const arbiters = await replicasOf(databases, arbiterGroup)
-  const arbiterRows = new Map<string, Buffer>()
-  if (arbiters[0])
-    await replay(arbiters[0], new ArbiterMachine(), (...row) => arbiterRows.set(...row))
-  const tables = [...cached, tableIn(arbiterRows) ?? []].flat()
-  const table = tables.sort((a, b) => b.epoch - a.epoch)[0]!
+  const replayed: RoutingTable[] = []
+  for (const head of headsOf(arbiters)) {
+    const rows = new Map<string, Buffer>()
+    await replay(head, new ArbiterMachine(), (...row) => rows.set(...row))
+    const found = tableIn(rows)
+    if (found !== undefined) replayed.push(found)
+  }
+  const known = [...cached, ...replayed].sort((a, b) => b.epoch - a.epoch)
+  const tables = replayed.length > 1 ? replayed : known.slice(0, 1)
+  const table = tables[0]!
   // Each committed entry is in a majority of the logs.
   let isComplete = 2 * arbiters.length > table.arbiters.length
   let atMs = 0
-  const sets = new Map<string, SetState>()
-  for (const id of new Set(tables.flatMap(({ sets }) => sets.map(set => set.id)))) {
+  const histories = tables.map(() => new Map<string, SetState>())
+  for (const id of new Set(known.flatMap(({ sets }) => sets.map(set => set.id)))) {
     const replicas = await replicasOf(databases, routerGroup(id))
     const listed = table.sets.find(set => set.id === id)
     if (listed !== undefined && 2 * replicas.length <= listed.routers.length) isComplete = false
-    if (replicas[0] === undefined) continue
-    const state = new SetState(table.slotCount)
-    await replay(replicas[0], detachedMachine(), (key, value) => state.add(key, value))
-    sets.set(id, state)
-    atMs = Math.max(atMs, lastEntryMs(replicas[0]))
+    for (const [i, head] of headsOf(replicas).entries()) {
+      const state = new SetState(table.slotCount)
+      await replay(head, detachedMachine(), (key, value) => state.add(key, value))
+      histories[i] = (histories[i] ?? new Map()).set(id, state)
+      atMs = Math.max(atMs, lastEntryMs(head))
+    }
   }
-  return { table, atMs, sets, isComplete, isLatest: true }
+  // After a fork, the replicas are no majority of each history.
+  isComplete &&= histories.length === 1
+  return histories.map((sets, i) => ({
+    table: tables[i] ?? table,
+    atMs,
+    sets,
+    isComplete,
+    isLatest: true
+  }))
+}
+
+/** The most advanced replica of each history. @param replicas the most advanced first. */
+function headsOf(replicas: readonly GroupStore[]): GroupStore[] {
+  const heads = new Map<GroupStore, LogLineage>()
+  for (const replica of replicas) {
+    const lineage = storedLineage(replica)
+    if ([...heads.values()].every(head => relationOf(head, lineage) === 'diverged'))
+      heads.set(replica, lineage)
+  }
+  return [...heads.keys()]
 }
 
 /** The replicas of a group that have data, in the order of a Raft election. */

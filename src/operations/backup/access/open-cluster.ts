@@ -128,7 +128,7 @@ async function readNewer(sources: readonly (ClusterControl | string)[]): Promise
   const unassigned = foldersByCluster.get('')
   const isAssignable = foldersByCluster.size === 2 && foldersByCluster.delete('')
   for (const folders of foldersByCluster.values())
-    states.push(await readNodeFolders(isAssignable ? [...folders, ...unassigned!] : folders))
+    states.push(...(await readNodeFolders(isAssignable ? [...folders, ...unassigned!] : folders)))
   return states
 }
 

@@ -52,7 +52,7 @@ export function fencedGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter' | 
     const remedy =
       id === '' && router.stopped?.cause === 'outdated'
         ? 'if they have their newest folders, or those are lost, run: ringset resume'
-        : 'put the newest folders back, or run: ringset resume'
+        : 'put the newest folders back if nobody has worked on the older ones, or run: ringset resume'
     return { id, text, remedy }
   })
 }

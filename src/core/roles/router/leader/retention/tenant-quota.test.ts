@@ -110,16 +110,14 @@ it('refuses a file that does not fit, rations new profiles, and never refuses a 
 })
 
 it('lets an admin be demoted when the ration is spent', () => {
-  const { world, ann, bob } = setUp()
+  const { world, ann } = setUp()
   const group = groupSession('acme-team')
-  const setRole = (role: 'admin' | 'member', uids: string[]) =>
+  const uids = Array.from({ length: 100 }, (_, n) => `acme-${n}`.padEnd(60, 'x'))
+  const setRole = (role: 'admin' | 'member') =>
     world.changeGroup('', group, { action: 'role', role, uids })
-  world.changeGroup(ann, group, { action: 'create', uids: [bob] })
-  // A long list costs much, although it changes only one member.
-  const many = Array(100).fill(bob)
-  const outcomes = Array.from({ length: 1_000 }, () => setRole('admin', many))
-  expect(new Set(outcomes)).toEqual(new Set(['OK', full]))
-  expect(setRole('member', many)).toBe('OK')
+  expect(world.changeGroup(ann, group, { action: 'create', uids })).toBe('OK')
+  expect(Array.from({ length: 200 }, () => setRole('admin')).at(-1)).toBe(full)
+  expect(setRole('member')).toBe('OK')
 })
 
 it('refuses nothing while the operator opens a restored cluster', () => {
