@@ -47,12 +47,15 @@ async function useSignIn(
 ) {
   const client = site.test.client(uid, { token })
   const isClosed = (await site.test.newestTable()).closure !== undefined
+  // If the set is slow, a renewal returns an unchecked token, which each port must then refuse.
+  const useRenewal = async () =>
+    site.call('profiles', { uids: [] }, (await site.call('token', { renewal })).token)
   const attempts = [
     site.call('profiles', { uids: [] }, token),
     site.callApi('list-conversations', { uid }, token),
     // The SDK waits for the opening.
     ...(isClosed ? [] : [client.connect()]),
-    ...(renewal ? [site.call('token', { renewal })] : [])
+    ...(renewal ? [useRenewal()] : [])
   ]
   await Promise.allSettled(attempts)
   await client.close()
