@@ -3,11 +3,12 @@ import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
-import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import { ancestorsOf, modeOf } from '@ringset/core/protocol/table/lineage.ts'
 import { toolFeatures } from '@ringset/features/tool-features.ts'
 import type { Ending } from '@ringset/operations/backup/access/comparison.ts'
 import { type Opening, prepareOpening } from '@ringset/operations/backup/access/open-cluster.ts'
 import type { PasswordReset } from '@ringset/operations/backup/access/opening-plan.ts'
+import { replacedFoldersIn } from '@ringset/operations/backup/access/replaced-folders.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { openTarget, withControl } from '@ringset/operations/cli/target.ts'
 import {
@@ -25,7 +26,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { pageOf } from '../users/user-accounts.ts'
 
 interface OpenOptions extends ClusterOptions {
-  readonly newer?: string[]
+  readonly newer?: string[] | false
   readonly until?: number
   readonly resetPasswords?: PasswordReset
   readonly links?: string
@@ -42,8 +43,9 @@ export function configureOpen(command: Command): void {
   command
     .option(
       '--newer <sources...>',
-      'repeat the revocations in these: a later backup, folders of stopped nodes, or the data folder or control address of the former cluster'
+      'repeat the revocations in these: a later backup, folders of stopped nodes, or the data folder or control address of the former cluster (default: the copies that `deploy restore` has made)'
     )
+    .option('--no-newer', 'compare with nothing')
     .option('--until <time>', 'omit what happened later, such as 2027-01-31T14:00Z', parseTime)
     .addOption(reset.choices(['administrators', 'all']))
     .option('--links <file>', 'write a link for each user who needs one into this new file')
@@ -66,9 +68,10 @@ function parseTime(text: string): number {
 
 async function open(control: ClusterControl, options: OpenOptions): Promise<void> {
   const { yes = false, json, links } = options
-  const opening = await prepare(control, options)
+  const sources = await sourcesOf(control, options)
+  const opening = await prepare(control, sources, options)
   if (opening === undefined) {
-    if (options.newer ?? options.resetPasswords ?? links) {
+    if (options.newer || options.resetPasswords || links) {
       throw new RingsetError(
         'USAGE',
         'the cluster is open, so nothing was changed: to compare it anyway, add --again'
@@ -77,10 +80,7 @@ async function open(control: ClusterControl, options: OpenOptions): Promise<void
     return json ? printJson({ closed: null, done: false }) : print('The cluster is open already.')
   }
   if (!json) for (const line of planLines(opening, options)) printText(clean(line))
-  if (
-    opening.hasOtherSecret ||
-    options.newer?.some(source => hasOtherSecrets(source, options.data))
-  ) {
+  if (opening.hasOtherSecret || sources.some(source => hasOtherSecrets(source, options.data))) {
     const warning =
       'the newer state has another cluster secret or authority. If those of this cluster were retired, their tokens and certificates work again, even while it is closed: stop it, and restore with the newer secrets'
     if (json) noteJson({ warning })
@@ -103,8 +103,20 @@ async function open(control: ClusterControl, options: OpenOptions): Promise<void
   else print('\nThe trial is open. A takeover closes it again.')
 }
 
+/** The values of `--newer`, or the former nodes that a restore has left in the data folder. */
+async function sourcesOf(control: ClusterControl, options: OpenOptions): Promise<string[]> {
+  if (options.newer !== undefined) return options.newer || []
+  const { table } = await control.sample()
+  if (table?.origin === undefined || table.closure?.sinceMs !== table.origin.backupAtMs) return []
+  const found = replacedFoldersIn(options.data, table.origin.backupAtMs, ancestorsOf(table))
+  if (found.length > 0 && !options.json)
+    note(`comparing with ${found.join(', ')}; if that fails, use --newer or --no-newer`)
+  return found
+}
+
 async function prepare(
   control: ClusterControl,
+  sources: readonly string[],
   options: OpenOptions
 ): Promise<Opening | undefined> {
   const { until: untilMs, resetPasswords, json } = options
@@ -116,7 +128,7 @@ async function prepare(
   }
   const newer: (ClusterControl | string)[] = []
   try {
-    for (const source of options.newer ?? []) newer.push(await openSource(control, source, options))
+    for (const source of sources) newer.push(await openSource(control, source, options))
     return await prepareOpening(control, {
       features: toolFeatures,
       newer,

@@ -129,14 +129,13 @@ async function restore(site: Site, backup: string, options: RestoreOptions): Pro
   })
   if (json) printJson({ ...plan, copies, done: yes })
   else if (yes) {
-    const newer = copies.length > 0 ? ` --newer ${copies.join(' ')}` : ''
     print(
       `The restored cluster runs${isTrial ? ' as a trial' : ''}. It admits no users until you run:`
     )
-    print(`  ringset open --data ${site.directory}${newer}`)
-    if (newer)
-      print(
-        'Delete these copies afterwards: they have the former messages. The machines keep theirs.'
+    print(`  ringset open --data ${site.directory}`)
+    if (copies.length > 0)
+      printText(
+        `It compares with ${copies.join(', ')}. Delete that afterwards: it has the former messages.`
       )
   } else print(unchanged)
 }

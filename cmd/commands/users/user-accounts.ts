@@ -98,13 +98,13 @@ async function createLink(
     if (groups) return api.inviteGuest({ ...request, name, groups, untilMs })
     return api.inviteAccount({ ...request, phone, name, role })
   }
-  const { uid, code, expiresAtMs, page, mailed, mailError, texted, smsError } = await withControl(
-    options,
-    async control => ({
-      page: await pageOf(control),
-      ...(await linkOf(control))
-    })
-  )
+  const { page, isBanned, ...created } = await withControl(options, async control => {
+    const [page, link] = [await pageOf(control), await linkOf(control)]
+    // The link must be printed even if this fails.
+    const found = await control.api.getUsers({ uids: [link.uid] }).catch(() => undefined)
+    return { page, isBanned: Boolean(found?.users[0]?.bannedSinceMs), ...link }
+  })
+  const { uid, code, expiresAtMs, mailed, mailError, texted, smsError } = created
   const link = code ? `${page}/#invitation=${code}` : `${page}/`
   const expires = expiresAtMs > 0 ? timeOf(expiresAtMs) : null
   const isUnsent = email !== undefined && !mailed
@@ -115,6 +115,7 @@ async function createLink(
   }
   if (change !== 'invite') note(`${uid} is signed out, and the old password is deleted.`)
   if (options.secondFactor) note('The second factors are deleted too.')
+  if (isBanned) note(`warning: ${uid} is banned, so the link needs \`ringset user unban ${uid}\`.`)
   if (isUnsent) note(`The mail was not sent: ${plain(mailError ?? 'the nodes are too old')}`)
   if (phone && !texted) note(`The SMS was not sent: ${plain(smsError ?? 'the nodes are too old')}`)
   const delivery =

@@ -23,7 +23,9 @@ function expiryMs(text: string): number {
   if (date && atMs > 0 && new Date(date).toJSON().startsWith(date)) {
     return date === text ? atMs + dayMs : atMs
   }
-  throw new InvalidArgumentError('It must be a date such as 2027-03-31, such a time, or never.')
+  throw new InvalidArgumentError(
+    'It must be a date such as 2027-03-31, a time such as 2027-03-31T12:00Z, or never.'
+  )
 }
 
 export const untilOption = (): Option =>

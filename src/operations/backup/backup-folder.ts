@@ -226,7 +226,10 @@ export class BackupReader {
   #existing(name: string): string {
     const path = join(this.#directory, name)
     if (existsSync(path)) return path
-    throw new RingsetError('BACKUP_INCOMPLETE', `${path} is missing`, { path })
+    const text = existsSync(this.#directory)
+      ? `${path} is missing`
+      : `the folder ${this.#directory} is missing; \`ringset backup check\` reads the backups in a repository`
+    throw new RingsetError('BACKUP_INCOMPLETE', text, { path })
   }
 }
 

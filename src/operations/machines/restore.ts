@@ -1,11 +1,14 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { familyOf } from '@ringset/core/protocol/table/lineage.ts'
 import { dataFolder, installed } from '@ringset/server/config/data-folder.ts'
 import { readCredential } from '@ringset/server/config/secrets.ts'
-import { nodeFoldersIn, tableOfFolders } from '#backup/access/node-folders.ts'
 import type { RestoredCluster } from '#backup/restore-backup.ts'
+import {
+  isReplacedAfter,
+  replacedFoldersIn,
+  replacedName
+} from '../backup/access/replaced-folders.ts'
 import type { Manifest } from '../backup/backup-folder.ts'
 import { restoreBackup } from '../backup/restore-backup.ts'
 import { planTakeover } from '../backup/takeover.ts'
@@ -77,7 +80,7 @@ export async function restoreDeployment(
         'the backup was made with another secret, so users must sign in again; --secrets names the original folder'
       )
     }
-    const aside = `${installed.data}/${asideName(Date.now())}`
+    const aside = `${installed.data}/${replacedName(Date.now())}`
     if (!confirm({ manifest: restored.manifest, hosts, aside, warnings })) return []
 
     if (secretsDirectory !== directory) {
@@ -116,10 +119,6 @@ export async function restoreDeployment(
   }
 }
 
-/** These names sort by time. */
-const asideName = (atMs: number): string =>
-  `replaced-${new Date(atMs).toISOString().replaceAll(':', '-')}`
-
 /**
  * Copies the nodes that this restore and earlier ones have replaced since the backup, because each
  * of them may know a revocation that the others lack. Returns the folders of the copies.
@@ -129,12 +128,10 @@ async function copyFormerNodes(
   hosts: readonly string[],
   { manifest, ancestors }: RestoredCluster
 ): Promise<string[]> {
-  const isLater = (name: string): boolean =>
-    /^replaced-[\dT.-]+Z$/.test(name) && name > asideName(manifest.atMs)
   for (const host of hosts) {
     site.onProgress(`copying the former data from ${host}`)
     const names = (await site.shell(host, `ls ${installed.data}`)).split('\n')
-    for (const name of names.filter(isLater)) {
+    for (const name of names.filter(name => isReplacedAfter(name, manifest.atMs))) {
       const copy = join(site.directory, name)
       mkdirSync(copy, { mode: 0o700, recursive: true })
       const script = `cd ${installed.data}/${name}; { ls -d nodes/*/db nodes/*/table.bin 2>/dev/null || true; } | tar -c -T -`
@@ -143,14 +140,7 @@ async function copyFormerNodes(
       ).catch(error => site.onWarning(`${name} was not copied from ${host}: ${error.message}`))
     }
   }
-  const copies = readdirSync(site.directory)
-    .filter(isLater)
-    .map(name => join(site.directory, name))
-  // Spare machines may have run an unrelated cluster.
-  return copies.filter(copy => {
-    const table = tableOfFolders(nodeFoldersIn(copy))
-    return table !== undefined && familyOf(table).some(id => ancestors.includes(id))
-  })
+  return replacedFoldersIn(site.directory, manifest.atMs, ancestors)
 }
 
 async function takeOver(site: Site, options: Parameters<typeof planTakeover>[1]): Promise<void> {
