@@ -74,6 +74,7 @@ export function declaredTenants<T extends SlotRange>(space: {
  * @param tenants sorted by prefix; no prefix begins with another one.
  */
 export function tenantOf<T extends SlotRange>(key: string, tenants: readonly T[]): T | undefined {
+  if (tenants.length === 0) return undefined
   // Binary search for the last prefix that is not greater than the key. Only that one can match:
   // every string between a prefix and a key with this prefix also has the prefix.
   const tenant = tenants[firstWhere(tenants, ({ prefix }) => prefix > key) - 1]

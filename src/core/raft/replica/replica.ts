@@ -92,6 +92,7 @@ class Replica implements ReplicaApi {
   readonly #trimmer: LogTrimmer
   readonly #vouching: Vouching
   readonly #lineage = new OwnLineage()
+  readonly #askReadIndex = (token: number): boolean => this.#raft.readIndex(token) === undefined
   readonly #guard: LineageGuard
   readonly #gate: MessageGate
   readonly #evacuation: Evacuation
@@ -537,7 +538,7 @@ class Replica implements ReplicaApi {
   flush(): void {
     if (this.#replacesLog) return
     if (this.#abandoned) this.#raft.abandon()
-    if (this.#reads.isDue) this.#reads.ask(token => this.#raft.readIndex(token) === undefined)
+    if (this.#reads.isDue) this.#reads.ask(this.#askReadIndex)
     this.#drainReady()
     const isWaiting = this.#applyQueue.size === 0 && this.#role === 'leader'
     if (isWaiting && this.#proposals.isOverdue(this.#applied + 1, this.#options.clock)) {
@@ -564,29 +565,10 @@ class Replica implements ReplicaApi {
   }
 
   #handleReady(ready: Ready): void {
-    // `#raft` may be replaced before the write is durable. Its completion belongs to this core.
-    const raft = this.#raft
-    if (this.#quarantined && !raft.status().quarantined) this.#heal()
+    if (this.#quarantined && !this.#raft.status().quarantined) this.#heal()
     const { append, afterAppend } = ready
     assert(append !== undefined || afterAppend.length === 0, 'only a write delays messages')
-    if (append !== undefined) {
-      this.#trimmer.grown(append.entries)
-      this.#lineage.append(append.entries)
-      if (this.#role === 'follower') this.#readAheadFor(append.entries)
-      this.#appending++
-      const { hardState, truncateFrom, entries, mustSync: sync } = append
-      const { clock } = this.#options
-      const startedMs = clock.nowMs()
-      this.#store.write({ hardState, truncateFrom, entries, sync }, () => {
-        this.#appending--
-        if (sync) this.#diskDelay.synced(clock.nowMs() - startedMs)
-        const { term, lastTerm, lastIndex } = append.ack
-        this.#vouching.reached(term, lastTerm, lastIndex)
-        raft.appended(append.ack)
-        this.#gate.sendAll(afterAppend)
-        this.#options.wake()
-      })
-    }
+    if (append !== undefined) this.#writeLog(append, afterAppend)
     if (ready.now.length > 0) this.#gate.sendAll(ready.now)
     if (ready.change !== undefined) this.#onRoleChange(ready.change)
     for (const entry of ready.committed) {
@@ -597,6 +579,28 @@ class Replica implements ReplicaApi {
     for (const { token, index } of ready.reads) this.#reads.confirm(token, index, this.#applied)
     for (const token of ready.droppedReads) this.#reads.drop(token)
     for (const peer of ready.snapshotsWanted) this.#sender.start(peer)
+  }
+
+  /** Writes to the log, and sends the messages `afterAppend` once the write is durable. */
+  #writeLog(append: NonNullable<Ready['append']>, afterAppend: Ready['afterAppend']): void {
+    // `#raft` may be replaced before the write is durable. Its completion belongs to this core.
+    const raft = this.#raft
+    this.#trimmer.grown(append.entries)
+    this.#lineage.append(append.entries)
+    if (this.#role === 'follower') this.#readAheadFor(append.entries)
+    this.#appending++
+    const { hardState, truncateFrom, entries, mustSync: sync } = append
+    const { clock } = this.#options
+    const startedMs = clock.nowMs()
+    this.#store.write({ hardState, truncateFrom, entries, sync }, () => {
+      this.#appending--
+      if (sync) this.#diskDelay.synced(clock.nowMs() - startedMs)
+      const { term, lastTerm, lastIndex } = append.ack
+      this.#vouching.reached(term, lastTerm, lastIndex)
+      raft.appended(append.ack)
+      this.#gate.sendAll(afterAppend)
+      this.#options.wake()
+    })
   }
 
   /**
