@@ -26,9 +26,11 @@ const bounds: readonly (readonly [holder: RegExp, bound: string])[] = [
   [/KeptTables\.#tables|> partsOf$/, '64 earlier routing tables'],
   [/GroupLog\.#records/, 'the 10,000 entries that a log keeps for slow followers'],
   [/History\.#points/, 'the time span of the charts'],
-  [/> Chains\.#texts$/, 'the length of the change log'],
+  [/> Chains\.#\w+$/, 'the length of the change log'],
   [/> texts$/, 'the fixed size of the cache of short texts'],
-  [/Table\.(young|old)$/, '`storage.cacheBytes`']
+  [/ReadAhead\.#(young|old)$/, '1 MiB of prefetched rows'],
+  [/RecentKeys\.#runs$/, "the keys in LevelDB's write buffers"],
+  [/\.young$|Table\.#old$|Dedup\.#old$/, '`storage.cacheBytes`']
 ]
 
 /**
@@ -41,6 +43,15 @@ export function isGrowing(values: readonly number[], tolerance: number): boolean
   // Temporary objects only add to a size, so the minimum has the least noise.
   const [first, middle, last] = parts.map(part => Math.min(...part)) as [number, number, number]
   return last - first > tolerance && Math.min(middle - first, last - middle) > (last - first) / 5
+}
+
+/**
+ * Whether at most a tenth of all pairs of values fall, as in the Mann–Kendall test. Among thousands
+ * of holders, some that merely fluctuate would pass `isGrowing` by chance.
+ */
+export function isNearlySorted(values: readonly number[]): boolean {
+  const falls = values.flatMap((earlier, i) => values.slice(i + 1).map(later => later < earlier))
+  return falls.filter(Boolean).length <= falls.length / 10
 }
 
 /** The totals of a node, and each holder that grows. @param sizes at least three, oldest first. */
@@ -59,7 +70,7 @@ export function seriesOf(sizes: readonly NodeSize[]): Series[] {
     [...holders].reduce((sum, [holder, sizeBytes]) => sum + (boundOf(holder) ? 0 : sizeBytes), 0)
   const holders = [...sizes.at(-1)!.holders.keys()]
     .map(name => series(name, 'bytes', holderToleranceBytes, size => size.holders.get(name) ?? 0))
-    .filter(one => one.isGrowing)
+    .filter(one => one.isGrowing && isNearlySorted(one.values))
   return [
     series('heap', 'bytes', heapToleranceBytes, unboundedBytes),
     ...(['descriptors', 'timers', 'listeners'] as const).map(name =>

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { isGrowing, seriesOf } from './growth.ts'
+import { isGrowing, isNearlySorted, seriesOf } from './growth.ts'
 import { takeCensus } from './heap-census.ts'
 
 it.each([
@@ -15,6 +15,11 @@ it.each([
   ['a cache that has filled', false, [0, 50, 80, 90, 91, 91, 92, 92, 92]]
 ])('%s grows: %s', (_, expected, values) => {
   expect(isGrowing(values, 30)).toBe(expected)
+})
+
+it('tells a noisy leak from a holder that fluctuates', () => {
+  expect(isNearlySorted([0, 25, 20, 30, 55, 50, 60, 60, 80])).toBe(true)
+  expect(isNearlySorted([185, 93, 112, 221, 156, 116, 170, 157, 186])).toBe(false)
 })
 
 it('finds a leaking map by its name, and leaking timers and listeners, in a real heap', () => {
