@@ -25,6 +25,8 @@ export interface GrantKind {
   readonly inGap?: 'sign-in' | 'link' | 'listed'
   /** The operator observes it, which also works while the cluster is closed. */
   readonly isObserved?: true
+  /** The time of its end is not stored, so `--until` omits it, and the plan must say so. */
+  readonly isUndated?: true
   /** @param name is new. The grant uses it for its user, its group or its key. */
   create(site: Site, name: string): Promise<Grant>
 }
@@ -298,7 +300,7 @@ const groupKinds: Record<string, GrantKind> = {
     }
   }),
   'cleared-history': inGroup(
-    { storedIn: ['settings'], isObserved: true },
+    { storedIn: ['settings'], isObserved: true, isUndated: true },
     async ({ api }, group) => {
       const { msgid } = await api.sendMessage({ from: 'owner', group, text: 'a secret' })
       const reader = { uid: 'member', group }

@@ -8,6 +8,7 @@ export interface Plan {
   readonly gap: object | null
   readonly voidsSignIns: boolean
   readonly endings: Record<string, string[]>
+  readonly omitted: Record<string, string[]>
   readonly valid: Record<string, string[]>
   readonly auditEntries: number
 }
@@ -85,8 +86,9 @@ export class AccessModel {
     })
     expect(faults).toEqual([])
     this.#held = this.#held.filter(
-      ({ grantedIn, endedIn }, i) =>
+      ({ kind, grantedIn, endedIn }, i) =>
         grantedIn <= rollback.restored &&
+        !(kind.isUndated && endedIn && outcomes[i] === 'works') &&
         (endedIn === undefined ? outcomes[i] === 'works' : endedIn <= rollback.covered)
     )
   }
@@ -105,7 +107,7 @@ function faultOf(
     const isVoided = kind.inGap === 'sign-in' && plan.voidsSignIns && outcome === 'TOKEN_EXPIRED'
     return isVoided ? undefined : `is locked out with ${outcome}, and the plan does not say so`
   }
-  if (outcome !== 'works') return undefined
+  if (outcome !== 'works' || (kind.isUndated && isIn(plan.omitted))) return undefined
   if (endedIn <= covered || kind.inGap === 'sign-in' || kind.inGap === 'link') return 'works again'
   if (plan.gap === null) return 'works again, and the plan names no gap'
   return kind.inGap === 'listed' && !isIn(plan.valid) ? 'works again, and is not listed' : undefined

@@ -6,19 +6,15 @@ import { parseMemberId, type SetState } from './set-state.ts'
 /** The strictest value is first. */
 const groupAddsByStrictness = ['none', 'contacts', 'everyone']
 
-/**
- * What users have hidden, cleared or restricted in one newer state. The choices that delete
- * messages have no time of their own. They get that of the state, so `--until` omits them.
- */
+/** What users have hidden, cleared or restricted in one newer state. */
 export function* privacyChoices(comparison: Comparison): Generator<Ending> {
   yield* contactRules(comparison)
   for (const { owner: name, value, newer } of comparison.pairs(directoryRecords.profile)) {
     if (value.isListed && newer?.isListed === false)
       yield { action: 'hide from the directory', subject: name, steps: [{ type: 'unlist', name }] }
   }
-  const { atMs } = comparison.newer[0]!
-  for (const ending of [...clearedHistories(comparison), ...shorterTimers(comparison)])
-    yield { ...ending, atMs }
+  yield* clearedHistories(comparison)
+  yield* shorterTimers(comparison)
 }
 
 const newerIds = ({ newerSets }: Comparison, kind: string): Set<string> =>
@@ -53,6 +49,8 @@ function* contactRules(comparison: Comparison): Generator<Ending> {
 }
 
 function* clearedHistories(comparison: Comparison): Generator<Ending> {
+  // Clearing has no stored time and cannot be undone, so `--until` omits it in any case.
+  const { atMs } = comparison.newer[0]!
   for (const { session, uid } of [...newerIds(comparison, 'settings')].map(parseMemberId)) {
     const [present, newer] = readBoth(
       comparison,
@@ -61,7 +59,7 @@ function* clearedHistories(comparison: Comparison): Generator<Ending> {
     )
     if (present === undefined || newer === undefined || newer <= present) continue
     const steps = [{ type: 'clear', name: uid, session, clearedTo: newer } as const]
-    yield { action: 'clear the history of', subject: `${session} for ${uid}`, steps }
+    yield { action: 'clear the history of', subject: `${session} for ${uid}`, atMs, steps }
   }
 }
 
