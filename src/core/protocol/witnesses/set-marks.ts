@@ -56,6 +56,8 @@ export function withMark(
 ): WitnessedMarks {
   const marks = marksIn(stored, clusterId)
   if (covers(marks, mark)) return { clusterId, marks: [...marks] }
+  // Nearly every mark continues the newest branch.
+  if (marks.at(-1)?.branch === mark.branch) return { clusterId, marks: marks.with(-1, mark) }
   const others = marks.filter(({ branch }) => branch !== mark.branch)
   return { clusterId, marks: [...others, mark].slice(-marksKept) }
 }

@@ -67,6 +67,8 @@ export class Router implements Role {
   readonly #announcer: Announcer
   readonly #warmUp: WarmUp
   #ledTerm = 0
+  /** The endpoints of this set's routers by their replica ids. Each Raft message needs one. */
+  readonly #endpoints: EndpointId[] = []
   #isQuiet = false
   #messages = 0
   #splitCount = 0
@@ -490,8 +492,7 @@ export class Router implements Role {
 
   #onRaft(from: EndpointId, received: Packet<'RAFT'>): void {
     const message = decodeRaftMessage(received.payload.data)
-    const { setId, replicaId } = this.#options
-    if (from !== routerEndpoint(setId, message.from) || message.to !== replicaId) {
+    if (from !== this.#endpointOf(message.from) || message.to !== this.#options.replicaId) {
       this.#env.metrics.count('router_foreign_raft_messages_total')
       throw new RingsetError('FORBIDDEN')
     }
@@ -511,9 +512,14 @@ export class Router implements Role {
   }
 
   #sendRaft(message: RaftMessage): void {
-    const to = routerEndpoint(this.#options.setId, message.to)
+    const to = this.#endpointOf(message.to)
     const priority = mayOvertake(message) ? priorities.urgent : priorities.normal
     this.#env.send(to, packet('RAFT', { data: encodeRaftMessage(message) }, { priority }))
+  }
+
+  #endpointOf(replicaId: number): EndpointId {
+    this.#endpoints[replicaId] ??= routerEndpoint(this.#options.setId, replicaId)
+    return this.#endpoints[replicaId]
   }
 
   /**

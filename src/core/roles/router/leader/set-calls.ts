@@ -2,7 +2,13 @@ import { restMs } from '#base/collections/tick-list.ts'
 import { type ErrorCode, errorCodeOf } from '#base/error-codes/error-codes.ts'
 import { type EndpointId, routerEndpoint } from '#protocol/endpoint.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
-import { type Packet, type PacketHeader, packet } from '#protocol/packets/packet.ts'
+import {
+  noSlot,
+  type Packet,
+  type PacketHeader,
+  packet,
+  priorities
+} from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import type { LeaderHints } from './leader-hints.ts'
 
@@ -118,7 +124,15 @@ export class SetCalls {
     if (to === undefined) return undefined
     const sequence = this.nextSequence()
     const patienceMs = this.#patiencesMs.get(setId) ?? firstPatienceMs
-    const header = { ...routing, bootId: env.bootId, sequence, deadlineMs: patienceMs }
+    const { slot = noSlot, slotEpoch = 0, priority = priorities.normal } = routing
+    const header = {
+      slot,
+      slotEpoch,
+      priority,
+      bootId: env.bootId,
+      sequence,
+      deadlineMs: patienceMs
+    }
     if (!env.send(to, packet(kind, payload, header) as Packet)) {
       this.#hints.failed(env.table(), to)
       return undefined
