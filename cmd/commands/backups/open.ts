@@ -87,12 +87,8 @@ async function open(control: ClusterControl, options: OpenOptions): Promise<void
     else note(`warning: ${warning}`)
   }
   // The file is created first: a wrong path must not leave users without their links.
-  const file = yes && links !== undefined ? openSync(links, 'wx', 0o600) : undefined
-  const removeFile = (error: unknown): never => {
-    if (links !== undefined) rmSync(links)
-    throw error
-  }
-  const refused = yes ? await opening.run().catch(removeFile) : []
+  const file = yes && links !== undefined ? createLinksFile(links) : undefined
+  const refused = yes ? await opening.run() : []
   if (!json) for (const step of new Set(refused)) note(`warning: skipped ${clean(step)}`)
   if (file !== undefined)
     await writeLinks(control, opening.needLinks, file).finally(() => closeSync(file))
@@ -107,8 +103,8 @@ async function open(control: ClusterControl, options: OpenOptions): Promise<void
 async function sourcesOf(control: ClusterControl, options: OpenOptions): Promise<string[]> {
   if (options.newer !== undefined) return options.newer || []
   const { table } = await control.sample()
-  if (table?.origin === undefined || table.closure?.sinceMs !== table.origin.backupAtMs) return []
-  const found = replacedFoldersIn(options.data, table.origin.backupAtMs, ancestorsOf(table))
+  if (table?.closure?.sinceMs === undefined || !isClosed(table)) return []
+  const found = replacedFoldersIn(options.data, table.closure.sinceMs, ancestorsOf(table))
   if (found.length > 0 && !options.json)
     note(`comparing with ${found.join(', ')}; if that fails, use --newer or --no-newer`)
   return found
@@ -167,6 +163,13 @@ async function openSource(
   if (running && running.clusterId !== (await own.sample()).table?.clusterId) return former!
   former?.close()
   return source
+}
+
+/** Overwrites only an empty file, as an earlier attempt leaves it. */
+function createLinksFile(path: string): number {
+  const found = statSync(path, { throwIfNoEntry: false })
+  if (found?.isFile() && found.size === 0) rmSync(path)
+  return openSync(path, 'wx', 0o600)
 }
 
 async function writeLinks(

@@ -132,11 +132,9 @@ async function restore(site: Site, backup: string, options: RestoreOptions): Pro
     print(
       `The restored cluster runs${isTrial ? ' as a trial' : ''}. It admits no users until you run:`
     )
-    print(`  ringset open --data ${site.directory}`)
-    if (copies.length > 0)
-      printText(
-        `It compares with ${copies.join(', ')}. Delete that afterwards: it has the former messages.`
-      )
+    const newer = copies.length > 0 ? ` --newer ${copies.join(' ')}` : ''
+    print(`  ringset open --data ${site.directory}${newer}`)
+    if (newer) print('These copies have the former messages. Delete them afterwards.')
   } else print(unchanged)
 }
 

@@ -46,6 +46,8 @@ export interface RestoredCluster {
   readonly clusterId: string
   /** The ids of the clusters from which it descends. */
   readonly ancestors: readonly string[]
+  /** It may lack the revocations since then. For a closed original, that precedes the backup. */
+  readonly closedSinceMs: number
   readonly nodeIds: readonly string[]
   readonly secrets: RestoredSecrets
   /** What the operator must know or do before the cluster has all its data. */
@@ -110,6 +112,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
     manifest,
     clusterId,
     ancestors: ancestorsOf(table),
+    closedSinceMs: table.closure?.sinceMs ?? manifest.atMs,
     nodeIds: nodes.map(({ id }) => id),
     secrets,
     warnings

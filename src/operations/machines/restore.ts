@@ -126,12 +126,12 @@ export async function restoreDeployment(
 async function copyFormerNodes(
   site: Site,
   hosts: readonly string[],
-  { manifest, ancestors }: RestoredCluster
+  { closedSinceMs, ancestors }: RestoredCluster
 ): Promise<string[]> {
   for (const host of hosts) {
     site.onProgress(`copying the former data from ${host}`)
     const names = (await site.shell(host, `ls ${installed.data}`)).split('\n')
-    for (const name of names.filter(name => isReplacedAfter(name, manifest.atMs))) {
+    for (const name of names.filter(name => isReplacedAfter(name, closedSinceMs))) {
       const copy = join(site.directory, name)
       mkdirSync(copy, { mode: 0o700, recursive: true })
       const script = `cd ${installed.data}/${name}; { ls -d nodes/*/db nodes/*/table.bin 2>/dev/null || true; } | tar -c -T -`
@@ -140,7 +140,7 @@ async function copyFormerNodes(
       ).catch(error => site.onWarning(`${name} was not copied from ${host}: ${error.message}`))
     }
   }
-  return replacedFoldersIn(site.directory, manifest.atMs, ancestors)
+  return replacedFoldersIn(site.directory, closedSinceMs, ancestors)
 }
 
 async function takeOver(site: Site, options: Parameters<typeof planTakeover>[1]): Promise<void> {

@@ -1,5 +1,9 @@
+import { symlinkSync } from 'node:fs'
+import { join } from 'node:path'
 import { Prng } from '@ringset/core/base/prng.ts'
+import { replacedName } from '@ringset/operations/backup/access/replaced-folders.ts'
 import { expect, it } from 'vitest'
+import { erase } from '../../support/revocations/grants.ts'
 import { AccessModel, type Plan } from '../../support/revocations/model.ts'
 import { Site } from '../../support/revocations/site.ts'
 import { isLongRun, sample } from '../../support/sample.ts'
@@ -66,7 +70,16 @@ const restores: Record<string, Way> = {
     return site
   },
   async 'after the restore of an older backup'(former, model) {
+    const [uid, group] = ['namesake', 'inherited']
+    await former.api.createGroup({ group, owner: uid })
     const older = await former.backUp()
+    // Changes within five seconds count as a part of that backup.
+    const forkedMs = Date.now() + 5_000
+    await expect.poll(Date.now).toBeGreaterThan(forkedMs)
+    await former.api.addGroupMembers({ group, uids: ['heir'] })
+    await erase(former, uid)
+    await former.api.unbanUser({ uid, exact: true })
+    await former.api.inviteAccount({ uid })
     const [restored, backup] = [await model.live(former, 1, 0), await former.backUp()]
     const covered = await model.live(former, 0, 0.7)
     await former.test.killAll()
@@ -77,7 +90,23 @@ const restores: Record<string, Way> = {
     expect((await site.cli.json<Plan>('open', '--newer', first.test.directory)).gap).not.toBeNull()
     const plan = await open(site, '--newer', first.test.directory, former.test.directory)
     expect(plan.gap).toBeNull()
+    expect(Object.values(plan.endings).flat()).not.toContain(uid)
+    expect((await site.api.getGroup({ group })).owner).toBe('heir')
     await model.check(site, plan, { restored, covered })
+    return site
+  },
+  async 'from the backup of a cluster that was still closed'(former, model) {
+    const [restored, backup] = [model.phase, await former.backUp()]
+    const covered = await model.live(former, 0.2, 0.7)
+    await former.test.killAll()
+    const replacedAtMs = Date.now()
+    const closed = await restore(former, backup, model)
+    const second = await closed.backUp()
+    await closed.test.killAll()
+    const site = await restore(closed, second, model)
+    // `deploy restore` leaves such copies, and `open` must find them.
+    symlinkSync(former.test.directory, join(site.test.directory, replacedName(replacedAtMs)))
+    await model.check(site, await open(site), { restored, covered })
     return site
   },
   async 'after the loss of all machines'(former, model) {
@@ -165,5 +194,5 @@ it.each(sample([1, 2, 3], 1))(
     })
     await site.test.client('ann').connect()
   },
-  600_000
+  900_000
 )

@@ -76,7 +76,7 @@ async function asUser(
   return await act(client)
 }
 
-async function erase({ api }: Site, uid: string): Promise<void> {
+export async function erase({ api }: Site, uid: string): Promise<void> {
   await api.eraseUser({ uid, exact: true })
   await expect.poll(async () => (await api.getErasure({ uid })).state).toBe('finished')
 }

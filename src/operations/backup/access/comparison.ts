@@ -1,7 +1,7 @@
 import type { CollectionFormat } from '@ringset/core/protocol/records/declaration.ts'
 import type { Revocation } from '@ringset/core/protocol/records/revocations.ts'
 import { isClosedTo } from '@ringset/core/protocol/table/access/access-rules.ts'
-import { ancestorsOf, familyOf } from '@ringset/core/protocol/table/lineage.ts'
+import { familyOf } from '@ringset/core/protocol/table/lineage.ts'
 import { type ClusterState, setOf } from './cluster-state.ts'
 import type { Found, SetState } from './set-state.ts'
 
@@ -38,15 +38,21 @@ export class Comparison {
   readonly newer: readonly ClusterState[]
   /** The operator omits what happened after this time of the wall clock. */
   readonly untilMs: number
+  /** By cluster id: the time of the backup from which that cluster was restored. */
+  readonly #backupTimesMs: ReadonlyMap<string, number | undefined>
 
   constructor(
     present: ClusterState,
     newer: readonly ClusterState[],
-    untilMs = Number.POSITIVE_INFINITY
+    untilMs = Number.POSITIVE_INFINITY,
+    backupTimesMs: ReadonlyMap<string, number | undefined> = new Map(
+      [present, ...newer].map(({ table }) => [table.clusterId, table.origin?.backupAtMs])
+    )
   ) {
     this.present = present
     this.newer = newer.toSorted((a, b) => b.atMs - a.atMs)
     this.untilMs = untilMs
+    this.#backupTimesMs = backupTimesMs
   }
 
   /** The closed data has all changes before this time; 0 if no such time is known. */
@@ -56,7 +62,24 @@ export class Comparison {
 
   /** One comparison for each newer state, the oldest first. */
   separately(): Comparison[] {
-    return this.newer.toReversed().map(state => new Comparison(this.present, [state], this.untilMs))
+    return this.newer.toReversed().map(state => this.#with([state]))
+  }
+
+  /**
+   * The comparison with the states that are known to descend from the closed data. The others are
+   * *side branches*, such as the restore of an older backup. They lack what was created in between,
+   * and so its revocation too, and a name may belong to another person there.
+   */
+  withDescendants(): Comparison {
+    return this.#with(this.newer.filter(state => this.#descends(state)))
+  }
+
+  get hasSideBranch(): boolean {
+    return !this.newer.every(state => this.#descends(state))
+  }
+
+  #with(newer: readonly ClusterState[]): Comparison {
+    return new Comparison(this.present, newer, this.untilMs, this.#backupTimesMs)
   }
 
   get newerSets(): SetState[] {
@@ -65,30 +88,27 @@ export class Comparison {
 
   /** Whether something was created after the histories forked, so that no newer state has it. */
   isOwn(createdAtMs: number): boolean {
-    const forksMs = this.newer.map(state => this.#forkMs(state))
+    const forksMs = this.newer.map(state => this.#forkMs(state) ?? this.sinceMs)
     const forkMs = forksMs.length === 0 ? this.sinceMs : Math.max(...forksMs)
     return forkMs > 0 && createdAtMs > forkMs + backupSpreadMs
   }
 
-  /**
-   * Whether a state is known to descend from the closed data. A restore of an older backup does
-   * not: it lacks the accounts and groups that were created in between, and so their revocations.
-   */
-  descendsFromClosedData({ table }: ClusterState): boolean {
-    const { clusterId, origin } = this.present.table
-    if (familyOf(table).includes(clusterId) || table.clusterId === origin?.clusterId) return true
-    if (origin === undefined || table.origin?.clusterId !== origin.clusterId) return false
-    return table.origin.backupAtMs >= origin.backupAtMs
+  #descends(state: ClusterState): boolean {
+    return (this.#forkMs(state) ?? 0) >= this.sinceMs
   }
 
-  /** Up to this time, a state may share the history of the closed data. */
-  #forkMs({ table }: ClusterState): number {
-    const { clusterId, origin } = this.present.table
-    if (table.origin === undefined || table.clusterId === clusterId) return this.sinceMs
-    const { backupAtMs } = table.origin
-    if (ancestorsOf(table).includes(clusterId)) return Math.max(this.sinceMs, backupAtMs)
-    const isSibling = table.origin.clusterId === origin?.clusterId
-    return isSibling ? Math.min(this.sinceMs, backupAtMs) : this.sinceMs
+  /** Up to this time, a state shares the history of the closed data; undefined if unknown. */
+  #forkMs({ table }: ClusterState): number | undefined {
+    const [own, other] = [familyOf(this.present.table), familyOf(table)]
+    const common = own.findLast(id => other.includes(id))!
+    if (common === this.present.table.clusterId) {
+      const restoredMs = table.clusterId === common ? 0 : table.origin!.backupAtMs
+      return Math.max(this.sinceMs, restoredMs)
+    }
+    // Each side has left the last common ancestor with a backup of it, or is that ancestor.
+    const children = [own, other].flatMap(family => family[family.indexOf(common) + 1] ?? [])
+    const timesMs = children.flatMap(id => this.#backupTimesMs.get(id) ?? [])
+    return timesMs.length === children.length ? Math.min(...timesMs) : undefined
   }
 
   /** The present set of a name; undefined unless its slot is closed. */

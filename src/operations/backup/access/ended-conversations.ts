@@ -110,7 +110,10 @@ export function* endedInGroups(comparison: Comparison): Generator<Ending> {
     }
     yield* compareMembers(comparison, group, newer)
     yield* stricterSettings(name, info.settings, newer.info.settings)
-    if (newer.info.dissolved) {
+    if (newer.info.dissolved && comparison.hasSideBranch) {
+      // It may have ended there only for lack of its later members. Archiving can be undone.
+      yield* stricterSettings(name, info.settings, { ...info.settings, status: 'archived' })
+    } else if (newer.info.dissolved) {
       const atMs = set!.lastEventMs.get(session)
       yield {
         action: 'dissolve the group',

@@ -94,8 +94,10 @@ export function* endedAccounts(comparison: Comparison): Generator<Ending> {
       credentialsOf(account) === credentialsOf(newer)
     )
       continue
-    if (!isOwnChange(account.credentialChangesMs, newer.credentialChangesMs))
-      yield lockedAccount(uid, account, newer)
+    const [ownMs = [], newerMs = []] = [account.credentialChangesMs, newer.credentialChangesMs]
+    // The opening of a side branch deletes a password for a change that the closed data has.
+    const isKnown = comparison.hasSideBranch && newerMs.every(atMs => ownMs.includes(atMs))
+    if (!isKnown && !isOwnChange(ownMs, newerMs)) yield lockedAccount(uid, account, newer)
   }
 }
 

@@ -56,6 +56,8 @@ function* compareUser(user: User, newer: User, comparison: Comparison): Generato
   const { uid, account } = user
   if (user.isErasing) return
   if (newer.erasedAtMs > user.erasedAtMs) {
+    // If the name got a new holder here after the fork, that erasure was of another person.
+    if (comparison.isOwn(Math.max(user.erasedAtMs, account?.createdAtMs ?? 0))) return
     yield simple('erase', uid, newer.erasedAtMs)
     if (newer.erasedAtMs <= comparison.untilMs) return
     // The erasure has also deleted the evidence of an earlier change of the password.

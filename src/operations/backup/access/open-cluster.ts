@@ -190,7 +190,11 @@ async function open(
   const revocations = plan.auditEntries.map(
     (entry): Revocation => ({ type: 'audit', name: entry.id, entry })
   )
-  for (const step of plan.endings.flatMap(({ steps }) => steps)) {
+  // Several states often have the same revocation.
+  const steps = new Map(
+    plan.endings.flatMap(({ steps }) => steps.map(step => [JSON.stringify(step), step] as const))
+  )
+  for (const step of steps.values()) {
     if (step.type === 'revokeKey') await arbiters.ask(({ calls }) => calls.revokeApiKey(step))
     else if (step.type === 'keyScopes')
       await arbiters.ask(({ calls }) => calls.setApiKeyScopes(step))

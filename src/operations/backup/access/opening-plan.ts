@@ -99,6 +99,7 @@ export function planOpening(
   reset?: PasswordReset
 ): OpeningPlan {
   const gap = gapOf(comparison)
+  const descendants = comparison.withDescendants()
   const ownAudit = auditLogOf([...comparison.present.sets.values()])
   const auditEntries = [...auditLogOf(comparison.newerSets).values()].filter(
     ({ id }) => !ownAudit.has(id)
@@ -120,7 +121,12 @@ export function planOpening(
     ...(gap ? voidedLinks(comparison) : inEach(endedOnDevices)),
     ...resetPasswords(comparison, settings, reset),
     ...inEach(endedUsers),
-    ...(gap ? auditedEndings(comparison, [...ownAudit.values(), ...auditEntries]) : []),
+    ...(gap
+      ? auditedEndings(comparison, [
+          ...ownAudit.values(),
+          ...auditLogOf(descendants.newerSets).values()
+        ])
+      : []),
     ...(gap ? deactivatedElsewhere(comparison) : [])
   ]
   const isOmitted = ({ atMs = 0 }: Ending): boolean => atMs > comparison.untilMs
@@ -140,13 +146,13 @@ export function planOpening(
       uid => !lockedOut.has(uid) && !isBanned(comparison, uid)
     ),
     valid: validAfter(comparison, settings, features, endings),
-    lockedOut: lostGrants(comparison),
+    lockedOut: lostGrants(descendants),
     hasOtherSecret: comparison.newer.some(
       ({ secretFingerprint }) =>
         secretFingerprint !== undefined &&
         secretFingerprint !== comparison.present.secretFingerprint
     ),
-    changedSettings: changedSettings(comparison)
+    changedSettings: changedSettings(descendants)
   }
 }
 
@@ -161,10 +167,9 @@ function gapOf(comparison: Comparison): OpeningPlan['gap'] {
   const continuesHistory = (table: RoutingTable): boolean =>
     table.closure === undefined &&
     (table.clusterId === present.table.origin?.clusterId || modeOf(table) !== 'trial')
-  const best = newer.find(
-    state =>
-      state.isComplete && continuesHistory(state.table) && comparison.descendsFromClosedData(state)
-  )
+  const best = comparison
+    .withDescendants()
+    .newer.find(({ isComplete, table }) => isComplete && continuesHistory(table))
   if (best === undefined) return { sinceMs }
   const fromBestOn = newer.slice(0, newer.indexOf(best) + 1)
   const isCovered =
@@ -280,7 +285,7 @@ function validAfter(
     'team links': after(teamRecords.link).flatMap(({ key, value }) =>
       value.used < value.limit ? key : []
     ),
-    'former owners of groups': [...reinstatedOwners(comparison)],
+    'former owners of groups': [...reinstatedOwners(comparison.withDescendants())],
     'group invitations': [...closedGroups(comparison)].flatMap(({ name, home }) =>
       home.invite !== '' && isUnexpired(home.inviteUntilMs) && !uninviting.has(name) ? name : []
     )
