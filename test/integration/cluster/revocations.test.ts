@@ -106,6 +106,7 @@ const restores: Record<string, Way> = {
     const site = await restore(closed, second, model)
     // `deploy restore` leaves such copies, and `open` must find them.
     symlinkSync(former.test.directory, join(site.test.directory, replacedName(replacedAtMs)))
+    symlinkSync(closed.test.directory, join(site.test.directory, replacedName(Date.now())))
     await model.check(site, await open(site), { restored, covered })
     return site
   },

@@ -13,7 +13,8 @@ export function* privacyChoices(comparison: Comparison): Generator<Ending> {
     if (value.isListed && newer?.isListed === false)
       yield { action: 'hide from the directory', subject: name, steps: [{ type: 'unlist', name }] }
   }
-  yield* clearedHistories(comparison)
+  // The msgids of a side branch would also cover messages that its user has never seen.
+  if (!comparison.hasSideBranch) yield* clearedHistories(comparison)
   yield* shorterTimers(comparison)
 }
 
@@ -58,6 +59,11 @@ function* clearedHistories(comparison: Comparison): Generator<Ending> {
       ({ tables, rows }, slot) => tables.settings.of(rows, { slot, uid }, session)?.clearedTo ?? 0
     )
     if (present === undefined || newer === undefined || newer <= present) continue
+    const [ownMs = 0, newerMs = 0] = readBoth(comparison, uid, ({ tables, rows }, slot) =>
+      tables.erasures.finishedAtMs(rows, { slot, uid })
+    )
+    // An erasure clears all histories, and is repeated as a whole.
+    if (newerMs > ownMs) continue
     const steps = [{ type: 'clear', name: uid, session, clearedTo: newer } as const]
     yield { action: 'clear the history of', subject: `${session} for ${uid}`, atMs, steps }
   }
