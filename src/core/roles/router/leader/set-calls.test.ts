@@ -10,8 +10,8 @@ import { SetCalls } from './set-calls.ts'
 const routers = [1, 2, 3].map(replicaId => ({ replicaId }))
 const leader = 'router/s2/1'
 
-function calling({ isLinked = true } = {}) {
-  const env = new FakeRoleEnv('router/s1/1')
+function calling({ isLinked = true, self = 'router/s1/1' } = {}) {
+  const env = new FakeRoleEnv(self)
   env.view = () => ({ epoch: 1, set: () => ({ routers }) }) as unknown as TableView
   const calls = new SetCalls(env, new LeaderHints())
   calls.onPeer(leader, isLinked)
@@ -64,6 +64,17 @@ describe('a call to another set that is late', () => {
     unlinked.call()
     unlinked.wait(1_000)
     expect(unlinked.results).toEqual(['failed'])
+  })
+
+  it('gets the full time from a router in the same process, to which no link opens', () => {
+    const itself = calling({ isLinked: false, self: leader })
+    const neighbour = calling({ isLinked: false })
+    neighbour.calls.onAnswer(leader, answer(neighbour.call().packet, 'LOOKUP_OK', { users: [] }))
+    for (const { call, wait, results } of [itself, neighbour]) {
+      call()
+      wait(9_000)
+      expect(results).not.toContain('failed')
+    }
   })
 
   it('fails after 10 s, and the next one has twice the time', () => {

@@ -89,7 +89,7 @@ export class SetCalls {
   readonly #hints: LeaderHints
   /** The calls without an answer, by sequence, oldest first. */
   readonly #pending = new Map<number, PendingCall>()
-  /** The routers to which there is a link. */
+  /** The routers to which there is a link, or which have answered from within this process. */
   readonly #linked = new Set<EndpointId>()
   /** The last inquiry to each set, and the patience with that set if it has grown. */
   readonly #inquiries = new Map<string, Inquiry>()
@@ -144,7 +144,7 @@ export class SetCalls {
       answerKind: `${kind}_OK`,
       sentAtMs: env.nowMs(),
       // A packet that waits for a connection is dropped without notice if the attempt fails.
-      patienceMs: this.#linked.has(to) ? patienceMs : overdueMs,
+      patienceMs: to === env.self || this.#linked.has(to) ? patienceMs : overdueMs,
       done: done as PendingCall['done']
     }
     this.#pending.set(sequence, call)
@@ -178,6 +178,7 @@ export class SetCalls {
     else if (answer.kind !== call.answerKind) return false
     else {
       const { setId } = call
+      this.#linked.add(from)
       this.#hints.note(this.#env.table(), { setId, replicaId: replicaOf(from), term: answer.term })
       if (this.#env.nowMs() - call.sentAtMs < overdueMs) this.#patiencesMs.delete(setId)
       this.#end(call, answer.payload)
