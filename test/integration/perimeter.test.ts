@@ -145,7 +145,10 @@ describe.for(deployments)('the proxy of %s', deployment => {
       const other = Object.assign(new PublicClient(https, client.address), { windowBytes: 0 })
       onTestFinished(() => other.close())
       for (let n = 0; n < 100; n++) watch(other.start(pollingRequest(0)))
-      return [301, 404, 413, 429].filter(status => !ended.has(status))
+      const conditional = { accept: 'text/event-stream', 'if-match': '"x"' }
+      for (let n = 0; n < 10; n++)
+        watch(other.open({ method: 'GET', path: '/v1/sign-in' }, conditional)).end()
+      return [301, 404, 412, 413, 429].filter(status => !ended.has(status))
     }
     await expect.poll(exceedRate, { interval: 100 }).toEqual([])
     expect(nginx.log.slice(logged)).not.toMatch(/too large|limiting|delaying/)

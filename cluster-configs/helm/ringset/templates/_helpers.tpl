@@ -263,7 +263,6 @@ http {
       error_log stderr crit;
       client_body_buffer_size 64k;
       limit_conn ringset_buffered {{ div (add 4 $connections) 5 }};
-      recursive_error_pages on;
       error_page 502 504 = @ringset_any_server;
       error_page 503 = @ringset_unavailable;
       error_page 400 413 /ringset-refused;
