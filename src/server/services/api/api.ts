@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { AddressInfo, Server } from 'node:net'
 import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
-import { listenFailure } from '@ringset/net/address.ts'
+import { listenBacklog, listenFailure } from '@ringset/net/address.ts'
 import type { Certificate } from '@ringset/net/certificate.ts'
 import type { AllowedPages } from '@ringset/net/clients/allowed-pages.ts'
 import { type HttpLimits, HttpServer } from '@ringset/net/clients/http-server.ts'
@@ -62,7 +62,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
 }
 
 async function listen(server: Server, host: string, port: number): Promise<void> {
-  await once(server.listen({ host, port }), 'listening').catch(cause => {
+  await once(server.listen({ host, port, backlog: listenBacklog }), 'listening').catch(cause => {
     throw listenFailure(cause, { host, port })
   })
   // Such as a lack of descriptors for one connection.
