@@ -46,6 +46,8 @@ const restores: Record<string, Way> = {
       'owner of passed-on (later: heir)'
     ])
     expect(Object.values(plan.endings)).toContainEqual(['left (later owner: heir)'])
+    const retry = await site.cli.json<Plan>('open', '--again', '--newer', former.test.directory)
+    expect(retry.needLinks).toEqual(expect.arrayContaining(plan.needLinks))
     expect(plan.auditEntries).toBeGreaterThan(0)
     await model.check(site, plan, { restored, covered })
     return site

@@ -310,12 +310,17 @@ const groupKinds: Record<string, GrantKind> = {
       }
     }
   ),
-  timer: inGroup({ storedIn: ['timers'], isObserved: true }, async (_, group) => ({
-    use: site =>
-      asUser(site, 'owner', async client => (await client.retention({ group })).maxAgeMs === 0),
-    end: site =>
-      asUser(site, 'owner', client => client.setRetention({ group }, { maxAgeMs: 86_400_000 }))
-  })),
+  timer: inGroup({ storedIn: ['timers'], isObserved: true }, async ({ api }, group) => {
+    const uid = group
+    await api.addGroupMembers({ group, uids: [uid] })
+    await api.setGroupRole({ group, uids: [uid], role: 'admin' })
+    return {
+      use: site =>
+        asUser(site, uid, async client => (await client.retention({ group })).maxAgeMs === 0),
+      end: site =>
+        asUser(site, uid, client => client.setRetention({ group }, { maxAgeMs: 86_400_000 }))
+    }
+  }),
   'group-adds': {
     storedIn: ['privacy'],
     create: async (_, uid) => ({

@@ -9,6 +9,7 @@ export interface Plan {
   readonly voidsSignIns: boolean
   readonly endings: Record<string, string[]>
   readonly omitted: Record<string, string[]>
+  readonly needLinks: string[]
   readonly valid: Record<string, string[]>
   readonly auditEntries: number
 }

@@ -46,7 +46,7 @@ export interface Opening extends OpeningPlan {
   readonly sources: readonly Pick<ClusterState, 'source' | 'atMs' | 'isComplete'>[]
   /**
    * The closure ends last, so after a failure the opening can be planned and run again.
-   * @returns the refused revocations. Without `skipsRefused`, they cause PLAN_UNCONFIRMED.
+   * @returns the refused revocations. Without `skipsRefused`, they cause the error USAGE.
    */
   run(): Promise<string[]>
 }
@@ -210,7 +210,7 @@ async function open(
   }
   if (refused.length > 0 && !skipsRefused) {
     const text = `the cluster stays closed, because it has refused: ${[...new Set(refused)].join(', ')}. Remove the causes, or add --skip-refused`
-    throw new RingsetError('PLAN_UNCONFIRMED', text)
+    throw new RingsetError('USAGE', text)
   }
   for (const { type, name: uid } of revocations) {
     if (type !== 'erase') continue

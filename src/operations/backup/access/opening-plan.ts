@@ -12,7 +12,7 @@
  * This file and the `ended-*` files do no I/O. open-cluster.ts reads the states and runs the plan.
  */
 
-import { accountRecords } from '@ringset/core/protocol/records/account-records.ts'
+import { accountRecords, voidLink } from '@ringset/core/protocol/records/account-records.ts'
 import type { CollectionFormat } from '@ringset/core/protocol/records/declaration.ts'
 import type { AuditEntry } from '@ringset/core/protocol/records/operator-records.ts'
 import type { Revocation } from '@ringset/core/protocol/records/revocations.ts'
@@ -136,15 +136,21 @@ export function planOpening(
   const withoutLink = endings.flatMap(({ action, subject }) =>
     action === voidLinkAction ? subject : []
   )
+  // An earlier attempt may have locked accounts, and ended before it wrote their links.
+  const lockedEarlier = comparison
+    .closedRecords(accountRecords.account)
+    .flatMap(({ owner, value }) =>
+      value.link?.hash === voidLink.hash && value.passwordHash === undefined ? owner : []
+    )
   return {
     gap,
     voidsSignIns: gap !== undefined || hasOtherCutoffs(comparison),
     endings,
     omitted: found.filter(ending => isOmitted(ending) && !listed.has(lineOf(ending))),
     auditEntries,
-    needLinks: [...new Set([...namesWith(endings, 'lockAccount'), ...withoutLink])].filter(
-      uid => !lockedOut.has(uid) && !isBanned(comparison, uid)
-    ),
+    needLinks: [
+      ...new Set([...namesWith(endings, 'lockAccount'), ...withoutLink, ...lockedEarlier])
+    ].filter(uid => !lockedOut.has(uid) && !isBanned(comparison, uid)),
     valid: validAfter(comparison, settings, features, endings),
     lockedOut: lostGrants(descendants),
     hasOtherSecret: comparison.newer.some(
