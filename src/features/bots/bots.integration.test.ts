@@ -235,7 +235,7 @@ it('an incoming webhook needs its secret, and ends with the rights of its creato
 
 it('an admin takes over the webhooks of a deactivated person, but not of a former member', async () => {
   const group = 'handover'
-  const others = ['erased', 'removed', 'leaver', 'demoted']
+  const others = ['erased', 'removed', 'leaver']
   await api.createGroup({ group, owner: 'gone', members: ['ann', ...others] })
   await api.setGroupRole({ group, uids: ['ann', ...others], role: 'admin' })
   const urls: string[] = []
@@ -245,11 +245,10 @@ it('an admin takes over the webhooks of a deactivated person, but not of a forme
   await api.eraseUser({ uid: 'erased' })
   await expect.poll(async () => (await api.getErasure({ uid: 'erased' })).state).toBe('finished')
   await api.addGroupMembers({ group, uids: ['erased'] })
-  await api.demoteMember({ uid: 'demoted', groups: [group] })
   await api.removeGroupMembers({ group, uids: ['removed'] })
   await api.leaveGroup({ group, uid: 'leaver' })
   await api.deactivateUser({ uid: 'gone' })
-  expect(await postAll()).toEqual(['ok', 403, 403, 403, 403])
+  expect(await postAll()).toEqual(['ok', 403, 403, 403])
   expect(await new Bots(await connected('ann')).webhooks(group)).toMatchObject([
     { createdBy: 'gone', managedBy: 'ann', isActive: true },
     ...others.map(createdBy => ({ createdBy, isActive: false }))

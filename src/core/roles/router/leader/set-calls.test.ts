@@ -66,15 +66,11 @@ describe('a call to another set that is late', () => {
     expect(unlinked.results).toEqual(['failed'])
   })
 
-  it('gets the full time from a router in the same process, to which no link opens', () => {
-    const itself = calling({ isLinked: false, self: leader })
-    const neighbour = calling({ isLinked: false })
-    neighbour.calls.onAnswer(leader, answer(neighbour.call().packet, 'LOOKUP_OK', { users: [] }))
-    for (const { call, wait, results } of [itself, neighbour]) {
-      call()
-      wait(9_000)
-      expect(results).not.toContain('failed')
-    }
+  it('gets the full time from the router itself, to which no link opens', () => {
+    const { call, wait, results } = calling({ isLinked: false, self: leader })
+    call()
+    wait(9_000)
+    expect(results).toEqual([])
   })
 
   it('fails after 10 s, and the next one has twice the time', () => {

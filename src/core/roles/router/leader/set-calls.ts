@@ -89,7 +89,7 @@ export class SetCalls {
   readonly #hints: LeaderHints
   /** The calls without an answer, by sequence, oldest first. */
   readonly #pending = new Map<number, PendingCall>()
-  /** The routers to which there is a link, or which have answered from within this process. */
+  /** The routers to which there is a link. */
   readonly #linked = new Set<EndpointId>()
   /** The last inquiry to each set, and the patience with that set if it has grown. */
   readonly #inquiries = new Map<string, Inquiry>()
@@ -178,7 +178,6 @@ export class SetCalls {
     else if (answer.kind !== call.answerKind) return false
     else {
       const { setId } = call
-      this.#linked.add(from)
       this.#hints.note(this.#env.table(), { setId, replicaId: replicaOf(from), term: answer.term })
       if (this.#env.nowMs() - call.sentAtMs < overdueMs) this.#patiencesMs.delete(setId)
       this.#end(call, answer.payload)
