@@ -1,3 +1,4 @@
+import { defaultPeerLimits } from '@ringset/net/peers/peer-limits.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { waitUntil, within } from '@ringset/core/base/wait.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
@@ -14,8 +15,8 @@ const parallelCases = 24
 /** Limit of the connections that have stalled or are half-closed. The oldest one is reset. */
 const lingeringMax = 200
 const servedWithinMs = 30_000
-/** It is below each timeout of a handshake. A client that is closed sooner was refused. */
-const refusedWithinMs = 4_000
+/** The shortest timeout of a handshake. A client that is closed sooner was refused. */
+const refusedWithinMs = defaultPeerLimits.handshakeTimeoutMs
 const bystanderAttempts = 3
 /** A measurement reads all sockets of the machine, or pauses a process. */
 const measureEveryMs = 2_000
