@@ -24,7 +24,8 @@ export function historyReport(parts: RouterParts) {
   const slots = isHealthy ? [] : states.flatMap(state => ownership.slotsIn(rows, state))
   return {
     messages: history.mark(rows, 0).messages,
-    isResuming,
+    // The chosen replica is elected before it applies the command that begins the resumption.
+    isResuming: isResuming || isAbandoned(parts),
     contradictsTable: contradictsTable && replica.leading(),
     counts: isHealthy ? [] : history.branchCounts(rows),
     slots: slots.map(slot => ({ slot, epoch: ownership.slotEpoch(rows, slot) }))
