@@ -97,7 +97,7 @@ export class Router implements Role {
       )
     const hints = this.#hints
     const diskLow = (): boolean => options.diskLow?.() ?? false
-    const calls = new SetCalls(env, hints)
+    const calls = new SetCalls(env, hints, options.identity.nodeId)
     const { archive, notifications } = options
     const limits = withDefaults(defaultRouterLimits, options.limits)
     const lacksArchive = (): boolean => archive === undefined && !limits.retention.archiveRemoved

@@ -7,13 +7,13 @@ import type { TableView } from '#protocol/table/table-view.ts'
 import { LeaderHints } from './leader-hints.ts'
 import { SetCalls } from './set-calls.ts'
 
-const routers = [1, 2, 3].map(replicaId => ({ replicaId }))
+const routers = [1, 2, 3].map(replicaId => ({ replicaId, nodeId: `n${replicaId}` }))
 const leader = 'router/s2/1'
 
-function calling({ isLinked = true, self = 'router/s1/1' } = {}) {
-  const env = new FakeRoleEnv(self)
+function calling({ isLinked = true, nodeId = 'own' } = {}) {
+  const env = new FakeRoleEnv('router/s1/1')
   env.view = () => ({ epoch: 1, set: () => ({ routers }) }) as unknown as TableView
-  const calls = new SetCalls(env, new LeaderHints())
+  const calls = new SetCalls(env, new LeaderHints(), nodeId)
   calls.onPeer(leader, isLinked)
   const results: unknown[] = []
   const call = () => {
@@ -66,8 +66,8 @@ describe('a call to another set that is late', () => {
     expect(unlinked.results).toEqual(['failed'])
   })
 
-  it('gets the full time from the router itself, to which no link opens', () => {
-    const { call, wait, results } = calling({ isLinked: false, self: leader })
+  it('gets the full time from a router in the same process, to which no link opens', () => {
+    const { call, wait, results } = calling({ isLinked: false, nodeId: 'n1' })
     call()
     wait(9_000)
     expect(results).toEqual([])

@@ -87,6 +87,7 @@ const errorsOfLeaders = new Set<ErrorCode>([
 export class SetCalls {
   readonly #env: RoleEnv
   readonly #hints: LeaderHints
+  readonly #nodeId: string
   /** The calls without an answer, by sequence, oldest first. */
   readonly #pending = new Map<number, PendingCall>()
   /** The routers to which there is a link. */
@@ -96,9 +97,10 @@ export class SetCalls {
   readonly #patiencesMs = new Map<string, number>()
   #sequence = 0
 
-  constructor(env: RoleEnv, hints: LeaderHints) {
+  constructor(env: RoleEnv, hints: LeaderHints, nodeId: string) {
     this.#env = env
     this.#hints = hints
+    this.#nodeId = nodeId
   }
 
   /** The number of the next request of this router, also of one to the arbiters. */
@@ -144,7 +146,7 @@ export class SetCalls {
       answerKind: `${kind}_OK`,
       sentAtMs: env.nowMs(),
       // A packet that waits for a connection is dropped without notice if the attempt fails.
-      patienceMs: to === env.self || this.#linked.has(to) ? patienceMs : overdueMs,
+      patienceMs: this.#linked.has(to) || this.#isLocal(setId, to) ? patienceMs : overdueMs,
       done: done as PendingCall['done']
     }
     this.#pending.set(sequence, call)
@@ -209,6 +211,13 @@ export class SetCalls {
       else this.#giveUp(call)
     }
     return restMs
+  }
+
+  /** Whether a replica is in this process, and therefore needs no link. */
+  #isLocal(setId: string, router: EndpointId): boolean {
+    const { routers = [] } = this.#env.table().set(setId) ?? {}
+    const id = replicaOf(router)
+    return routers.some(({ replicaId, nodeId }) => replicaId === id && nodeId === this.#nodeId)
   }
 
   /** Asks the other replicas of the set in turn. */

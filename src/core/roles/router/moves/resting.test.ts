@@ -28,7 +28,7 @@ class Stage {
     const env = {
       bootId: 1,
       nowMs: () => this.nowMs,
-      table: () => ({ table: { sets: [] } }),
+      table: () => ({ table: { sets: [] }, set: () => undefined }),
       send: (_: string, sent: Packet<'SLOT_READ'>) => this.asked.push(sent) > 0,
       log: { info: () => {} }
     }
@@ -37,7 +37,7 @@ class Stage {
     const ports = {
       parts: {
         env,
-        calls: new SetCalls(env as never, hints as never),
+        calls: new SetCalls(env as never, hints as never, 'own'),
         rows: {},
         readRows: (_: unknown, found: (page: unknown) => void) =>
           found({ rows: keys.map(key => [key, Buffer.alloc(0)]), more: false }),

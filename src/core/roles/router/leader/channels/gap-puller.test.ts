@@ -73,7 +73,7 @@ class Stage {
       setId: 's1',
       rows: {},
       hints,
-      calls: new SetCalls(this.env, hints),
+      calls: new SetCalls(this.env, hints, 'own'),
       replica: { leading: () => true },
       machine: {
         gaps: { all: () => this.gaps },
