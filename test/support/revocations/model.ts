@@ -114,10 +114,15 @@ function faultOf(
   return kind.inGap === 'listed' && !isIn(plan.valid) ? 'works again, and is not listed' : undefined
 }
 
-/** `works`, or the code of the refusal. */
-function outcomeOf(site: Site, { grant }: Held): Promise<string> {
-  return grant.use(site).then(
-    result => (result === false ? 'a refusal' : 'works'),
-    error => error.code ?? Promise.reject(error)
-  )
+/** `works`, or the code of the refusal. A timeout proves neither, so it is retried once. */
+async function outcomeOf(site: Site, held: Held, isRetry = false): Promise<string> {
+  try {
+    return (await held.grant.use(site)) === false ? 'a refusal' : 'works'
+  } catch (error) {
+    const { code } = error as { code?: string }
+    if (code === undefined || (code === 'TIMEOUT' && isRetry)) throw error
+    if (code !== 'TIMEOUT') return code
+    console.warn(`retrying ${held.name}`, error)
+    return await outcomeOf(site, held, true)
+  }
 }
