@@ -7,6 +7,7 @@ import {
   Onboarding,
   Team
 } from '@ringset/sdk/client'
+import { Bots } from '@ringset/sdk/client/bots/bots.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { singleConsoleConfig } from '../../support/console.ts'
@@ -278,6 +279,17 @@ describe('the demotion of a member', () => {
     if (uid === 'offline') client = await start()
     await eventually(() => codeOf(client.group(group).join())).toBe('FORBIDDEN')
     await eventually(stored).not.toContain('figures')
+  })
+
+  it('suspends the webhooks that the member has created', async () => {
+    const [uid, group] = ['integrator', 'integrations']
+    await api.inviteAccount({ uid })
+    await api.createGroup({ group, owner: uid, members: ['root'] })
+    const { url } = await new Bots(await connected(uid)).createWebhook(group, 'builds')
+    const status = async () => (await fetch(url, { method: 'POST', body: '{"text":"hi"}' })).status
+    expect(await status()).toBe(200)
+    await api.demoteMember({ uid, groups: [group] })
+    expect(await status()).toBe(403)
   })
 
   it.each(['active', 'deactivated'])(
