@@ -16,7 +16,8 @@ import {
   finalizeUpgrade,
   finalLevel,
   mustAllowRollback,
-  mustAllowUpgrade
+  mustAllowUpgrade,
+  mustHaveUpgraded
 } from '@ringset/operations/roll/upgrade.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import {
@@ -151,6 +152,7 @@ async function finalize(
   const from = status.clusterVersion
   const to = clusterVersionOf(level)
   const isOpen = level > status.level
+  if (!isOpen) mustHaveUpgraded(status)
   if (site && isOpen) await mustHaveInstalled(site, to)
   if (isOpen && !dryRun) await finalizeUpgrade(control, async () => site && backUpForUpgrade(site))
   if (json) return printJson({ clusterVersionBefore: from, clusterVersion: to })

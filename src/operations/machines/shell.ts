@@ -38,16 +38,17 @@ export function openShell(ssh: string, onWarning: (text: string) => void): Shell
     if (typeof input === 'string') child.stdin.end(input)
     else input.pipe(child.stdin)
     if (sink) child.stdout.pipe(sink).on('error', () => child.stdout.destroy())
-    const [output, errors, [code]] = await Promise.all([
+    const [output, errors, [code, signal]] = await Promise.all([
       sink ? '' : readAll(child.stdout),
       readAll(child.stderr),
       once(child, 'close')
     ])
     if (code !== 0) {
       const reason = errors.trim().split('\n').slice(-errorLinesMax).join('\n')
-      throw new RingsetError('MACHINE_FAILED', `${host}: ${reason || `exit code ${code}`}`, {
-        host
-      })
+      const ending = signal
+        ? `interrupted by ${signal}; run the command again`
+        : `exit code ${code}`
+      throw new RingsetError('MACHINE_FAILED', `${host}: ${reason || ending}`, { host })
     }
     for (const warning of errors.match(/(?<=^warning: ).*/gm) ?? [])
       onWarning(`${host}: ${warning}`)

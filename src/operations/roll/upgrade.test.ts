@@ -1,7 +1,7 @@
 import { compareVersions, version } from '@ringset/core/base/version.ts'
 import { clusterVersionOf, highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { expect, it } from 'vitest'
-import { mustAllowRollback, mustAllowUpgrade } from './upgrade.ts'
+import { mustAllowRollback, mustAllowUpgrade, mustHaveUpgraded } from './upgrade.ts'
 
 it('the newest level is named after a version that this program has reached', () => {
   const newest = clusterVersionOf(highestLevel)
@@ -25,4 +25,13 @@ it('a rollback cannot go below the cluster version', () => {
   expect(to('2.2.0', highestLevel + 1)).toThrow('finalized')
   expect(to('2.2.0', 0)).toThrow(expect.objectContaining({ code: 'NO_TABLE' }))
   for (const other of [version, '10.0.0']) expect(to(other, 7)).toThrow('needs a version before')
+})
+
+it('there is nothing to finalize before the upgrade', () => {
+  const on =
+    (...versions: string[]) =>
+    () =>
+      mustHaveUpgraded({ level: 7, nodes: versions.map(version => ({ id: 'm1', version })) })
+  expect(on('2.2.0', '')).toThrow('still run 2.2.0')
+  expect(on(version, '')).not.toThrow()
 })

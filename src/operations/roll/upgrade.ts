@@ -50,6 +50,15 @@ export function mustAllowRollback({ level }: Pick<Versions, 'level'>, previous: 
   throw new RingsetError('VERSION_TOO_OLD', text, { clusterVersion })
 }
 
+/** Throws USAGE if all running nodes are older than this program: no upgrade has begun. */
+export function mustHaveUpgraded({ nodes }: Versions): void {
+  const running = nodes.filter(node => node.version !== '')
+  if (running.length === 0 || running.some(node => compareVersions(node.version, version) >= 0))
+    return
+  const text = `the nodes still run ${running[0]!.version}: first run \`upgrade\` of this program, without --finalize`
+  throw new RingsetError('USAGE', text)
+}
+
 /** The level after a finalization. Throws NO_TABLE, and FEATURE_DISABLED for a missing node. */
 export function finalLevel(status: ClusterStatus): number {
   if (status.level === 0) throw new RingsetError('NO_TABLE')
