@@ -46,7 +46,8 @@ export function printBackup(
     print(`\n${counted(files.count, 'file')}, ${(files.sizeBytes / mebibyte).toFixed(2)} MiB`)
   for (const text of exclusionsOf(manifest)) printText(`It lacks ${text}.`)
   const state = isEncrypted ? 'encrypted' : 'not encrypted'
-  print(`\nThe backup is ${state}, and contains no secret. Keep with it:`)
+  print(`\nThe backup has all messages and accounts, and is ${state}.`)
+  print('It lacks these files, so keep them with it:')
   const keep = filesToKeep(manifest, folder).map(({ file, why }) => [file, why])
   for (const line of tableLines(['file', 'why'], keep)) print(line)
 }

@@ -35,6 +35,8 @@ interface OpenOptions extends ClusterOptions {
   readonly yes?: boolean
 }
 
+const formerDataHint =
+  ' Later erasures do not reach the former data: delete it on all machines when you no longer need it.'
 const progressEveryMs = 2_000
 const timeOf = (atMs: number): string => new Date(atMs).toISOString()
 
@@ -95,7 +97,9 @@ async function open(control: ClusterControl, options: OpenOptions): Promise<void
   if (json) printJson({ ...reportOf(opening), refused, done: yes })
   else if (!yes) print('\nNothing was changed. Add --yes to open.')
   else if (modeOf(opening.table) === 'production')
-    print('\nThe cluster is open. Create a backup of it now.')
+    printText(
+      `\nThe cluster is open. Create a backup of it now.${sources.length > 0 ? formerDataHint : ''}`
+    )
   else print('\nThe trial is open. A takeover closes it again.')
 }
 
