@@ -41,7 +41,7 @@ function copyProgram(folder: string): string[] {
   const parts = ['bin', 'page', 'console']
   const installed = installedLibraries(root)
   const paths = [
-    ...['package.json', 'LICENSE', 'cluster-configs', 'docs/openapi.json'],
+    ...['package.json', 'LICENSE', 'README.md', 'CHANGELOG.md', 'cluster-configs', 'docs'],
     ...built.filter(path => parts.includes(path.split('/')[0]!)).map(path => `dist/${path}`),
     ...installed.map(library => relative(root, library))
   ]
