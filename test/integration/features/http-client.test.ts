@@ -204,6 +204,18 @@ describe('sync', () => {
     ])
   })
 
+  it('continues after the last contact of a device whose session is lost', async () => {
+    const user = new HttpUser('orphan')
+    const send = (from: string, text: string) => api.sendMessage({ from, to: 'orphan', text })
+    await send('shop', 'seen')
+    const since = await user.begin()
+    await send('shop', 'later')
+    await send('bank', 'new')
+    const { events } = await user.receive(since, 3, { device: 'unknown-here' })
+    expect(events[0]).toMatchObject({ type: 'reset' })
+    expect(textsOf({ events: events.slice(1) }).sort()).toEqual(['later', 'new'])
+  }, 60_000)
+
   it('takes no position of another device, and no forged one', async () => {
     const cid = new HttpUser('cid')
     const start = await cid.begin()
@@ -212,9 +224,9 @@ describe('sync', () => {
     const since = `${forged.toString('base64url')}.${start.split('.')[1]}`
     const { events } = await cid.receive(since, 2)
     expect(events.map(({ type }) => type)).toEqual(['reset', 'message'])
-    expect((await cid.sync({ device: 'e', since: start })).events).toMatchObject([
-      { type: 'reset' }
-    ])
+    expect((await cid.sync({ device: 'e', since: start })).events[0]).toMatchObject({
+      type: 'reset'
+    })
     for (const wrong of [{ since: 'x' }, { device: 'a b' }, { waitSeconds: 301 }, { limit: 0 }])
       expect(await cid.call('sync', { device: 'd', ...wrong })).toMatchObject({ status: 400 })
     expect(await cid.call('sync', { device: 'd', uid: 'ann' })).toMatchObject({ code: 'FORBIDDEN' })

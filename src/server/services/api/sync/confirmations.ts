@@ -76,8 +76,8 @@ export function resume(
 }
 
 /**
- * For a new session whose client has a position, because the former session was lost with its set.
- * A recovery lists conversations late, and the new session would return those from their start.
+ * For a new session whose client has a position, because a restore or a recovery has lost the
+ * former session. The new one reads each conversation from its start, and skips the old messages.
  * @param seenMs the time of the mark of that position.
  */
 export function skipSeen(stored: StoredSession, seenMs: number, cluster: ConnectedCluster): void {

@@ -17,7 +17,8 @@ import { type ReadReceived, readMissed } from '../../foundation/devices/missed-m
 import {
   checkPoller,
   cursorBytes,
-  type StoredSession
+  type StoredSession,
+  sessionSecondsMax
 } from '../../foundation/devices/stored-session.ts'
 import { WaitingMessages } from '../../foundation/devices/waiting-messages.ts'
 import { confirm, type Presented, resume, revisionOf, skipSeen } from './confirmations.ts'
@@ -97,6 +98,8 @@ export class SyncDevice {
   isStarted = false
   readonly #parts: DeviceParts
   readonly #issuer: number
+  /** False if the client continues a session, also one that was lost before it could expire. */
+  readonly #startsAtNewest: boolean
   readonly #inbox: Inbox
   readonly #core: ClientCore
   /** The source of the events of `include`. Undefined unless the client has asked for them. */
@@ -124,6 +127,7 @@ export class SyncDevice {
     this.#parts = parts
     this.#wishes = wishes
     this.#issuer = random.id48()
+    this.#startsAtNewest = !stored.isResumed && parts.seenMs < wallMs() - 1_000 * sessionSecondsMax
     const deliver: Deliver = (session, message) => {
       this.#waiting.set(session, message)
       return 'pending'
@@ -143,7 +147,7 @@ export class SyncDevice {
         dial: (_, events) => uncharged(() => this.#dial(events)),
         onState: (state, error) => this.#onState(state, error),
         onCluster: cluster => void this.#onCluster(cluster),
-        onStarted: stored.isResumed ? undefined : () => this.#onStarted(),
+        onStarted: this.#startsAtNewest ? () => this.#onStarted() : undefined,
         onNotice: received => this.#states?.onNotice(received),
         onChangesUnknown: () => this.#states?.onChangesUnknown(),
         shown: wishes.shown && (() => [...this.#wishes.shown!])
@@ -355,18 +359,21 @@ export class SyncDevice {
    * a time in which the user was not a member.
    */
   async #readSkipped(session: string): Promise<Step[]> {
-    const { context, uid } = this.#parts
+    const { context, uid, stored } = this.#parts
+    const { skipToMs = 0 } = stored.history
     const after = this.#reached(session)
     const last = this.#inbox.cursor(session)
     const nowMs = context.clock.wallMs()
     const range = { session, copy: true, received: true }
     const read: ReadReceived = (from, limit) =>
       context.asUser(uid).request(uid, 'HISTORY_READ', { ...range, from, limit })
-    const { messages, to } = await readMissed(read, after, last + 1, 0, nowMs).catch(error => {
-      // The other conversations must not wait for the archive.
-      if (error.code !== 'ARCHIVE_UNAVAILABLE') throw error
-      return { messages: [breakAt(last, after, nowMs)], to: last }
-    })
+    const { messages, to } = await readMissed(read, after, last + 1, skipToMs, nowMs).catch(
+      error => {
+        // The other conversations must not wait for the archive.
+        if (error.code !== 'ARCHIVE_UNAVAILABLE') throw error
+        return { messages: [breakAt(last, after, nowMs)], to: last }
+      }
+    )
     const steps = messages.flatMap(found => {
       const overlaps = found.msgid > last && isBreak(found) && lastBefore(found) < last
       const message = overlaps ? breakAt(last, lastBefore(found), nowMs) : found
@@ -413,7 +420,7 @@ export class SyncDevice {
       // These are the cursors that `resume` has confirmed.
       this.#inbox.restore(cursors.filter(({ session, msgid }) => stored.cursorOf(session) >= msgid))
     }
-    this.isStarted = stored.isResumed
+    this.isStarted = !this.#startsAtNewest
   }
 
   #onStarted(): void {
