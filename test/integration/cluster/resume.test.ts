@@ -19,7 +19,8 @@ function ringset({ directory }: TestCluster, ...words: string[]) {
 it('two of three machines go back in time, halt, and resume with one history', async () => {
   const test = await TestCluster.startOnThree()
   onTestFinished(() => test.close())
-  const [ann = '', bob = '', bannedOnNewest = '', bannedOnOlder = ''] = await test.usersOf('s1', 4)
+  const [ann = '', bob = '', bannedOnNewest = '', bannedOnOlder = '', staysBanned = ''] =
+    await test.usersOf('s1', 5)
   const { api } = test.cluster.control
   const say = async (...bodies: string[]) => {
     const client = test.logicClient({ deadlineMs: timeout })
@@ -29,10 +30,11 @@ it('two of three machines go back in time, halt, and resume with one history', a
   const { nodeFolder } = dataFolder(test.directory)
   const older = ['m1', 'm2']
   await say('common')
+  await api.kickUser({ uid: staysBanned, exact: true })
   await test.killAll()
   for (const id of older) cpSync(nodeFolder(id), join(test.directory, id), { recursive: true })
   await test.startAll()
-  await api.banUser({ uid: bannedOnNewest, exact: true })
+  for (const uid of [bannedOnNewest, staysBanned]) await api.banUser({ uid, exact: true })
   await say('newest 1', 'newest 2')
   const routers = async () => (await test.status()).sets[0]!.router.replicas
   await expect
@@ -84,6 +86,7 @@ it('two of three machines go back in time, halt, and resume with one history', a
   await api.unbanUser({ uid: bannedOnNewest, exact: true })
   const { text } = await ringset(test, 'open', '--newer', copies, '--yes')
   expect(text).toContain('another history')
+  expect(text).not.toContain('unbanned')
   expect(text).toContain(`ban: ${[bannedOnNewest, bannedOnOlder].sort().join(', ')}`)
   await expect.poll(() => resets, { timeout }).toBe(1)
 

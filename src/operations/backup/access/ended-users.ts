@@ -125,25 +125,33 @@ export function lostGrants(comparison: Comparison): Record<string, string[]> {
     ...set.ids('access'),
     ...set.records(accountRecords.account).map(({ owner }) => owner)
   ])
+  const histories = comparison.separately()
   const lost = new Map<string, string[]>()
   for (const uid of new Set(uids.sort())) {
-    const [user, newer] = [comparison.closedSetOf(uid), comparison.newerSetOf(uid)].map(
-      set => set && userIn(set, uid)
-    )
-    if (user === undefined || newer === undefined || newer.access.bannedSinceMs > 0) continue
-    const add = (reason: string) => getOrInsert(lost, reason, () => []).push(uid)
-    // The user of an identity provider gets a new account at the next sign-in.
-    if (
-      newer.account &&
-      !newer.account.provider &&
-      newer.account.createdAtMs !== user.account?.createdAtMs
-    ) {
-      add('account created later')
-    } else if (user.access.bannedSinceMs > 0) add('unbanned or reactivated later')
-    else if (user.guest?.untilMs && (newer.guest?.untilMs || Infinity) > user.guest.untilMs)
-      add('guest access extended later')
+    const closed = comparison.closedSetOf(uid)
+    const copies = histories.flatMap(one => one.newerSetOf(uid) ?? []).map(set => userIn(set, uid))
+    if (closed === undefined || copies.at(-1)?.access.bannedSinceMs) continue
+    const user = userIn(closed, uid)
+    const [reason] = copies.flatMap(newer => laterGrant(user, newer) ?? [])
+    if (reason !== undefined) getOrInsert(lost, reason, () => []).push(uid)
   }
   return Object.fromEntries(lost)
+}
+
+function laterGrant({ access, account, guest }: User, newer: User): string | undefined {
+  if (newer.access.bannedSinceMs > 0) return undefined
+  // A ban also revokes the tokens. A history without that has never seen the ban.
+  if (newer.access.notBeforeMs < access.bannedSinceMs) return undefined
+  // The user of an identity provider gets a new account at the next sign-in.
+  if (
+    newer.account &&
+    !newer.account.provider &&
+    newer.account.createdAtMs !== account?.createdAtMs
+  )
+    return 'account created later'
+  if (access.bannedSinceMs > 0) return 'unbanned or reactivated later'
+  const isExtended = guest?.untilMs && (newer.guest?.untilMs || Infinity) > guest.untilMs
+  return isExtended ? 'guest access extended later' : undefined
 }
 
 /** Each set lists the deactivated users of all sets, so the list outlives the user's own set. */
