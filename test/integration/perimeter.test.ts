@@ -154,6 +154,18 @@ describe.for(deployments)('the proxy of %s', deployment => {
     expect(nginx.log.slice(logged)).not.toMatch(/too large|limiting|delaying/)
   })
 
+  // The short run's limit of the rate would refuse them first.
+  it.runIf(isLongRun && !deployment.includes('behind'))('holds at most 200 uploads', async () => {
+    const client = Object.assign(newClient(), { windowBytes: 0 })
+    const headers = { 'content-length': 9, 'content-type': 'application/octet-stream' }
+    let refused = 0
+    for (let n = 0; n < 230; n++) {
+      const stream = client.open({ method: 'PUT', path: '/v1/files/x/content' }, headers)
+      stream.on('response', head => (refused += Number(head[':status'] === 429))).write('x')
+    }
+    await expect.poll(() => refused).toBe(30)
+  })
+
   it.for(Object.keys(misuses))('withstands requests that are %s', async misuse => {
     const groups = await publicRequests(newClient(), program)
     const isEachAlone = isLongRun && deployment === 'deploy init'

@@ -21,6 +21,8 @@ const connectionsPerAddressMax = 65_535
 
 /** The share of the requests of an address whose bodies nginx may hold in memory. */
 const bufferedShare = 1 / 5
+/** A low limit of connections is not divided further. */
+const bufferedMin = 1_000
 
 /**
  * With several machines, nginx must soon give up on one that has failed, and must keep no idle
@@ -174,15 +176,16 @@ function connectionsPerAddressOf(limits: ClusterConfig['limits']): number {
 
 /** The limits on each client address. The Helm chart uses the same two files. */
 function nginxLimits(limits: ClusterConfig['limits'], exemptNetworks: readonly string[]) {
+  const connectionsPerAddress = connectionsPerAddressOf(limits)
   const values = {
     exemptNetworks: exemptNetworks.map(network => `\n    ${network} 1;`).join(''),
     requestsPerSecond: limits.requestsPerSecondPerAddress,
-    connectionsPerAddress: connectionsPerAddressOf(limits)
+    connectionsPerAddress,
+    bufferedPerAddress: Math.max(bufferedMin, Math.ceil(bufferedShare * connectionsPerAddress))
   }
   return {
     limitZones: render('../helm/ringset/files/limit-zones.conf', values),
-    limits: render('../helm/ringset/files/limits.conf', values),
-    bufferedPerAddress: Math.ceil(bufferedShare * values.connectionsPerAddress)
+    limits: render('../helm/ringset/files/limits.conf', values)
   }
 }
 

@@ -224,7 +224,7 @@ http {
     ssl_certificate_key public/tls.key;
     ssl_protocols TLSv1.2 TLSv1.3;
     ssl_session_cache shared:sessions:16m;
-{{ .Files.Get "files/limits.conf" | replace "{{connectionsPerAddress}}" (toString $connections) | replace "{{requestsPerSecond}}" $rate }}
+{{ .Files.Get "files/limits.conf" | replace "{{bufferedPerAddress}}" (toString (max 1000 (div (add 4 $connections) 5))) | replace "{{connectionsPerAddress}}" (toString $connections) | replace "{{requestsPerSecond}}" $rate }}
     proxy_ssl_protocols TLSv1.3;
     proxy_ssl_verify on;
     proxy_ssl_trusted_certificate ca.pem;
@@ -241,8 +241,18 @@ http {
     location /v1/files/ {
       proxy_pass https://entry;
       send_timeout 60s;
+      proxy_read_timeout 120s;
+      if ($request_method = PUT) {
+        rewrite ^ /ringset-upload last;
+      }
+    }
+    location = /ringset-upload {
+      internal;
+      proxy_pass https://entry$request_uri;
       client_body_timeout 60s;
+      # By HTTP/2, an upload sends this much in each round trip. It stays in memory until the end.
       client_body_buffer_size 512k;
+      limit_conn ringset_uploads 200;
       proxy_read_timeout 120s;
     }
     location = /v1/files { proxy_pass https://entry; }
@@ -262,7 +272,6 @@ http {
       # nginx would log each larger body as an error, before any limit applies.
       error_log stderr crit;
       client_body_buffer_size 64k;
-      limit_conn ringset_buffered {{ div (add 4 $connections) 5 }};
       error_page 502 504 = @ringset_any_server;
       error_page 503 = @ringset_unavailable;
       error_page 400 413 /ringset-refused;
