@@ -164,6 +164,19 @@ describe('joining', () => {
     expect((await join('a'.repeat(22))).code).toBe('INVITATION_INVALID')
   })
 
+  it.each(['demoted', 'banned'])(
+    'ends the invitations of an administrator who is %s',
+    async how => {
+      const uid = `inviter-${how}`
+      const token = await signIn((await api.inviteAccount({ uid, role: 'administrator' })).code)
+      const { code } = await call('admin/invite', { user: `friend-${how}` }, token)
+      expect(await call('invitation', { code })).toMatchObject({ uid: `friend-${how}` })
+      await (how === 'banned' ? api.banUser({ uid }) : api.setAccountRole({ uid, role: 'none' }))
+      expect((await call('invitation/accept', { code, password })).code).toBe('INVITATION_INVALID')
+      await api.setAccountRole({ uid, role: 'none' })
+    }
+  )
+
   it('admits exactly the limit of a team link, until it expires or is revoked', async () => {
     const { link, id } = await cli.json<{ link: string; id: string }>(
       'user',

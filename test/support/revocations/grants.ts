@@ -411,6 +411,20 @@ const operatorKinds: Record<string, GrantKind> = {
       }
     }
   },
+  'link-of-key': {
+    storedIn: ['table apiKeys'],
+    inGap: 'link',
+    async create(site, name) {
+      const scopes = ['accounts:write']
+      const rights = { name, scopes, tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
+      const { secret } = await new KeyOperator(site.control).create(rights)
+      const { code } = await site.callApi('invite-account', { uid: name }, secret)
+      return {
+        use: site => site.call('invitation', { code }),
+        end: ({ control }) => new KeyOperator(control).revoke(name)
+      }
+    }
+  },
   'bot-key': {
     storedIn: ['record local-bot'],
     inGap: 'listed',

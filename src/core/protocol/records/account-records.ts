@@ -73,7 +73,10 @@ const account = z.looseObject({
       hash: z.string(),
       createdAtMs: z.number().optional(),
       expiresAtMs: z.number(),
-      isReset: z.boolean()
+      isReset: z.boolean(),
+      /** The link works only while this administrator or this API key could create it. */
+      creatorUid: z.string().optional(),
+      keyHash: z.string().optional()
     })
     .optional()
 })

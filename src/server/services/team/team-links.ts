@@ -3,6 +3,7 @@ import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
 import { type StoredTeamLink, teamRecords } from '@ringset/core/protocol/records/team-records.ts'
 import { requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
 import { accountUid, linkCode } from '../foundation/accounts/accounts.ts'
+import { hasLostKey } from '../foundation/accounts/link-creator.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import type { Collection } from '../foundation/records/collection.ts'
 import { placedId } from '../foundation/records/placed-id.ts'
@@ -127,11 +128,9 @@ export class TeamLinks {
     if (isId(id)) requireOpen(this.#context.table().table, this.#ownerOf(id))
     const link = isId(id) ? (await this.#links.get(this.#ownerOf(id), id))?.value : undefined
     if (link?.hash !== hashOf(code)) throw new RingsetError('INVITATION_INVALID')
-    const { apiKeys = [] } = this.#context.table().table ?? {}
     const isRevoked =
       this.#hasLostTenant(link) ||
-      (link.keyHash !== undefined &&
-        !apiKeys.some(key => key.hash === link.keyHash && key.scopes.includes('accounts:write'))) ||
+      hasLostKey(link, this.#context.table().table) ||
       (link.creatorUid !== undefined && !(await this.#isAdministrator(link.creatorUid)))
     if (isRevoked) throw new RingsetError('INVITATION_INVALID')
     return { id, link }
@@ -184,7 +183,13 @@ export class TeamLinks {
       used: now!.used + 1
     }))
     try {
-      const invitation = { name, isOfNarrowKey: link.isOfNarrowKey, ...(secret && { secret }) }
+      const { isOfNarrowKey, creatorUid, keyHash } = link
+      const invitation = {
+        name,
+        isOfNarrowKey,
+        creator: { creatorUid, keyHash },
+        ...(secret && { secret })
+      }
       const personal = await this.#context.accounts.invite(
         uid,
         invitation,

@@ -4,6 +4,7 @@ import { rolesScope } from '@ringset/core/protocol/table/api-keys.ts'
 import { mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
 import { maskedNumber } from '#config/schema/phone-numbers.ts'
 import { type AccountGuard, accountUid } from '../../foundation/accounts/accounts.ts'
+import type { LinkCreator } from '../../foundation/accounts/link-creator.ts'
 import { checkRecipient, type MailedLink, mailLink } from '../../foundation/accounts/link-mail.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
@@ -50,6 +51,11 @@ export function hasRole({ config: { entry } }: Call, uid: string, role = 'none')
 
 export const isNarrowKey = ({ caller }: Call): true | undefined =>
   !caller.hasScope(rolesScope) || undefined
+
+export const creatorOf = ({ caller }: Call): LinkCreator => ({
+  creatorUid: caller.uid,
+  keyHash: caller.key?.hash
+})
 
 /** Throws SCOPE_MISSING for a user who has a role in the console. */
 export function roleGuard(call: Call, uid: string): AccountGuard {
@@ -138,7 +144,8 @@ export const accountMethods = {
         role,
         isOfNarrowKey: isNarrowKey(call),
         isOfNewUser,
-        inviter: await inviterOf(call)
+        inviter: await inviterOf(call),
+        creator: creatorOf(call)
       }
       const link = await call.accounts.invite(uid, invitation, lifetimeMs, guard)
       // With a profile, other users can find the person and add them to groups.
@@ -167,7 +174,7 @@ export const accountMethods = {
       guard?.(before?.role)
       // Also before, so that a crash cannot leave the old sign-ins.
       if (before?.passwordHash) await asBackend().signOut(uid)
-      const link = await accounts.reset(uid, lifetimeMs, secondFactors, guard)
+      const link = await accounts.reset(uid, lifetimeMs, secondFactors, guard, creatorOf(call))
       // After `ringset open`, no sign-in counts. A sign-out would only wipe the user's devices.
       if (before?.link?.hash !== voidLink.hash) await asBackend().signOut(uid)
       return mail({ uid, ...link })
@@ -218,7 +225,7 @@ export const accountMethods = {
     audit: { of: 'all', title: ({ limit }) => `Create a team link with the limit ${limit}` },
     names: ({ prefix }) => [prefix],
     async run({ prefix, limit, ttlSeconds }, call) {
-      const { name: createdBy, uid: creatorUid, key } = call.caller
+      const { name: createdBy, key } = call.caller
       requireAccounts(call)
       requireIsolation(call)
       inRange('limit', limit, 1, teamLinkUsesMax)
@@ -231,8 +238,7 @@ export const accountMethods = {
           prefix,
           limit,
           createdBy,
-          creatorUid,
-          keyHash: key?.hash,
+          ...creatorOf(call),
           isOfNarrowKey: isNarrowKey(call)
         },
         Math.min(lifetimeOf(call, ttlSeconds), keyLeftMs)

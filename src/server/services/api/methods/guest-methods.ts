@@ -12,6 +12,7 @@ import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import {
+  creatorOf,
   hasRole,
   inviterOf,
   isNarrowKey,
@@ -145,7 +146,8 @@ export const guestMethods = {
         name,
         isOfNarrowKey: isNarrowKey(call),
         isOfNewUser: true,
-        inviter: await inviterOf(call)
+        inviter: await inviterOf(call),
+        creator: creatorOf(call)
       }
       return await mail({ uid, ...(await accounts.invite(uid, invitation, lifetimeMs, guard)) })
     }

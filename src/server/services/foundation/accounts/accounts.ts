@@ -20,6 +20,7 @@ import type { Records } from '../records/records.ts'
 import { readAvailable } from '../records/sets.ts'
 import { SharedIndex } from '../records/shared-index.ts'
 import { hashOf } from '../sign-in/guesses/known-sources.ts'
+import { hasLostKey, type LinkCreator } from './link-creator.ts'
 
 export interface BuiltInOptions {
   readonly settings: ClusterConfig['entry']
@@ -52,6 +53,7 @@ export interface Invitation {
   readonly isOfNewUser?: boolean | undefined
   /** See `Account.inviter`. */
   readonly inviter?: string | undefined
+  readonly creator?: LinkCreator
   /** Replaces the random part of the link: see `linkCode`. */
   readonly secret?: Buffer
 }
@@ -117,7 +119,7 @@ export class Accounts {
   /** Creates an account, or replaces its unused link. Rejects with ACCOUNT_EXISTS. */
   async invite(
     uid: string,
-    { name, role, isOfNarrowKey, isOfNewUser, inviter, secret: given }: Invitation,
+    { name, role, isOfNarrowKey, isOfNewUser, inviter, creator, secret: given }: Invitation,
     lifetimeMs: number,
     guard?: AccountGuard
   ): Promise<Link> {
@@ -137,7 +139,7 @@ export class Accounts {
         ...known,
         ...(name && { name }),
         ...(role && { role }),
-        link: { ...link, isReset },
+        link: { ...link, ...creator, isReset },
         isOfNarrowKey,
         inviter
       }
@@ -150,14 +152,20 @@ export class Accounts {
     uid: string,
     lifetimeMs: number,
     withFactors = false,
-    guard?: AccountGuard
+    guard?: AccountGuard,
+    creator?: LinkCreator
   ): Promise<Link> {
     const { link, secret } = this.#newLink(uid, lifetimeMs)
     await this.change(uid, ({ passwordHash, ...rest }) => {
       guard?.(rest.role)
       const isReset = passwordHash !== undefined || rest.link?.isReset === true
       const deleted = withFactors && { factors: [], factorSecrets: undefined }
-      return { ...rest, ...deleted, link: { ...link, isReset }, isOfNarrowKey: guard && true }
+      return {
+        ...rest,
+        ...deleted,
+        link: { ...link, ...creator, isReset },
+        isOfNarrowKey: guard && true
+      }
     })
     if (withFactors) {
       for await (const { key } of this.passkeys.all(uid)) await this.passkeys.delete(uid, key)
@@ -237,7 +245,7 @@ export class Accounts {
   #stateOf({ provider, link }: Account): AccountView['state'] {
     if (provider !== undefined) return 'provider'
     if (link === undefined) return 'active'
-    if (link.expiresAtMs <= this.#wallMs()) return 'expired'
+    if (this.#hasEnded(link)) return 'expired'
     return link.isReset ? 'reset' : 'invited'
   }
 
@@ -276,8 +284,12 @@ export class Accounts {
     }
   }
 
+  #hasEnded(link: NonNullable<Account['link']>): boolean {
+    return link.expiresAtMs <= this.#wallMs() || hasLostKey(link, this.#table().table)
+  }
+
   #requireLink(found: Account | undefined, code: string): Account {
-    if (found?.link?.hash === hashOf(code) && found.link.expiresAtMs > this.#wallMs()) return found
+    if (found?.link?.hash === hashOf(code) && !this.#hasEnded(found.link)) return found
     throw new RingsetError('INVITATION_INVALID')
   }
 }

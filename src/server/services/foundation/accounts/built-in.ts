@@ -1,4 +1,4 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
 import {
   type Account,
   accountRecords,
@@ -118,8 +118,23 @@ async function replacePassword(
   return { devices: earlier + later, renewal }
 }
 
+/** The account of a link that still works. Rejects with INVITATION_INVALID and BANNED. */
+async function openLink(parts: Parts, code: string) {
+  const opened = await parts.accounts.open(code)
+  await parts.callers.requireUnbanned(opened.uid)
+  const { creatorUid } = opened.account.link!
+  if (creatorUid === undefined || (await isAdministrator(parts, creatorUid))) return opened
+  throw new RingsetError('INVITATION_INVALID')
+}
+
+async function isAdministrator({ accounts, callers, settings }: Parts, uid: string) {
+  const hasRole =
+    settings.administrators.includes(uid) || (await accounts.get(uid))?.role === 'administrator'
+  return hasRole && (await callers.requireUnbanned(uid).then(() => true, ignoring('BANNED')))
+}
+
 function addInvitationRoutes(parts: Parts): void {
-  const { routes, callers, devices, verifier, accounts, factors, clock, log } = parts
+  const { routes, devices, verifier, accounts, factors, clock, log } = parts
   routes.add(
     {
       // Proxies log the URL of a GET request.
@@ -138,8 +153,7 @@ function addInvitationRoutes(parts: Parts): void {
       })
     },
     async ({ body }) => {
-      const { uid, account } = await accounts.open(body.code)
-      await callers.requireUnbanned(uid)
+      const { uid, account } = await openLink(parts, body.code)
       const { name, inviter, link } = account
       return { uid, name, inviter, isReset: link!.isReset, teamName: parts.teamName?.() }
     }
@@ -155,8 +169,7 @@ function addInvitationRoutes(parts: Parts): void {
     },
     async ({ body, request }) => {
       const issuedAtMs = clock.wallMs()
-      const { uid } = await accounts.open(body.code)
-      await callers.requireUnbanned(uid)
+      const { uid } = await openLink(parts, body.code)
       const account = await accounts.accept(
         uid,
         body.code,
