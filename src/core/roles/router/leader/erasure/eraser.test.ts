@@ -1,9 +1,13 @@
 import { publicEvent } from '@ringset/server/services/foundation/events/event-format.ts'
 import { far, GroupWorld, near } from '@ringset/test/support/group-world.ts'
 import { expect, test } from 'vitest'
+import { noTenant } from '#limits/tenant-work.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { messageKinds, plainHeader } from '#protocol/packets/message-header.ts'
 import { p2pSession } from '#protocol/session.ts'
+import { compileTable } from '#protocol/table/compile-table.ts'
+import type { RoutingTable } from '#protocol/table/table.ts'
+import { withTenant } from '../../../arbiter/tenants/tenants.ts'
 
 const [ann, cid] = near
 const [bob, dan] = far
@@ -121,4 +125,26 @@ test('a sink gets the event of an erasure when it has finished', () => {
   world.pass(400)
   const { events } = world.answer(sequence).payload as PayloadOf<'EVENTS_PULL_OK'>
   expect(events.map(publicEvent)).toMatchObject([{ type: 'user.erased', data: { uid: bob } }])
+})
+
+test('the erasures of a tenant do not keep those of others waiting', () => {
+  const world = new GroupWorld()
+  const table = world.view.table!
+  const epoch = table.epoch + 1
+  const next = withTenant(table, { id: 'acme', prefix: 'acme-' }, epoch) as RoutingTable
+  world.adopt(compileTable({ ...next, epoch }))
+  world.pass(500)
+  const tenantOf = (uid: string) => (uid.startsWith('acme-') ? 'acme' : noTenant)
+  for (const { env } of world.nodes.values())
+    Object.assign(env, { tenantWork: { tenantOf, rate: 1, charge() {} } })
+  world.caller = 'client/a'
+  const erase = (uid: string) =>
+    world.get(uid, 'ERASE', { uid, session: '', from: 0, inArchive: false })
+  const isRunning = (uid: string) =>
+    world.get(uid, 'USER_DATA', { uid, groups: false, skip: 0, limit: 0 }).erasure.isRunning
+  for (let i = 0; i < 80; i++) erase(`acme-${i}`)
+  world.pass(100)
+  erase(ann)
+  world.pass(10_000)
+  expect([isRunning('acme-0'), isRunning(ann)]).toEqual([true, false])
 })

@@ -4,6 +4,7 @@ import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { p2pSession, parseSession, peerOf } from '#protocol/session.ts'
 import { isProduction } from '#protocol/table/lineage.ts'
 import { lacksMajority } from '#protocol/table/table.ts'
+import { sameTenant } from '#protocol/table/tenants.ts'
 import { EmptySlots } from '#protocol/work/empty-slots.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
@@ -113,42 +114,52 @@ export class Eraser {
   }
 
   #startRuns(): void {
-    const { env, machine, rows } = this.#parts
     for (const slot of [this.#urgent, this.#unexamined].flatMap(slots => firstOf(slots))) {
-      const isOwned = machine.ownership.state(rows, slot) === 'owned'
-      const running = isOwned ? machine.erasures.ofSlot(rows, slot) : []
-      const postponed = isOwned ? machine.erasures.postponedIn(rows, slot) : []
-      if (isOwned && running.length + postponed.length === 0) {
-        this.#quietEpochs.set(slot, machine.ownership.slotEpoch(rows, slot))
-      }
-      for (const erasure of running) {
-        const { uid, beginsAtMs } = erasure
-        if (this.#runs.get(uid)?.beginsAtMs === beginsAtMs) continue
-        if (this.#isFull()) return
-        const user = { slot, uid }
-        const dueAtMs = env.nowMs() + beginsAtMs - env.wallMs()
-        const steps = this.#erase(user, erasure)
-        this.#runs.set(uid, { user, beginsAtMs, steps, step: undefined, dueAtMs })
-      }
-      for (const { uid, slots } of postponed) {
-        // Rooms whose sets are all down are skipped. A set that returns changes the table, and all
-        // slots are then examined again.
-        if (this.#runs.has(uid) || slots.every(other => this.#isDown(other))) continue
-        if (this.#isFull()) return
-        const user = { slot, uid }
-        const steps = this.#eraseRooms(user, 0, this.#allSlots(slots))
-        this.#runs.set(uid, { user, beginsAtMs: 0, steps, step: undefined, dueAtMs: 0 })
-      }
       this.#urgent.delete(slot)
       this.#unexamined.delete(slot)
+      // It waits behind the other slots, which may be those of another tenant.
+      if (!this.#startRunsOf(slot)) this.#unexamined.add(slot)
     }
   }
 
-  #isFull(): boolean {
-    const active = [...this.#runs.values()].filter(
-      ({ step }) => step?.slot === undefined || !this.#isDown(step.slot)
-    )
-    return active.length >= runsMax || this.#runs.size >= allRunsMax
+  /** @returns false if an erasure of the slot must wait for a place. */
+  #startRunsOf(slot: number): boolean {
+    const { env, machine, rows } = this.#parts
+    if (machine.ownership.state(rows, slot) !== 'owned') return true
+    const running = machine.erasures.ofSlot(rows, slot)
+    const postponed = machine.erasures.postponedIn(rows, slot)
+    if (running.length + postponed.length === 0) {
+      this.#quietEpochs.set(slot, machine.ownership.slotEpoch(rows, slot))
+    }
+    for (const erasure of running) {
+      const { uid, beginsAtMs } = erasure
+      if (this.#runs.get(uid)?.beginsAtMs === beginsAtMs) continue
+      if (!this.#hasPlaceFor(uid)) return false
+      const user = { slot, uid }
+      const dueAtMs = env.nowMs() + beginsAtMs - env.wallMs()
+      const steps = this.#erase(user, erasure)
+      this.#runs.set(uid, { user, beginsAtMs, steps, step: undefined, dueAtMs })
+    }
+    for (const { uid, slots } of postponed) {
+      // Rooms whose sets are all down are skipped. A set that returns changes the table, and all
+      // slots are then examined again.
+      if (this.#runs.has(uid) || slots.every(other => this.#isDown(other))) continue
+      if (!this.#hasPlaceFor(uid)) return false
+      const user = { slot, uid }
+      const steps = this.#eraseRooms(user, 0, this.#allSlots(slots))
+      this.#runs.set(uid, { user, beginsAtMs: 0, steps, step: undefined, dueAtMs: 0 })
+    }
+    return true
+  }
+
+  /** Each tenant can have one erasure in progress, even if others have taken all places. */
+  #hasPlaceFor(uid: string): boolean {
+    const table = this.#parts.env.table().table!
+    const runs = [...this.#runs.values()]
+    if (!runs.some(({ user }) => sameTenant(table, uid, user.uid))) return true
+    if (runs.length >= allRunsMax) return false
+    const active = runs.filter(({ step }) => step?.slot === undefined || !this.#isDown(step.slot))
+    return active.length < runsMax
   }
 
   #isDown(slot: number): boolean {
