@@ -46,9 +46,10 @@ export function withinTenant(
   }
   if (!actingKinds.has(received.kind)) return received
   if (received.kind === 'GROUP_CHANGE') {
-    const { action, uids } = received.payload.change
+    const { action, role, uids } = received.payload.change
     if (action === 'leave') return received
-    if ((action === 'create' || action === 'add') && !uids.every(isOwn)) return undefined
+    const admits = action === 'role' ? role === 'owner' : action === 'create' || action === 'add'
+    if (admits && !uids.every(isOwn)) return undefined
   }
   return placeOf(received).every(isOwn) ? received : undefined
 }
