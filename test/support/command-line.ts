@@ -82,7 +82,8 @@ export class RunningCommand {
       AbortSignal.timeout(patienceMs).addEventListener('abort', () => {
         if (child.exitCode !== null || child.signalCode !== null) return
         child.kill('SIGKILL')
-        reject(new Error(`still runs after ${patienceMs} ms: ${this.#stdout}${this.#stderr}`))
+        const text = `${child.spawnargs.join(' ')} still runs after ${patienceMs} ms`
+        reject(new Error(`${text}: ${this.#stdout}${this.#stderr}`))
       })
       child.once('close', code => {
         resolve({ code, stdout: this.#stdout, stderr: this.#stderr })

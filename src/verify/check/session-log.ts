@@ -1,3 +1,4 @@
+import { firstWhere } from '@ringset/core/base/collections/lookup.ts'
 import type { Model, Operation } from './linearizability.ts'
 
 const never = Number.POSITIVE_INFINITY
@@ -158,10 +159,13 @@ function sessionLog(
   taken: ReadonlySet<number>,
   { first, expiries }: Expired
 ): Model<number, LogInput> {
+  const takenEarly = [...taken].filter(msgid => msgid < first).sort((a, b) => a - b)
   /** Whether the log can get from one msgid to the other without a send. */
   const reaches = (latest: number, msgid: number): boolean => {
-    let at = latest
-    while (at < msgid && !taken.has(at + 1) && (at + 1 < first || expiries.has(at + 1))) at++
+    // After a restore, billions of msgids precede the first message.
+    const nextKnown = takenEarly[firstWhere(takenEarly, other => other > latest)] ?? first
+    let at = Math.max(latest, Math.min(msgid, nextKnown - 1))
+    while (at < msgid && !taken.has(at + 1) && expiries.has(at + 1)) at++
     return at === msgid
   }
   return {
@@ -176,7 +180,7 @@ function sessionLog(
           if (latest >= input.msgid) return input.fresh ? undefined : latest
           return reaches(latest, input.msgid - 1) ? input.msgid : undefined
         case 'append-unseen': {
-          let next = latest + 1
+          let next = reaches(latest, first - 1) ? first : latest + 1
           while (expiries.has(next)) next++
           return taken.has(next) ? undefined : next
         }

@@ -1,5 +1,6 @@
 import { silentLog } from '@ringset/core/base/ports.ts'
 import { Patience, waitUntil } from '@ringset/core/base/wait.ts'
+import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
 import { createClient } from '@ringset/sdk/client'
 import type { BasicClient, ClientSettings, Message } from '@ringset/sdk/client/api.ts'
@@ -19,6 +20,8 @@ export interface Device extends GroupDevice {
 
 interface DevicesOptions {
   readonly history: HistoryRecorder
+  /** The newest era of the cluster before the traffic. A break of a later one is a loss. */
+  readonly era: number
   /** Undefined if the users have no groups. */
   readonly groups?: GroupTraffic | undefined
   /** Address → gateway. */
@@ -202,10 +205,21 @@ export class Devices {
     client.on('message', message => {
       if (message.msgid > (device.held.get(message.session) ?? 0)) this.#advances++
       if (isGroup(message.session)) this.groups?.received(device, message)
+      else if (this.#isFirstBreak(message)) this.#recordStart(name, message)
       else this.#received(device, message)
     })
     client.on('membership', event => this.groups?.receivedEvent(device, event))
     this.connections.follow(client, name, this.#options.gateways)
+  }
+
+  /** After a restore or a recovery, even a new conversation begins with a break. */
+  #isFirstBreak({ type, msgid }: Message): boolean {
+    return type === 'break' && msgid <= this.#options.era * eraMessages
+  }
+
+  /** For the checks, the msgids before that break have expired. */
+  #recordStart(device: string, { session, msgid }: Message): void {
+    this.#options.history.add(device, 'ok', 'expiry', session, { session, msgid, first: msgid })
   }
 
   #received(device: Device, message: Message): void {

@@ -107,8 +107,12 @@ export class GroupTraffic {
 
   received(
     device: GroupDevice,
-    { session, msgid, from, text, content, isDeferred }: Message
+    { session, msgid, type, from, text, content, isDeferred }: Message
   ): void {
+    if (type === 'break') {
+      this.#record(device, session, { msgid, kind: 'break', from, after: Number(text) })
+      return
+    }
     const mentions = [...(content?.mentions ?? [])]
     this.#record(device, session, {
       msgid,

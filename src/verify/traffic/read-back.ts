@@ -1,5 +1,6 @@
 import type { Random } from '@ringset/core/base/ports.ts'
 import { Patience, waitUntil } from '@ringset/core/base/wait.ts'
+import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import pMap from 'p-map'
 import type { Devices } from './devices.ts'
@@ -35,7 +36,9 @@ export class ReadBack {
     this.#reads = reads
     this.#backend = backend
     this.#uids = drawn(uids, random, uid =>
-      devices.sessionsOf(uid).reduce((sum, session) => sum + devices.latestOf(session), 0)
+      devices
+        .sessionsOf(uid)
+        .reduce((sum, session) => sum + (devices.latestOf(session) % eraMessages), 0)
     )
   }
 

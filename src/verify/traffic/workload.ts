@@ -87,6 +87,7 @@ export class Workload {
     })
     this.#devices = new Devices({
       history,
+      era: this.#era,
       groups: plan.groups ? this.#groupTraffic : undefined,
       gateways: new Map([...gatewayAddresses(config), ...gatewayAddresses(config, true)]),
       start: entry
@@ -141,6 +142,12 @@ export class Workload {
     if (this.#backends === undefined) return
     for (let i = 0; i < plan.backends; i++) this.#backends.add(this.#uids[i % this.#uids.length]!)
     await this.#backends.ready()
+  }
+
+  /** Above 0 if the cluster was restored or recovered before this workload. */
+  get #era(): number {
+    const { origin, recovery } = this.#options.table.table!
+    return Math.max(origin?.era ?? 0, recovery?.era ?? 0)
   }
 
   /** That of the cluster, or of the user's tenant. If it cannot be read, all checks apply. */
@@ -260,10 +267,10 @@ export class Workload {
     return new ReadBack(this.#devices, this.#reads, this.#backends?.client, this.#uids, random)
   }
 
-  /** Undefined if there is no secret for the tokens of its users. */
+  /** Undefined without a secret for its users' tokens, or if conversations begin with a break. */
   serviceCheck(signal: AbortSignal): ServiceCheck | undefined {
     const { config, secret, credential, prefix = '' } = this.#options
-    if (secret === undefined || credential === undefined) return undefined
+    if (secret === undefined || credential === undefined || this.#era > 0) return undefined
     const { sender, receiver } = this.#pairs.all()[0]!
     const others = [sender, receiver] as const
     const connected = (): Map<string, number> => this.#devices.connected()

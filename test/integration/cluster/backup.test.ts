@@ -8,6 +8,7 @@ import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { createBackup } from '@ringset/operations/backup/create-backup.ts'
 import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
 import { diagnose } from '@ringset/operations/doctor/doctor.ts'
+import { rolledCluster } from '@ringset/operations/roll/roll.ts'
 import { type BasicClient, MemoryStore } from '@ringset/sdk/client'
 import { parseConfig } from '@ringset/server/config/config.ts'
 import { clientAddresses } from '@ringset/server/config/node-ports.ts'
@@ -17,7 +18,8 @@ import { clusterStatus } from '@ringset/server/services/control/cluster-status.t
 import { problemsOf } from '@ringset/server/services/control/problems.ts'
 import { Records } from '@ringset/server/services/foundation/records/records.ts'
 import { readChunk } from '@ringset/server/storage'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { Probe } from '@ringset/verify/traffic/probe.ts'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { Channels } from '../../../src/core/roles/router/state/channels.ts'
 import { RowCatalog } from '../../../src/core/roles/router/state/rows/row-kind.ts'
 import { BackupReader } from '../../../src/operations/backup/backup-folder.ts'
@@ -25,6 +27,7 @@ import { stopFault, wholenessFault } from '../../../src/operations/roll/fitness.
 import { layoutConfig } from '../../../src/verify/bench/bench-cluster.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'
+import { isLongRun } from '../../support/sample.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'ringset-backup-'))
@@ -227,6 +230,19 @@ it('restores on one spare machine, and devices receive every new message', async
     return status?.metrics
   })
   expect(metrics[gauge]).toBe(created.atMs / 1_000)
+})
+
+it('the test users of `roll` and of a drill pass on a restored cluster', async () => {
+  const { control } = restored!.cluster
+  const probe = await Probe.start(rolledCluster(control, await control.sample(), undefined))
+  onTestFinished(() => probe.close())
+  await expect.poll(() => probe.acked).toBeGreaterThan(50)
+  expect(await probe.end()).toMatchObject({ ok: true, findings: [] })
+  if (!isLongRun) return
+  const options = ['--attach', '--duration', '8', '--safety-only', '--data', restored!.directory]
+  const { stdout } = await cli.run('chaos', 'run', 'observe', '--json', ...options)
+  const checks: { name: string; ok: unknown }[] = JSON.parse(stdout).checks
+  expect(checks.filter(({ ok }) => ok !== true)).toMatchObject([{ name: 'faults', ok: 'unknown' }])
 })
 
 const flipLastByte = (path: string): void => {
