@@ -171,6 +171,26 @@ const recovery =
     return site
   }
 
+it.runIf(isLongRun)('a tenant that was isolated after the backup stays isolated', async () => {
+  const former = await Site.start()
+  const backup = await former.backUp()
+  const addTenant = ({ cli }: Site) =>
+    cli.json('tenant', 'add', 'late', '--prefix', 'late-', '--yes')
+  await addTenant(former)
+  await former.cli.json('config', 'set', 'cluster.isolateTenants', 'true', '--yes')
+  await former.api.createGroup({ group: 'late-team', owner: 'late-ann' })
+  await former.test.killAll()
+  const site = await restore(former, backup, new AccessModel(1))
+  await expect(open(site, '--newer', former.test.directory)).rejects.toThrow('tenant add late')
+  await addTenant(site)
+  await open(site, '--newer', former.test.directory)
+  const outsider = site.test.client('eve')
+  await outsider.connect()
+  await expect(outsider.send({ to: 'late-ann' }, 'hi')).rejects.toMatchObject({
+    code: 'OUTSIDE_TENANT'
+  })
+})
+
 it.each(sample([1, 2, 3], 1))(
   'an access that was ended stays ended: seed %i',
   async seed => {

@@ -15,6 +15,8 @@ export type TableStep =
       readonly scopes: string[]
     }
   | { readonly type: 'setting'; readonly name: string; readonly value: unknown }
+  /** Left to the operator, because `tenant add` has a plan of its own. */
+  | { readonly type: 'addTenant'; readonly id: string; readonly prefix: string }
   | { readonly type: 'signOutAll'; readonly tenant: string | undefined; readonly beforeMs: number }
 
 /** An access that the closed data still grants, and how to end it. */

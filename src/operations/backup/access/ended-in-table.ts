@@ -14,6 +14,8 @@ export const accessSettings = [
   'cluster.origins'
 ]
 
+const isolation = 'cluster.isolateTenants'
+
 /** The values of settings by their names. */
 export type SettingValues = ReadonlyMap<string, unknown>
 
@@ -85,6 +87,26 @@ export function* endedInTable(comparison: Comparison, settings: SettingValues): 
   }
 }
 
+/** The isolation of tenants that was turned on later, and the later tenants that it protects. */
+export function* lostIsolation(comparison: Comparison, settings: SettingValues): Generator<Ending> {
+  const { tenants } = comparison.present.table
+  const [newest] = newerTables(comparison)
+  const isOn = settings.get(isolation) === true
+  if (newest === undefined || !(isOn || overridesOf(newest).get(isolation) === true)) return
+  for (const { id, prefix } of newest.tenants) {
+    if (tenants.some(own => own.prefix === prefix)) continue
+    const action = 'stay closed until you have added the tenant again'
+    yield {
+      action,
+      subject: `${id} (prefix ${prefix})`,
+      steps: [{ type: 'addTenant', id, prefix }]
+    }
+  }
+  if (isOn || tenants.length === 0) return
+  const step = { type: 'setting', name: isolation, value: true } as const
+  yield { action: 'turn on', subject: isolation, steps: [step] }
+}
+
 /** Whether the newer table has ended sign-ins in a way that `endedInTable` cannot repeat. */
 export function hasOtherCutoffs(comparison: Comparison): boolean {
   const { table } = comparison.present
@@ -105,7 +127,9 @@ const hasCutoff = ({ cutoffs = [] }: RoutingTable, prefix: string, beforeMs: num
 export function changedSettings(comparison: Comparison): string[] {
   const { table } = comparison.present
   const [own, later] = [overridesOf(table), overridesOf(newerTables(comparison)[0] ?? table)]
+  const isRepeated = (name: string): boolean =>
+    accessSettings.includes(name) || (name === isolation && later.get(name) === true)
   return [...new Set([...own.keys(), ...later.keys()])].filter(
-    name => !accessSettings.includes(name) && !isDeepStrictEqual(own.get(name), later.get(name))
+    name => !isRepeated(name) && !isDeepStrictEqual(own.get(name), later.get(name))
   )
 }

@@ -140,6 +140,9 @@ export function lostGrants(comparison: Comparison): Record<string, string[]> {
 
 function laterGrant({ access, account, guest }: User, newer: User): string | undefined {
   if (newer.access.bannedSinceMs > 0) return undefined
+  // This comes first, because the closed cluster bans a guest whose former time has ended.
+  if (newer.account && guest?.untilMs && (newer.guest?.untilMs || Infinity) > guest.untilMs)
+    return 'guest access extended later'
   // A ban also revokes the tokens. A history without that has never seen the ban.
   if (newer.access.notBeforeMs < access.bannedSinceMs) return undefined
   // The user of an identity provider gets a new account at the next sign-in.
@@ -149,9 +152,7 @@ function laterGrant({ access, account, guest }: User, newer: User): string | und
     newer.account.createdAtMs !== account?.createdAtMs
   )
     return 'account created later'
-  if (access.bannedSinceMs > 0) return 'unbanned or reactivated later'
-  const isExtended = guest?.untilMs && (newer.guest?.untilMs || Infinity) > guest.untilMs
-  return isExtended ? 'guest access extended later' : undefined
+  return access.bannedSinceMs > 0 ? 'unbanned or reactivated later' : undefined
 }
 
 /** Each set lists the deactivated users of all sets, so the list outlives the user's own set. */

@@ -194,6 +194,7 @@ async function open(
   const steps = new Map(
     plan.endings.flatMap(({ steps }) => steps.map(step => [JSON.stringify(step), step] as const))
   )
+  const refused: string[] = []
   for (const step of steps.values()) {
     if (step.type === 'revokeKey') await arbiters.ask(({ calls }) => calls.revokeApiKey(step))
     else if (step.type === 'keyScopes')
@@ -201,9 +202,12 @@ async function open(
     else if (step.type === 'setting')
       await new SettingsOperator(control).set({ [step.name]: step.value }, 'ringset open')
     else if (step.type === 'signOutAll') await signOutAll(control, step.tenant, step.beforeMs)
+    else if (step.type === 'addTenant')
+      refused.push(
+        `isolation of ${step.id} (\`ringset tenant add ${step.id} --prefix ${step.prefix}\`)`
+      )
     else revocations.push(step)
   }
-  const refused: string[] = []
   for (let done = 0; done < revocations.length; done += stepsPerCall) {
     onProgress(`${done} of ${revocations.length} changes are done`)
     refused.push(...(await repeatAll(control, revocations.slice(done, done + stepsPerCall))))

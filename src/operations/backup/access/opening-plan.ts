@@ -36,6 +36,7 @@ import {
   hasOtherCutoffs,
   itemName,
   itemsOf,
+  lostIsolation,
   type SettingValues
 } from './ended-in-table.ts'
 import {
@@ -115,6 +116,7 @@ export function planOpening(
     ...inEach(missedExclusions),
     ...inEach(endedInRooms),
     ...endedInTable(comparison, settings),
+    ...lostIsolation(descendants, settings),
     ...inEach(endedTeamLinks),
     ...features.flatMap(({ ended }) => inEach(ended)),
     ...inEach(endedAccounts),
