@@ -55,13 +55,14 @@ import { addAccounts, addFactors, personalize, removeUsers } from './write-peopl
 
 /**
  * The kinds of rows, the collections and the commands that one process cannot write: they need a
- * failed set, a second entry point or a media server. The recording fails
- * if it lacks any other.
+ * failed set, a restore, a second entry point or a media server. The recording fails if it lacks
+ * any other.
  */
 const unrecorded = [
   'command appendSetAside',
   'command dropDiverged',
   'command dropMessages',
+  'command endEarlierSignIns',
   'command liftFence',
   'command restartInbox',
   'command resume',
@@ -209,6 +210,7 @@ async function writeServices(site: ReleaseSite) {
       (await site.test.setOf('mei')) === 's1' ? 's2' : 's1'
     )
     await cli.json('tenant', 'add', 'toms', '--prefix', 'tom')
+    await site.test.cluster.control.api.sendMessage({ from: 'tom', to: 'tom', text: 'counted' })
     // The webhook refuses it, so its event is set aside. That would have prevented `tenant add`.
     webhook.limitBytes = 20_000
     const long = { from: 'sam', to: 'uma', text: 'long '.repeat(6_000) }

@@ -1,5 +1,5 @@
 /** Version of the program, as in package.json (checked by a test). */
-export const version = '3.0.0-dev'
+export const version = '3.0.0'
 
 /** Negative if `a` is older. Compares numbers; a suffix such as `-beta` does not count. */
 export function compareVersions(a: string, b: string): number {
