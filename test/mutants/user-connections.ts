@@ -102,7 +102,9 @@ export const connectionMutants: readonly Mutant[] = [
     world: operators,
     tamper: () => ({
       machine: machine => {
-        if (machine instanceof RouterMachine) machine.access.bannedSinceMs = () => 0
+        if (!(machine instanceof RouterMachine)) return machine
+        const of = machine.access.of.bind(machine.access)
+        machine.access.of = (...user) => ({ ...of(...user), bannedSinceMs: 0 })
         return machine
       }
     })
