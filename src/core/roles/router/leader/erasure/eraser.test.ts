@@ -7,7 +7,7 @@ import { messageKinds, plainHeader } from '#protocol/packets/message-header.ts'
 import { p2pSession } from '#protocol/session.ts'
 import { compileTable } from '#protocol/table/compile-table.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
-import { withTenant } from '../../../arbiter/tenants/tenants.ts'
+import { withTenant } from '#roles/arbiter/tenants/tenants.ts'
 
 const [ann, cid] = near
 const [bob, dan] = far
