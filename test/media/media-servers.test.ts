@@ -166,7 +166,7 @@ it('a browser and baresip hear each other through Kamailio', async () => {
   onTestFinished(startKamailio(folder))
   const telephone = await startBaresip(folder, '+4930654321', 440)
   await ann.go('ann')
-  await ann.choose('Call a telephone')
+  await ann.choose('Call a phone number')
   await ann.page.getByLabel(/^Phone number/).fill(telephone.number)
   await ann.choose('Call')
   await expectMedia(ann, 1, false)
