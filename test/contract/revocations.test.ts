@@ -49,7 +49,7 @@ const withoutGrant = {
     ...words(`presence user user-page user-group-page user-left-runs user-left-group group-staged
       slot-group group-copy group-listing replaced-buckets replaced-bucket
       restatements late-amendments late-session amended-message amended-session restriction-task
-      restriction-count restriction postponed-erasures`),
+      restriction-count postponed-erasures`),
     ...records(`account-list default-group local-open-group deactivation-change deactivation-notice
       guest-change group-guest informed-set file file-message file-session file-sweep own-file`)
   ],

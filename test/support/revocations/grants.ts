@@ -300,7 +300,7 @@ const groupKinds: Record<string, GrantKind> = {
     }
   }),
   'cleared-history': inGroup(
-    { storedIn: ['settings'], isObserved: true, isUndated: true },
+    { storedIn: ['settings', 'restriction'], isObserved: true, isUndated: true },
     async ({ api }, group) => {
       const { msgid } = await api.sendMessage({ from: 'owner', group, text: 'a secret' })
       const reader = { uid: 'member', group }

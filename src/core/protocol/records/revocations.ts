@@ -31,6 +31,13 @@ export const revocationSchema = z.discriminatedUnion('type', [
   }),
   step('unlist', {}),
   step('clear', { session: z.string(), clearedTo: z.number() }),
+  step('restrict', {
+    uid,
+    session: z.string(),
+    version: z.number(),
+    blocked: z.boolean(),
+    clearedTo: z.number()
+  }),
   step('timer', { session: z.string(), maxAgeMs: z.number(), maxCount: z.number() }),
   /** Deletes the password, and voids the link and the sign-ins of an account. */
   step('lockAccount', { withFactors: z.boolean(), changesMs: z.array(z.number()) }),

@@ -49,7 +49,7 @@ import {
   voidLinkAction
 } from './ended-secrets.ts'
 import { auditedEndings, deactivatedElsewhere, endedUsers, lostGrants } from './ended-users.ts'
-import { privacyChoices } from './privacy-choices.ts'
+import { lostRestrictions, privacyChoices } from './privacy-choices.ts'
 import { auditCollections, type Found, type SetState } from './set-state.ts'
 
 /** Whose passwords the operator deletes as a precaution. */
@@ -111,6 +111,7 @@ export function planOpening(
   // Recalls and choices come first, because a ban or the end of a group could prevent them.
   const found = [
     ...missedRecalls(comparison),
+    ...lostRestrictions(comparison),
     ...inEach(privacyChoices),
     ...inEach(endedInGroups),
     ...inEach(missedExclusions),

@@ -1,5 +1,6 @@
 import { directoryRecords } from '@ringset/core/protocol/records/directory-records.ts'
-import { parseSession } from '@ringset/core/protocol/session.ts'
+import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+import { setOf } from './cluster-state.ts'
 import type { Comparison, Ending } from './comparison.ts'
 import { parseMemberId, type SetState } from './set-state.ts'
 
@@ -83,5 +84,30 @@ function* shorterTimers(comparison: Comparison): Generator<Ending> {
     if (maxAgeMs === present.maxAgeMs && maxCount === present.maxCount) continue
     const steps = [{ type: 'timer', name, session, maxAgeMs, maxCount } as const]
     yield { action: 'let new messages disappear in', subject: session, steps }
+  }
+}
+
+/**
+ * The slot of the peer or the group enforces a copy of each block and cleared history. If only that
+ * slot has gone back in time, the user's own set still has the original.
+ */
+export function* lostRestrictions(comparison: Comparison): Generator<Ending> {
+  for (const set of comparison.present.sets.values()) {
+    for (const { session, uid } of set.ids('settings').map(parseMemberId)) {
+      const parts = parseSession(session)
+      const name = peerOf(parts, uid) ?? parts.routingKey
+      const other = comparison.closedSetOf(name)
+      if (other === undefined || setOf(comparison.present, uid) !== set) continue
+      const own = set.tables.settings.of(set.rows, { slot: set.slotOf(uid), uid }, session)
+      const copy = other.tables.settings.restriction(other.rows, other.slotOf(name), session, uid)
+      if (own === undefined || own.version <= copy.version) continue
+      const { version, blocked, clearedTo } = own
+      if (blocked === copy.blocked && clearedTo === copy.clearedTo) continue
+      yield {
+        action: 'apply the present block and cleared history again in',
+        subject: `${session} for ${uid}`,
+        steps: [{ type: 'restrict', name, uid, session, version, blocked, clearedTo }]
+      }
+    }
   }
 }

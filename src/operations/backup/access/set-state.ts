@@ -28,6 +28,7 @@ const comparedRows: ReadonlySet<string> = new Set([
   'deactivated',
   'privacy',
   'settings',
+  'restriction',
   'timers',
   'erasures',
   'erased-user',

@@ -109,6 +109,8 @@ const executors: Executors = {
     })
     if (msgid > 0) await asBackend().request(uid, 'READ', { uid, session, msgid })
   },
+  restrict: ({ name, type: _, ...restriction }, { asBackend }) =>
+    asBackend().request(name, 'RESTRICT', restriction),
   timer: ({ session, maxAgeMs, maxCount }, { asBackend }) =>
     asBackend().setRetention(session, { maxAgeMs, maxCount }),
   async lockAccount({ name, withFactors, changesMs }, { records, accounts }) {
