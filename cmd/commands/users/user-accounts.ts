@@ -146,7 +146,15 @@ async function changeRole(user: string, role: string, options: ClusterOptions): 
 async function listAccounts(options: ClusterOptions): Promise<void> {
   const all: ApiResponse<'listAccounts'>['accounts'][number][] = []
   await withApi(options, async api => {
-    for await (const page of listPages(api.listAccounts)) all.push(...page.accounts)
+    for await (const page of listPages(api.listAccounts)) {
+      if (page.accounts.length === 0) continue
+      const { users } = await api.getUsers({ uids: page.accounts.map(({ uid }) => uid) })
+      const banned = new Set(users.filter(user => user.bannedSinceMs).map(({ uid }) => uid))
+      for (const account of page.accounts) {
+        const isBanned = banned.has(account.uid) && account.state !== 'deactivated'
+        all.push(isBanned ? { ...account, state: 'banned' } : account)
+      }
+    }
   })
   const accounts = all.map(({ createdAtMs, ...one }) => ({ ...one, created: timeOf(createdAtMs) }))
   if (options.json) printJson({ accounts })

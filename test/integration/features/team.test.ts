@@ -272,6 +272,22 @@ describe('a deactivation', () => {
   })
 })
 
+describe('an unban', () => {
+  it('right after an erasure does not revive the old account', async () => {
+    const uid = 'erased'
+    await signIn((await api.inviteAccount({ uid })).code)
+    await api.eraseUser({ uid })
+    await eventually(() => api.getErasure({ uid })).toMatchObject({ state: 'finished' })
+    await api.unbanUser({ uid })
+    expect(await codeOf(api.inviteAccount({ uid }))).toBe('done')
+
+    await api.banUser({ uid })
+    const { accounts } = await cli.json('user', 'list')
+    expect(accounts).toContainEqual(expect.objectContaining({ uid, state: 'banned' }))
+    expect((await cli.run('user', 'unban', uid)).stderr).toContain('erased was erased')
+  })
+})
+
 describe('a tenant that is removed', () => {
   const tenant = (...words: string[]) => cli.run('tenant', ...words)
 

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { UserChange } from '@ringset/core/protocol/packets/layouts.ts'
@@ -6,6 +7,8 @@ import { issuedGuestOrigin } from '@ringset/core/protocol/table/access/credentia
 import { signToken } from '@ringset/net/clients/cluster-tokens.ts'
 import { apiOrigin, operatorOrigin } from '@ringset/net/clients/token.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { rolesOf } from '#config/rules/rule.ts'
+import { duePollMs } from '../../foundation/records/records.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { KeyCaller } from '../callers.ts'
@@ -28,10 +31,23 @@ async function protectOperator(call: Call, uid: string): Promise<void> {
 const botSignOutEffect =
   'Revokes the key of the bot. `ringset bot update --new-key` makes a new one.'
 
-/** The account is deleted last, so its password would work until then. Rejects with BAD_REQUEST. */
-async function requireNoErasure({ asBackend }: Call, uid: string): Promise<void> {
-  if ((await asBackend().erasure(uid)).state !== 'running') return
-  throw new RingsetError('BAD_REQUEST', 'the user is being erased: retry when that has finished')
+const deletionPollMs = 200
+
+/**
+ * Rejects with BAD_REQUEST while the user is being erased. An entry point deletes the account
+ * seconds after the routers have finished. Until then the old password would work, so this waits.
+ */
+async function requireNoErasure(call: Call, uid: string): Promise<void> {
+  const { asBackend, clock, config, records } = call
+  const text = 'the user is being erased: retry when that has finished'
+  const { state } = await asBackend().erasure(uid)
+  if (state === 'running') throw new RingsetError('BAD_REQUEST', text)
+  if (state === 'none' || rolesOf(config, 'entry').length === 0) return
+  const deadlineMs = clock.nowMs() + 2 * duePollMs
+  while (await records.awaitsErasure(uid)) {
+    if (clock.nowMs() > deadlineMs) throw new RingsetError('BAD_REQUEST', text)
+    await sleep(deletionPollMs)
+  }
 }
 
 function changing(change: UserChange, verb: string, effect: string): Methods['banUser'] {
