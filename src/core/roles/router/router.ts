@@ -351,7 +351,7 @@ export class Router implements Role {
   }
 
   history(): ReturnType<typeof historyReport> {
-    return historyReport(this.#parts)
+    return historyReport(this.#parts, this.#leader.fence)
   }
 
   /** The state of the sinks; empty unless this replica leads. */

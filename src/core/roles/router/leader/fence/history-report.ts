@@ -1,6 +1,6 @@
 import { resumptionOf } from '#protocol/table/lineage.ts'
 import { isBehind, type RouterParts } from '../admission.ts'
-import { isAbandoned } from './fence.ts'
+import { type Fence, isAbandoned } from './fence.ts'
 
 /**
  * Summarizes this replica's history: its message counts and slots. After a rollback or a fork, an
@@ -8,7 +8,7 @@ import { isAbandoned } from './fence.ts'
  * *resumption*). The lists are empty while the set is healthy. See `RouterHistory` in
  * control.proto.
  */
-export function historyReport(parts: RouterParts) {
+export function historyReport(parts: RouterParts, fence: Fence) {
   const { machine, rows, replica } = parts
   const { history, ownership, resumption } = machine
   const { isRunning: isResuming } = resumption.ofGroup(rows)
@@ -24,8 +24,9 @@ export function historyReport(parts: RouterParts) {
   const slots = isHealthy ? [] : states.flatMap(state => ownership.slotsIn(rows, state))
   return {
     messages: history.mark(rows, 0).messages,
-    // The chosen replica is elected before it applies the command that begins the resumption.
-    isResuming: isResuming || isAbandoned(parts),
+    // The chosen replica is elected before it applies the command that begins the resumption,
+    // and it refuses requests until the tick after the command that ends it.
+    isResuming: isResuming || isAbandoned(parts) || fence.state === 'resuming',
     contradictsTable: contradictsTable && replica.leading(),
     counts: isHealthy ? [] : history.branchCounts(rows),
     slots: slots.map(slot => ({ slot, epoch: ownership.slotEpoch(rows, slot) }))
