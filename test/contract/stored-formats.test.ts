@@ -703,6 +703,17 @@ routerScript.push(
   ]
 )
 
+routerScript.push(
+  step('resume', { index: 3e9, epoch: 95, era: 4, slots: [resumed.slot] }),
+  step('appendFork', {
+    ...resumed,
+    move: 95,
+    forkMsgid: 3,
+    targetSets: ['s2'],
+    messages: [stored(4, 'gus')]
+  })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

@@ -18,6 +18,11 @@ export function temporaryFolder(): string {
   return folder
 }
 
+/** The locks of a node are sockets, which cannot be copied. */
+function copyFolder(from: string, to: string): void {
+  cpSync(from, to, { recursive: true, filter: path => !/\.lock|lock-\d/.test(path) })
+}
+
 /** A cluster with built-in accounts, and the ways in which its users and operators reach it. */
 export class Site {
   readonly test: TestCluster
@@ -95,8 +100,7 @@ export class Site {
   snapshotSet(): string {
     const copy = join(temporaryFolder(), secondNode)
     this.test.cluster.pauseNode(secondNode)
-    // The locks of a running node are sockets.
-    cpSync(this.#setFolder, copy, { recursive: true, filter: path => !/\.lock|lock-\d/.test(path) })
+    copyFolder(this.#setFolder, copy)
     this.test.cluster.resumeNode(secondNode)
     return copy
   }
@@ -109,6 +113,26 @@ export class Site {
     renameSync(snapshot, this.#setFolder)
     await this.test.cluster.startNode(secondNode)
     return newest
+  }
+
+  /** Stops the cluster, copies the folders of all nodes, and starts it again, or from `earlier`. */
+  async snapshotAll(earlier?: string): Promise<string> {
+    const [nodes, copy] = [join(this.test.directory, 'nodes'), temporaryFolder()]
+    await this.test.killAll()
+    copyFolder(nodes, copy)
+    if (earlier !== undefined) {
+      rmSync(nodes, { recursive: true })
+      copyFolder(earlier, nodes)
+    }
+    const { cluster } = this.test
+    await Promise.all(cluster.config.nodes.map(({ id }) => cluster.startNode(id)))
+    // `cluster` remembers the newest routing table, so it would wait for the former processes.
+    await eventually(
+      'the cluster is healthy',
+      60_000,
+      async () => (await this.cli.run('status')).code === 0 || undefined
+    )
+    return copy
   }
 
   get #setFolder(): string {

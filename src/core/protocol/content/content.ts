@@ -156,6 +156,19 @@ function decodeContent(body: Uint8Array): Content | undefined {
   }
 }
 
+/** The body without its reply and its thread, if one of them names this msgid or a later one. */
+export function withoutReferencesFrom({ type, body }: Encoded, msgid: number): Buffer {
+  if (type !== messageTypes.structured) return body
+  try {
+    const { replyTo = 0, thread = 0, broadcast: _, ...rest } = unpack(body, packLimits) as Content
+    if (replyTo < msgid && thread < msgid) return body
+    return rules.body(pack(new Map(Object.entries(rest))), 'body')
+  } catch {
+    // It is malformed, or only its sender's encoding fits the limit.
+    return body
+  }
+}
+
 /** The header repeats what routers need: the files, the thread, and in a group the mentions. */
 export function contentHeader(session: string, encoded: Encoded): MessageHeader | undefined {
   if (encoded.type !== messageTypes.structured) return undefined

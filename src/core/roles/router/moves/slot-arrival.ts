@@ -26,13 +26,14 @@ import { eraMessages } from '#protocol/eras.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { SessionRange } from '#protocol/packets/layouts.ts'
 import { isGroup } from '#protocol/session.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { slotFamily } from '#protocol/table/slot-of.ts'
 import type { RouterParts } from '../leader/admission.ts'
 import { cursorOf } from '../leader/channels/base-pieces.ts'
 import type { Proposals } from '../leader/proposals.ts'
 import type { SessionRoutes } from '../leader/session-routes.ts'
 import type { SetCall } from '../leader/set-calls.ts'
-import { canBeStoredAgain } from '../state/commands/recovery-commands.ts'
+import { canBeStoredAgain, isDeparture } from '../state/commands/forked-messages.ts'
 import type { ArrivingSlot, MovedSession } from '../state/commands/slot-commands.ts'
 import { writeCommand } from '../state/commands.ts'
 import { decodeEra, encodeEra, eraKey } from '../state/eras.ts'
@@ -306,12 +307,18 @@ export class SlotArrival {
     this.#ask(task, 'messages', '', [{ session, from, to, staged: undefined }], answer => {
       const found = answer.messages.map(({ message }) => message)
       const kept = found.filter(canBeStoredAgain)
-      const messages = kept.slice(skipped).map(encodeMessage)
+      const missing = new Set(kept.slice(skipped))
+      const hasDepartures = hasLevel(this.#ports.parts.env.table().table, featureLevels.lineage)
+      // A departure that is stored already has no effect.
+      const messages = found
+        .filter(message => missing.has(message) || (hasDepartures && isDeparture(message)))
+        .map(encodeMessage)
+      const name = hasDepartures ? 'appendFork' : 'appendDiverged'
       const targetSets = targetSetsOf(this.#ports, session)
       const command = { ...this.head, session, forkMsgid, targetSets, messages }
       const next = (found.at(-1)?.msgid ?? to) + 1
       const rest = (): void => this.#storeFork(task, fork, next, Math.max(0, skipped - kept.length))
-      const write = (writer: ByteWriter): void => writeCommand(writer, 'appendDiverged', command)
+      const write = (writer: ByteWriter): void => writeCommand(writer, name, command)
       this.#import(task, write, () => this.#runStep(task, rest))
     })
   }

@@ -1,7 +1,7 @@
 import { decodeMessage } from '#protocol/content/stored-message.ts'
 import { isBreak, lastBefore } from '#protocol/eras.ts'
 import type { Message, SessionRange } from '#protocol/packets/layouts.ts'
-import { differ } from '../../state/commands/recovery-commands.ts'
+import { differ } from '../../state/commands/forked-messages.ts'
 import type { RowReader } from '../../state/rows/row-table.ts'
 import { firstMessage, readMessage, type SessionRef } from '../../state/sessions/timelines.ts'
 

@@ -3,9 +3,10 @@ import { hardLimits, name, session } from '#protocol/packets/layouts.ts'
 import { featureLevels } from '#protocol/table/feature-level.ts'
 import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
 import { type AppliedEntry, command } from '../commands/command.ts'
+import { canBeStoredAgain, carryOver, differ, isDeparture } from '../commands/forked-messages.ts'
 import { restateSome } from '../commands/group-commands.ts'
-import { canBeStoredAgain, differ, storeAgain } from '../commands/recovery-commands.ts'
 import { clearSession, dropMessage } from '../commands/slot-commands.ts'
+import { MessageFiles } from '../records/message-files.ts'
 import type { RouterState } from '../router-state.ts'
 import { messagesOf, readMessage } from '../sessions/timelines.ts'
 import { setAsideKey, setAsideRows } from './resumption-state.ts'
@@ -94,8 +95,14 @@ export const resumeCommands = {
         if (isHome && !restateSome(state, entry, row, targetSets)) break
         rows.delete(key)
         const present = readMessage(rows, row, message.msgid)
-        if (!isHome || (present !== undefined && !differ(present, message))) continue
-        storeAgain(state, entry, row, message, { forkMsgid, targetSets })
+        if (!isHome) continue
+        if (present === undefined || differ(present, message)) {
+          carryOver(state, entry, row, message, { forkMsgid, targetSets })
+          continue
+        }
+        const files = new MessageFiles(state, entry, row)
+        files.reattach(message, present.msgid)
+        if (!canBeStoredAgain(present)) files.release(present.msgid)
       }
       return { done: true }
     }
@@ -144,7 +151,9 @@ function dropSome(state: RouterState, entry: AppliedEntry, limit: number): void 
       progress.dropping = { ...dropping, next: message.msgid }
       return
     }
-    if (isHome && message.msgid >= dropping.forkMsgid && canBeStoredAgain(message)) {
+    const isForked = isHome && message.msgid >= dropping.forkMsgid
+    if (isForked && (canBeStoredAgain(message) || isDeparture(message))) {
+      new MessageFiles(state, entry, row).detach(message)
       rows.put(setAsideKey(row.session, message), encodeRow(setAsideRows, { ...dropping, message }))
     }
     if (state.storedBytes.countsAny(rows)) state.storedBytes.free(entry, row.slot, message)

@@ -1,4 +1,5 @@
 import { decodeMessage } from '#protocol/content/stored-message.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
 import { messageKinds } from '#protocol/packets/message-header.ts'
 import { recordLimits } from '#protocol/packets/record-kinds.ts'
 import { expiryIn } from '#protocol/packets/retention-kinds.ts'
@@ -55,6 +56,25 @@ export class MessageFiles {
     }
     this.#write(fileRecords.message, messageFilesKey(this.#session, msgid), { ids })
     this.#write(fileRecords.session, this.#session, { latest: msgid })
+  }
+
+  /** A message loses its msgid. The recall of the next message with that msgid spares its files. */
+  detach({ msgid, header }: Message): void {
+    const key = messageFilesKey(this.#session, msgid)
+    const { ids = [] } = this.#read(fileRecords.message, key) ?? {}
+    if (ids.some(id => header?.files?.includes(id)))
+      this.#write(fileRecords.message, key, undefined)
+  }
+
+  /** Binds the files of a message to its new msgid, unless they are lost or being deleted. */
+  reattach(message: Message, msgid: number): void {
+    const isKept = (id: string): boolean => this.#read(fileRecords.file, id)?.state === 'attached'
+    const ids = message.header?.files?.filter(isKept) ?? []
+    if (ids.length === 0) return
+    this.detach(message)
+    const { latest = 0 } = this.#read(fileRecords.session, this.#session) ?? {}
+    this.attach(ids, msgid)
+    if (latest > msgid) this.#write(fileRecords.session, this.#session, { latest })
   }
 
   release(msgid: number): void {
