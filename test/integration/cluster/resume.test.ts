@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { expect, it, onTestFinished } from 'vitest'
+import { isLongRun } from '../../support/sample.ts'
 import { builtProgram, TestCluster } from '../../support/test-cluster.ts'
 
 const timeout = 60_000
@@ -40,12 +41,15 @@ it('two of three machines go back in time, halt, and resume with one history', a
   await expect
     .poll(async () => new Set((await routers()).map(it => it.applied)).size, { timeout })
     .toBe(1)
-  await test.killAll()
-  for (const id of older) {
-    rmSync(nodeFolder(id), { recursive: true })
-    cpSync(join(test.directory, id), nodeFolder(id), { recursive: true })
+  const goBack = async () => {
+    await test.killAll()
+    for (const id of older) {
+      rmSync(nodeFolder(id), { recursive: true })
+      cpSync(join(test.directory, id), nodeFolder(id), { recursive: true })
+    }
+    await Promise.all(older.map(id => test.cluster.startNode(id)))
   }
-  await Promise.all(older.map(id => test.cluster.startNode(id)))
+  await goBack()
   await say('older 1', 'older 2', 'older 3')
   await api.banUser({ uid: bannedOnOlder, exact: true })
   const device = test.client(bob, { token: () => test.token(bob) })
@@ -71,12 +75,15 @@ it('two of three machines go back in time, halt, and resume with one history', a
   expect((await ringset(test, 'resume', '--from', 'm3', '--yes')).text).toMatch(
     /lacks at least 3 acknowledged messages.*LOSS_NOT_ACCEPTED/
   )
-  const copies = join(test.directory, 'copies')
-  for (const id of [...older, 'm3']) {
-    test.cluster.pauseNode(id)
-    cpSync(nodeFolder(id), join(copies, id), { recursive: true })
-    test.cluster.resumeNode(id)
+  const copyAll = (copies: string) => {
+    for (const id of [...older, 'm3']) {
+      test.cluster.pauseNode(id)
+      cpSync(nodeFolder(id), join(copies, id), { recursive: true })
+      test.cluster.resumeNode(id)
+    }
+    return copies
   }
+  const copies = copyAll(join(test.directory, 'copies'))
   const pids = test.pids()
   expect(await ringset(test, 'resume', '--from', 'm3', '--accept-loss')).toMatchObject({
     isOk: true
@@ -97,4 +104,18 @@ it('two of three machines go back in time, halt, and resume with one history', a
   const { messages } = await test.logicClient().history(ann, p2pSession(ann, bob), 1, 10)
   const texts = messages.flatMap(({ from, body }) => (from === '' ? [] : String(body)))
   expect(texts).toEqual(['common', 'newest 1', 'newest 2', 'after'])
+  if (!isLongRun) return
+
+  // The same two go back to before that resumption, and serve again.
+  await test.startAll()
+  await goBack()
+  await say('abandoned')
+  await api.banUser({ uid: bob, exact: true })
+  await test.startAll()
+  await expect.poll(async () => (await roles()).has('leader'), { timeout }).toBe(false)
+  const later = copyAll(join(test.directory, 'later'))
+  expect(await ringset(test, 'resume', '--from', 'm3', '--accept-loss')).toMatchObject({
+    isOk: true
+  })
+  expect((await ringset(test, 'open', '--newer', later, '--yes')).text).toContain(`ban: ${bob}`)
 }, 180_000)

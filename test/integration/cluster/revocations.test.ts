@@ -191,6 +191,42 @@ it.runIf(isLongRun)('a tenant that was isolated after the backup stays isolated'
   })
 })
 
+it.runIf(isLongRun)('a block holds if only the set of the blocked user goes back', async () => {
+  const site = await Site.start()
+  const [uid] = (await site.test.usersOf('s1', 1)) as [string]
+  const [from] = (await site.test.usersOf('s2', 1)) as [string]
+  const snapshot = site.snapshotSet()
+  await site.api.createGroup({ group: from, owner: from, members: [uid] })
+  await site.api.sendMessage({ from, group: from, text: 'the other set witnesses this' })
+  await site.api.sendMessage({ from, to: uid, text: 'welcome' })
+  await site.api.updateConversation({ uid, to: from, settings: { blocked: true } })
+  const newest = await site.rollSetBack(snapshot)
+  await expect.poll(async () => (await site.test.status()).sets[1]!.state).toBe('fenced')
+  await site.cli.json('resume', '--accept-loss')
+  await open(site, '--newer', newest)
+  await site.api.sendMessage({ from, to: uid, text: 'unwanted' })
+  const { messages } = await site.api.listMessages({ uid, to: from })
+  expect(messages.map(({ text }) => text).filter(Boolean)).toEqual(['welcome'])
+})
+
+it.runIf(isLongRun)(
+  'revocations are repeated after all nodes have gone back',
+  async () => {
+    const model = new AccessModel(1)
+    const former = await Site.start()
+    const backup = await former.backUp()
+    await former.test.killAll()
+    // What was granted after an earlier restore must be compared too.
+    const site = await restore(former, backup, model)
+    await open(site, '--newer', former.test.directory)
+    const [restored, snapshot] = [await model.live(site, 1, 0), await site.snapshotAll()]
+    const covered = await model.live(site, 0.2, 0.8)
+    const newest = await site.snapshotAll(snapshot)
+    await model.check(site, await open(site, '--again', '--newer', newest), { restored, covered })
+  },
+  300_000
+)
+
 it.each(sample([1, 2, 3], 1))(
   'an access that was ended stays ended: seed %i',
   async seed => {

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import { TOTP } from 'otpauth'
@@ -240,13 +241,19 @@ const userKinds: Record<string, GrantKind> = {
     }
   },
   block: {
-    storedIn: ['privacy'],
+    storedIn: ['privacy', 'restriction'],
     isObserved: true,
     async create({ api }, uid) {
       await api.sendMessage({ from: 'stranger', to: uid, text: 'a' })
       return {
-        use: async ({ api }) =>
-          !JSON.stringify((await api.exportUser({ uid, exact: true })).user).includes('stranger'),
+        async use({ api }) {
+          const { user } = await api.exportUser({ uid, exact: true })
+          if (!JSON.stringify(user).includes('stranger')) return true
+          // The user's slot lists the block, but the stranger's slot enforces it.
+          const text = randomUUID()
+          await api.sendMessage({ from: 'stranger', to: uid, text })
+          return JSON.stringify(await api.listMessages({ uid, to: 'stranger' })).includes(text)
+        },
         end: ({ api }) =>
           api.updateConversation({ uid, to: 'stranger', settings: { blocked: true } })
       }

@@ -5,6 +5,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import {
+  commonIndex,
   entryKinds,
   type GroupStore,
   type LogLineage,
@@ -135,12 +136,23 @@ async function readHistories(databases: readonly Database[], cached: readonly Ro
 /** The most advanced replica of each history. @param replicas the most advanced first. */
 function headsOf(replicas: readonly GroupStore[]): GroupStore[] {
   const heads = new Map<GroupStore, LogLineage>()
-  for (const replica of replicas) {
-    const lineage = storedLineage(replica)
-    if ([...heads.values()].every(head => relationOf(head, lineage) === 'diverged'))
+  // The terms of an abandoned history may be higher than those after the refounding.
+  const candidates = replicas
+    .map(replica => ({ replica, lineage: storedLineage(replica) }))
+    .sort((a, b) => b.lineage.refoundedAt - a.lineage.refoundedAt)
+  for (const { replica, lineage } of candidates) {
+    if ([...heads.values()].every(head => isOtherHistory(head, lineage)))
       heads.set(replica, lineage)
   }
   return [...heads.keys()]
+}
+
+/** A replica that has missed a refounding may be merely behind, or may have served since. */
+function isOtherHistory(head: LogLineage, other: LogLineage): boolean {
+  const relation = relationOf(head, other)
+  return relation === 'abandoned'
+    ? other.commit > commonIndex(head, other)
+    : relation === 'diverged'
 }
 
 /** The replicas of a group that have data, in the order of a Raft election. */

@@ -63,16 +63,18 @@ export async function prepareOpening(
   const { untilMs, resetPasswords, onProgress = () => {} } = options
   const arbiters = new ArbiterCalls(control, operatorTimeoutMs)
   const found = await arbiters.table()
-  const sinceMs = found.origin?.backupAtMs
+  if (found.closure === undefined && !options.isRepeated) return undefined
+  onProgress('reading the data')
+  const newer = await readNewer(options.newer ?? [])
+  // If the cluster has gone back on copies of its own folders, the time of those is unknown.
+  const isRolledBack = newer.some(({ table }) => table.clusterId === found.clusterId)
+  const sinceMs = isRolledBack ? undefined : found.origin?.backupAtMs
   const assumed = options.isRepeated &&
     !isClosed(found) && {
       closure: { sinceMs: found.closure ? undefined : sinceMs, epoch: found.epoch }
     }
   const known = { ...found, ...assumed }
-  if (known.closure === undefined) return undefined
-  onProgress('reading the data')
-  const newer = await readNewer(options.newer ?? [])
-  for (const state of newer) mustBeNewer(state, known)
+  for (const state of newer) mustBeNewer(state, known, options)
   const recalled = new Set(
     newer.flatMap(({ sets }) => [...sets.values()].flatMap(set => [...set.recalls.keys()]))
   )
@@ -133,7 +135,11 @@ async function readNewer(sources: readonly (ClusterControl | string)[]): Promise
 }
 
 /** An older state lacks later grants, so a comparison would take them for revoked. */
-function mustBeNewer({ source, table, atMs }: ClusterState, own: RoutingTable): void {
+function mustBeNewer(
+  { source, table, atMs }: ClusterState,
+  own: RoutingTable,
+  { isRepeated }: OpenOptions
+): void {
   if (!familyOf(table).some(id => familyOf(own).includes(id))) {
     throw new RingsetError(
       'WRONG_CLUSTER',
@@ -141,7 +147,9 @@ function mustBeNewer({ source, table, atMs }: ClusterState, own: RoutingTable): 
     )
   }
   const isRestored = own.origin !== undefined && own.closure!.sinceMs === own.origin.backupAtMs
-  if (table.clusterId === own.clusterId && (isRestored || table.epoch >= own.epoch)) {
+  // After a rollback of all nodes, the newer folders have the same epoch, or a higher one.
+  const isCurrent = table.epoch >= own.epoch && !isRepeated
+  if (table.clusterId === own.clusterId && (isRestored || isCurrent)) {
     throw new RingsetError('USAGE', `${source}: this is the closed cluster itself`)
   }
   const { sinceMs = 0 } = own.closure!
