@@ -8,6 +8,8 @@ import type { Answer, Probe } from './probes.ts'
 
 const opcodes = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 }
 const empty = Buffer.alloc(0)
+/** The start of a server's close frame. Two bytes of the status follow. */
+const closeHeader = Buffer.of(0x80 | opcodes.close, 2)
 const linkPing = frameOf(packet('LINK_PING', {}, { bootId: 7, sequence: 1 }))
 
 const inFragments = (count: number): Buffer =>
@@ -62,8 +64,12 @@ async function fill({ ports, token }: Target, frames: Buffer, signsIn: boolean):
     socket.write(webSocketFrame(opcodes.binary, hello))
     await once(socket, 'data')
   }
-  // The gateway closes when it has read all frames, or has refused the rest.
-  socket.resume().write(Buffer.concat([frames, webSocketFrame(opcodes.close)]))
+  // The gateway closes when it has read all frames, or has refused the rest. After a refusal the
+  // socket stays open for a second, whose background work must not count for the probe.
+  socket.on('data', (data: Buffer) => {
+    if (data.subarray(-4, -2).equals(closeHeader)) socket.destroy()
+  })
+  socket.write(Buffer.concat([frames, webSocketFrame(opcodes.close)]))
   await closed
   return { outcome: 'ok', sentBytes: frames.length, answerBytes: socket.bytesRead, retryAfterMs: 0 }
 }
