@@ -38,6 +38,7 @@ export class SetRollback {
   readonly #nodes: readonly SimProcess[]
   /** The functions that restore the snapshots; empty until the snapshots are taken. */
   #restores: (() => void)[] = []
+  #snapshotIndex = 0
   /** Session → the newest msgid in the snapshots, and after the rollback in any copy. */
   readonly #kept = new Map<string, number>()
   /** The sessions whose home was the set at its rollback. */
@@ -107,6 +108,14 @@ export class SetRollback {
     this.#until('the cluster does not serve', () => this.#restores.length > 0 && isServing())
     this.#write(lostMs)
     this.#until('the cluster does not serve', isServing)
+    // A set without users may have logged nothing to lose. A new leader logs its branch.
+    if (this.#lastIndex() === this.#snapshotIndex) {
+      const leader = this.#leader()!
+      leader.crash('killed', 0)
+      leader.start()
+      this.#until('the cluster does not serve', isServing)
+      this.#write(outdatedMs)
+    }
     // These devices never connect to the outdated set, which would refute their marks.
     const isIsolated = world.swarm.rollback === 'isolated'
     const absent = world.devices.filter(() => isIsolated && this.#random.float() < absentShare)
@@ -169,6 +178,7 @@ export class SetRollback {
       return
     }
     this.#noteCopies(this.setId)
+    this.#snapshotIndex = this.#lastIndex()
     this.#restores = this.#nodes.map(node => node.snapshot())
   }
 
@@ -224,6 +234,10 @@ export class SetRollback {
     const { devices, kernel } = this.#world
     for (const device of devices) device.burst(3, this.#random)
     kernel.runUntil(kernel.nowMs() + forMs)
+  }
+
+  #lastIndex(): number {
+    return this.#world.leadersOf(this.setId)[0]?.api.status().lastIndex ?? 0
   }
 
   #leader(): SimProcess | undefined {
