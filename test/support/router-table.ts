@@ -19,7 +19,7 @@ export function routerTable(
     moves: [],
     grey: [],
     tenants: [],
-    level: 8,
+    level: 9,
     pins: [],
     sets: setIds.map(id => ({
       id,

@@ -36,7 +36,10 @@ export const featureLevels = {
   /** Replicas compare their lineages, and a set can be resumed in place. */
   lineage: 8,
   /** Members, imported users and the users of an identity provider can become guests. */
-  guestRole: 8
+  guestRole: 8,
+  // Version 4.0.0.
+  /** Routers and arbiters record each revocation, so that a recovery can replay it. */
+  revocationLog: 9
 } as const
 
 /** The highest feature level that this program knows. */
@@ -49,7 +52,8 @@ const clusterVersions: Readonly<Record<number, string>> = {
   5: '2.1',
   6: '2.1.1',
   7: '2.2',
-  8: '3.0'
+  8: '3.0',
+  9: '4.0'
 }
 
 /**
