@@ -1,6 +1,5 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { JsonOptions } from '@ringset/operations/cli/options.ts'
 import { note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
@@ -18,9 +17,7 @@ export interface RecoverOptions extends JsonOptions {
 }
 
 export const undoneRemovals =
-  'Bans, erasures, and changes of guests, roles and passwords that the data lacks are undone. So from cluster version 3.0 on, the users of these slots are kept out until you run `ringset open`, which repeats the revocations that survive elsewhere.'
-const unclosedRemovals =
-  'The upgrade is not finalized, so the slots could not be closed, and their users are admitted now. Repeat the recent bans, erasures, and changes of guests, roles and passwords, because `ringset open` cannot. The audit log of the console lists those of operators.'
+  'Bans, erasures, and changes of guests, roles and passwords that the data lacks are undone. So the users of these slots are kept out until you run `ringset open`, which repeats the revocations that survive elsewhere.'
 const folders =
   'never start them again, but keep their folders: they may hold data that the other sets lack'
 
@@ -57,12 +54,11 @@ export async function recoverSet(
   note(`set ${id} is lost; its data is read from ${placeText(survivor)}, ${endsText(survivor)}`)
   for (const text of missingTexts(plan)) note(text)
   const carried = await slowOperator.recover(plan, work)
-  const isClosed = hasLevel(await operator.table(), featureLevels.accessRules)
   const again = `ringset set recover ${id} --from ${survivor.replica} --accept-loss`
   const facts = { survivor, others, missingSlots }
   await leaveCluster(scene, id, { startMs, again, carried, facts, folders }, options)
   if (!json) for (const text of missingTexts(plan)) print(text)
-  note(isClosed ? undoneRemovals : unclosedRemovals)
+  note(undoneRemovals)
 }
 
 /** What a recovery of the set would do and lose. @param nodes the nodes that would be stopped. */

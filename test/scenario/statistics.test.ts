@@ -1,7 +1,6 @@
 import { Prng } from '@ringset/core/base/prng.ts'
 import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
 import { sketchError } from '@ringset/core/protocol/statistics/user-sketch.ts'
-import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
 import { dateOf } from '@ringset/features/statistics/day-records.ts'
 import { statisticsMethods } from '@ringset/features/statistics/methods.ts'
 import { csvOf, type Statistics } from '@ringset/features/statistics/statistics.ts'
@@ -367,17 +366,6 @@ describe('the statistics', () => {
     world.failOver('s2')
     world.connect(ann)
     expect(await savedAt(world, 1, 1)).toMatchObject({ newUsers: 1 })
-  })
-
-  it('count like version 2.2.0 until the upgrade is final, and no user again', async () => {
-    const table = twoSetTable().table!
-    const world = new StatisticsWorld(compileTable({ ...table, level: 7 }))
-    for (const uid of [ann, `${probePrefix}1`]) world.send(uid)
-    world.routers.adopt(compileTable({ ...table, epoch: 2 }))
-    world.routers.pass(2_000)
-    world.connect(ann)
-    world.send(`${probePrefix}2`)
-    expect(await savedAt(world, 0, 1)).toMatchObject({ messages: 2, newUsers: 2 })
   })
 
   it('keep a day for two years and a month', async () => {

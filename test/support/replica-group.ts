@@ -155,7 +155,6 @@ export class ReplicaGroup {
       log: silentLog,
       metrics: noMetrics,
       trim,
-      mayBranch: () => true,
       reluctant: () => this.reluctant.has(id),
       damaged: () => this.damaged.has(id),
       send: message => this.#send(message),

@@ -342,14 +342,6 @@ export class Raft implements RaftCore {
     for (const { id, inflight } of this.#state.others) inflight.windowBytes = windowBytes(id)
   }
 
-  /**
-   * Appends an entry that gives the log its first branch id (see lineage/lineage.ts), without
-   * waiting for the next term. Only a leader whose log has no branch may call this.
-   */
-  beginBranch(): void {
-    appendOwn(this.#state, entryKinds.noop, this.#state.branchEntry())
-  }
-
   /** Stops leading, campaigning and following. The next tick or message may begin any of these. */
   withdraw(): void {
     const state = this.#state

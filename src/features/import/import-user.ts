@@ -1,7 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { withAsciiDomain } from '@ringset/core/base/host-port.ts'
 import { botSuffix, isBotUid } from '@ringset/core/protocol/session.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { accountUid } from '@ringset/server/services/foundation/accounts/accounts.ts'
 import { userOfAddress } from '@ringset/server/services/foundation/accounts/verified-addresses.ts'
@@ -42,7 +41,7 @@ export async function importUser(
   await (isComplete || dryRun ? erased.check() : erased.around(create))
   if (erased.has(uid)) return { uid, handle: '', state: 'erased', role: 'none' }
   const handle = (await context.directory.fullProfile(uid))?.handle ?? ''
-  const isGuest = isComplete ? await new Guests(context).has(uid) : becomesGuest(context, person)
+  const isGuest = isComplete ? await new Guests(context).has(uid) : becomesGuest(person)
   const role = isGuest ? 'guest' : ((await context.accounts.get(uid))?.role ?? 'none')
   return { uid, handle, role, state: !isComplete ? 'new' : known ? 'known' : 'matched' }
 }
@@ -69,8 +68,8 @@ async function chooseUser(context: ServiceContext, person: Person) {
   return { uid: isFree ? named : `${prefix}${uniqueName(person)}@${source}`, isComplete: false }
 }
 
-function becomesGuest({ table }: ServiceContext, { guest = false, bot }: Person): boolean {
-  return guest && !bot && hasLevel(table().table, featureLevels.guestRole)
+function becomesGuest({ guest = false, bot }: Person): boolean {
+  return guest && !bot
 }
 
 async function createUser(context: ServiceContext, uid: string, person: Person): Promise<void> {
@@ -81,7 +80,7 @@ async function createUser(context: ServiceContext, uid: string, person: Person):
     return
   }
   const guests = new Guests(context)
-  const isGuest = becomesGuest(context, person)
+  const isGuest = becomesGuest(person)
   // Before the account, so that a crash cannot leave an ordinary member.
   if (isGuest && !(await guests.has(uid))) {
     await guests.create(uid, { untilMs: 0, invitedBy: person.source }, false)

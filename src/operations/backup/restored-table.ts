@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { clusterTagOf } from '@ringset/core/protocol/table/compile-table.ts'
-import { featureLevels } from '@ringset/core/protocol/table/feature-level.ts'
 import { familyOf, withAncestorsReplaced } from '@ringset/core/protocol/table/lineage.ts'
 import { declaredTenants } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
@@ -52,9 +51,7 @@ export function restoredTable(
   const restored = withAncestorsReplaced(withNodesOf(fresh, table, { era, backupAtMs }), backupAtMs)
   // A backup of closed data also lacks what that data lacked.
   const sinceMs = table.closure === undefined ? backupAtMs : table.closure.sinceMs
-  // Only this program runs the new cluster, and an older table has no room for the closure.
-  const level = Math.max(table.level, featureLevels.accessRules)
-  return { ...restored, level, closure: { sinceMs, epoch: restored.epoch } }
+  return { ...restored, closure: { sinceMs, epoch: restored.epoch } }
 }
 
 /**

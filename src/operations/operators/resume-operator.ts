@@ -1,6 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { ArbiterCalls } from '@ringset/server/services/control/arbiter-calls.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
@@ -28,7 +27,7 @@ export class ResumeOperator {
 
   /**
    * Waits briefly until each group has a leader or has stopped, and makes the plan. Throws
-   * NO_TABLE, FEATURE_DISABLED, and the errors of `planResume`.
+   * NO_TABLE, and the errors of `planResume`.
    */
   async plan(from: readonly string[]): Promise<ResumePlan> {
     const look = async (isLast: boolean) => {
@@ -44,14 +43,6 @@ export class ResumeOperator {
     if (table === undefined) throw new RingsetError('NO_TABLE', 'no node that responds has a table')
     const reports = nodes.flatMap(({ status }) => status ?? [])
     const groups = planResume(reports, table, from)
-    const { sets } = clusterStatus(sample)
-    // Nodes of version 2.2.0 report a fence, but no lineage.
-    const isNeeded = groups.length > 0 || sets.some(({ state }) => state === 'fenced')
-    if (isNeeded && !hasLevel(table, featureLevels.lineage)) {
-      const text =
-        'resuming needs a finalized upgrade; until then, use `ringset set recover` and `ringset arbiter recover`'
-      throw new RingsetError('FEATURE_DISABLED', text)
-    }
     return { table, groups }
   }
 

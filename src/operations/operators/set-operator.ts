@@ -1,6 +1,5 @@
 import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { pinName } from '@ringset/core/protocol/table/pins.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
 import type { RoutingTable, SetEntry } from '@ringset/core/protocol/table/table.ts'
@@ -180,14 +179,12 @@ export class SetOperator {
     const routers = [{ replica: survivor.replica, node: survivor.node, address: '' }]
     await this.#change({ set, change: 'lose', zone: '', weightHundredths: 0, routers })
     // The slots serve nobody until they have moved, so the closure is in time.
-    if (hasLevel(await this.table(), featureLevels.accessRules)) {
-      const order = {
-        change: 'close',
-        sets: [set],
-        sinceMs: plan.fence ? undefined : survivor.appliedAtMs
-      }
-      await this.#arbiters.ask(({ calls }) => calls.changeAccess(order))
+    const order = {
+      change: 'close',
+      sets: [set],
+      sinceMs: plan.fence ? undefined : survivor.appliedAtMs
     }
+    await this.#arbiters.ask(({ calls }) => calls.changeAccess(order))
     return this.#carry(async () => drainOf(withClosed(await this.table(), avoided), set), work)
   }
 

@@ -34,7 +34,6 @@ import type { Hook } from '@ringset/core/protocol/hook.ts'
 import { Observer } from '@ringset/core/protocol/observer.ts'
 import type { LeaderHint } from '@ringset/core/protocol/packets/layouts.ts'
 import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { isDrainedReplica } from '@ringset/core/protocol/table/zones.ts'
 import {
   createReplica,
@@ -577,7 +576,6 @@ class RoleBuilder implements NodeRoles {
       log: logWith(log, { group }),
       metrics,
       trim: { trailingEntries, trailingBytes },
-      mayBranch: () => hasLevel(keeper.view().table, featureLevels.lineage),
       reluctant: () => disk.low,
       isDrained: id => isDrainedReplica(keeper.view().table, setId, id),
       roundTripMs: id => network.roundTripMs(`${group}/${id}`),

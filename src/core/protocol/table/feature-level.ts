@@ -1,14 +1,14 @@
 import { RingsetError } from '#base/errors.ts'
 import type { RoutingTable } from './table.ts'
 
-/** The level of a finalized version 2.2.0, the oldest cluster that this program serves. */
-export const oldestLevel = 7
+/** The level of a finalized version 3.0.0, the oldest cluster that this program serves. */
+export const oldestLevel = 8
 
 /**
  * The levels at which earlier releases have changed the routing table. The log of the arbiters may
  * begin at any of them, and a replica that replays it must create the same tables, byte for byte.
  */
-export const tableLevels = { '1.1.0': 3, '2.1.0': 5, '2.2.0': 7 } as const
+export const tableLevels = { '1.1.0': 3, '2.1.0': 5, '2.2.0': 7, '3.0.0': 8 } as const
 
 /**
  * The feature level from which each feature may be used. A level stands for commands, rows, packets
@@ -16,27 +16,6 @@ export const tableLevels = { '1.1.0': 3, '2.1.0': 5, '2.2.0': 7 } as const
  * changes. docs/internals/extending.md describes how to add one.
  */
 export const featureLevels = {
-  // Version 3.0.0.
-  /** Accounts have ids, and the routing table has a closure and cutoffs. */
-  accessRules: 8,
-  /** The MQTT port accepts a PROXY header from `cluster.proxies`. */
-  proxiedMqtt: 8,
-  /** `grey undo` stores the version of handlers that it rejects. */
-  rejectedVersions: 8,
-  /** The setting `handlers.endpoints` may have a `healthPath`. */
-  healthPaths: 8,
-  /** The recent refusals of the SIP trunk are stored for `doctor`. */
-  trunkRefusals: 8,
-  /** The daily counts leave out probes, and names that have never connected. */
-  realUsers: 8,
-  /** Messages under a timer state their lifetime. */
-  messageLifetimes: 8,
-  /** Routers count the stored data of tenants, and apply `retention.quotas`. */
-  tenantBytes: 8,
-  /** Replicas compare their lineages, and a set can be resumed in place. */
-  lineage: 8,
-  /** Members, imported users and the users of an identity provider can become guests. */
-  guestRole: 8,
   // Version 4.0.0.
   /** Routers and arbiters record each revocation, so that a recovery can replay it. */
   revocationLog: 9
@@ -47,11 +26,6 @@ export const highestLevel: number = Math.max(...Object.values(featureLevels))
 
 /** The release that has introduced each level. */
 const clusterVersions: Readonly<Record<number, string>> = {
-  3: '1.1',
-  4: '2.0',
-  5: '2.1',
-  6: '2.1.1',
-  7: '2.2',
   8: '3.0',
   9: '4.0'
 }
@@ -62,6 +36,7 @@ const clusterVersions: Readonly<Record<number, string>> = {
  */
 export function clusterVersionOf(level: number): string {
   if (level > highestLevel) return `above ${clusterVersions[highestLevel]}`
+  if (level > 0 && level < oldestLevel) return `below ${clusterVersions[oldestLevel]}`
   return clusterVersions[level] ?? 'unknown'
 }
 
@@ -73,7 +48,7 @@ export function hasLevel(table: Pick<RoutingTable, 'level'> | undefined, level: 
 /** The error that stops a node which knows `knownLevel`, if it cannot serve that `level`. */
 export function levelFault(level: number, knownLevel: number): RingsetError | undefined {
   if (level < oldestLevel) {
-    const text = 'the cluster version of this data is older than 2.2.0'
+    const text = 'the cluster version of this data is older than 3.0'
     return new RingsetError('FORMAT_TOO_OLD', text, { level, oldestLevel })
   }
   if (level <= knownLevel) return undefined

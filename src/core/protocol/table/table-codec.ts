@@ -35,7 +35,7 @@ import {
 } from '#base/fields.ts'
 import { closureField, cutoffsField } from './access/access-rules.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
-import { featureLevels, highestLevel, tableLevels } from './feature-level.ts'
+import { highestLevel, tableLevels } from './feature-level.ts'
 import { lineageField, replacedAtField, resumptionsField } from './lineage.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
@@ -391,16 +391,11 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   if (table.replacedAtMs !== undefined || table.level > tableLevels['2.2.0']) {
     replacedAtField.write(writer, table.replacedAtMs as number[] | undefined)
   }
-  if (table.level >= featureLevels.rejectedVersions) {
-    rejectedVersionsField.write(writer, table.rejectedVersions)
-  }
-  if (table.level >= featureLevels.lineage) {
-    resumptionsField.write(writer, table.resumptions && [...table.resumptions])
-  }
-  if (table.level >= featureLevels.accessRules) {
-    closureField.write(writer, table.closure as ValueOf<typeof closureField>)
-    cutoffsField.write(writer, table.cutoffs as ValueOf<typeof cutoffsField>)
-  }
+  if (table.level < tableLevels['3.0.0']) return writer
+  rejectedVersionsField.write(writer, table.rejectedVersions)
+  resumptionsField.write(writer, table.resumptions && [...table.resumptions])
+  closureField.write(writer, table.closure as ValueOf<typeof closureField>)
+  cutoffsField.write(writer, table.cutoffs as ValueOf<typeof cutoffsField>)
   return writer
 }
 
@@ -424,11 +419,11 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const stableVersions = stableVersionsFieldOf(pool).read(reader)
   const further = furtherMovesOf(pool).read(reader)
   const replacedAtMs = reader.remaining > 0 ? replacedAtField.read(reader) : undefined
-  const rejectedVersions =
-    level >= featureLevels.rejectedVersions ? rejectedVersionsField.read(reader) : undefined
-  const resumptions = level >= featureLevels.lineage ? resumptionsField.read(reader) : undefined
-  const closure = level >= featureLevels.accessRules ? closureField.read(reader) : undefined
-  const cutoffs = level >= featureLevels.accessRules ? cutoffsField.read(reader) : undefined
+  const isVersion3 = level >= tableLevels['3.0.0']
+  const rejectedVersions = isVersion3 ? rejectedVersionsField.read(reader) : undefined
+  const resumptions = isVersion3 ? resumptionsField.read(reader) : undefined
+  const closure = isVersion3 ? closureField.read(reader) : undefined
+  const cutoffs = isVersion3 ? cutoffsField.read(reader) : undefined
   const moves = [...table.moves, ...further]
   return {
     ...table,

@@ -35,8 +35,6 @@ export interface ReplicaOptions {
   readonly trim: TrimLimits
   /** Approximate size of a snapshot's chunks; default 128 KiB. */
   readonly snapshotChunkBytes?: number
-  /** Whether all replicas can apply the entries that begin branches. Default: false. */
-  readonly mayBranch?: () => boolean
   /** Whether this replica should avoid leadership at present; called in every tick. */
   reluctant?(): boolean
   /** Whether a replica is in a drained zone; called in every tick. Default: none is. */

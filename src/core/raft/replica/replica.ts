@@ -196,20 +196,10 @@ class Replica implements ReplicaApi {
     const { amnesiac } = this.#vouching
     const quarantined = this.#quarantined
     const initial = { hardState, applied: this.#applied, membership, quarantined, amnesiac }
-    const branchEntry = (): Buffer => this.#branchEntry(this.#lineage.refoundedAt)
-    const raft = new Raft(config, { ...initial, branchEntry }, this.#store, random)
+    const newBranch = (): Buffer => branchEntry(random.id48(), this.#lineage.refoundedAt)
+    const raft = new Raft(config, { ...initial, branchEntry: newBranch }, this.#store, random)
     this.#lineage.load(this.#store, raft.status())
     return raft
-  }
-
-  /**
-   * The data of a leader's first entry: a random branch id (see ../lineage/lineage.ts). It is empty
-   * until all replicas run a release that knows branches.
-   */
-  #branchEntry(refoundedAt: number): Buffer {
-    const { random, mayBranch } = this.#options
-    const isKnown = this.#lineage.branch !== 0 || mayBranch?.() === true
-    return isKnown ? branchEntry(random.id48(), refoundedAt) : Buffer.alloc(0)
   }
 
   #createGuard(): LineageGuard {
@@ -391,7 +381,11 @@ class Replica implements ReplicaApi {
     this.#rows.whenStored(() => {
       const { order, done } = refounding
       const status = this.#raft.status()
-      const write = refoundingWrite(order, status, this.#branchEntry(order.index))
+      const write = refoundingWrite(
+        order,
+        status,
+        branchEntry(this.#options.random.id48(), order.index)
+      )
       const { term, commit } = write.hardState
       refounding.step = 'replacing'
       this.#guard.reset()
@@ -453,7 +447,6 @@ class Replica implements ReplicaApi {
     const nowMs = this.#options.clock.nowMs()
     if (this.#guard.rivals.length > 0) this.#guard.tick(nowMs)
     if (this.#isWithdrawn || this.#replacesLog) return
-    if (this.#serving && this.#lineage.branch === 0) this.#beginFirstBranch()
     this.#gate.tick()
     const damaged = this.#options.damaged?.() === true
     this.#raft.damaged = damaged
@@ -477,15 +470,6 @@ class Replica implements ReplicaApi {
     if (ticks === 0) return
     this.#sender.tick()
     this.#vouching.tick(ticks)
-  }
-
-  /** Gives the log its first branch as soon as all replicas support that, even in mid-term. */
-  #beginFirstBranch(): void {
-    if (this.#options.mayBranch?.() !== true) return
-    const { role, handingOverTo, lastIndex } = this.#raft.status()
-    // An entry that is not written yet may be the first branch itself.
-    const isWritten = lastIndex === this.#lineage.lastIndex
-    if (role === 'leader' && handingOverTo === 0 && isWritten) this.#raft.beginBranch()
   }
 
   /**

@@ -14,7 +14,6 @@ import {
   variant
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from '#protocol/table/api-keys.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { stableChanges } from '#protocol/table/handlers/stable-changes.ts'
 import { tableLimits } from '#protocol/table/table-rules.ts'
 import { setMark } from '#protocol/witnesses/set-marks.ts'
@@ -144,12 +143,8 @@ const commands = list(variant(layouts, numbers))
 export const commandTypes = Object.keys(layouts)
 export type ArbiterCommand = ValueOf<typeof commands>[number]
 
-/** The feature levels of the commands that version 2.2.0 does not know. */
-export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
-  reject: featureLevels.rejectedVersions,
-  resume: featureLevels.lineage,
-  access: featureLevels.accessRules
-}
+/** The feature levels of the commands that version 3.0.0 does not know. */
+export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {}
 
 /** First byte of every entry. */
 const formatVersion = 1

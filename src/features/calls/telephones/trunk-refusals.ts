@@ -1,4 +1,3 @@
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
@@ -28,10 +27,9 @@ export class TrunkRefusals {
   /** Logs and stores the refusal in `progress`, if there is one. The call does not wait for it. */
   note(callId: string, { end, sipStatus }: PhoneProgress): void {
     if (end !== 'failed' || sipStatus === undefined) return
-    const { clock, table } = this.#context
+    const { clock } = this.#context
     this.#log.warn(`${sipStatus}`, { call: callId, sipStatus })
-    if (wrongNumber.includes(sipStatus) || !hasLevel(table().table, featureLevels.trunkRefusals))
-      return
+    if (wrongNumber.includes(sipStatus)) return
     const atMs = Math.floor(clock.wallMs())
     // If the write fails, the log and the event still have the status.
     this.#stored.put(owner, `${sipStatus}`, atMs, { dueAtMs: atMs + keptMs }).catch(() => {})

@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { featureLevels } from '@ringset/core/protocol/table/feature-level.ts'
 import { declaredTenants, reserveSlots } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { parse } from 'yaml'
@@ -17,8 +16,6 @@ import { advice } from './supervisors.ts'
 /** The fields that were fixed at the first start of the cluster, or of a set. */
 export interface Foundation extends Pick<RoutingTable, 'slotCount' | 'tenants'> {
   readonly sets: readonly { readonly id: string; readonly weight: number }[]
-  /** The present feature level; undefined for a cluster that has not started yet. */
-  readonly level?: number
 }
 
 export interface ConfigurationFacts {
@@ -117,11 +114,7 @@ interface Dependency {
   /** The names of the fields among which `field` is matched. Default: `settableFields`. */
   readonly among?: () => readonly string[]
   /** Returns what the field lacks to have an effect, if anything. */
-  missing(
-    config: ClusterConfig,
-    tenants: readonly string[],
-    level?: number
-  ): string | false | undefined
+  missing(config: ClusterConfig, tenants: readonly string[]): string | false | undefined
 }
 
 function unknown(kind: string, named: readonly (string | undefined)[], known: readonly string[]) {
@@ -145,12 +138,6 @@ const dependencies: readonly Dependency[] = [
         retention.quotas.map(({ tenant }) => tenant),
         tenants
       )
-  },
-  {
-    field: 'retention.quotas',
-    isSerious: true,
-    missing: (_config, _tenants, level = featureLevels.tenantBytes) =>
-      level < featureLevels.tenantBytes && 'it needs `ringset upgrade --finalize` first'
   },
   {
     field: 'retention.tenants',
@@ -234,7 +221,7 @@ export function idleSettings(config: ClusterConfig, foundation: Foundation = fou
   const tenants = foundation.tenants.map(({ id }) => id)
   return allDependencies().flatMap(
     ({ field: start, isSerious, among = settableFields, missing }) => {
-      const reason = missing(config, tenants, foundation.level)
+      const reason = missing(config, tenants)
       if (!reason) return []
       return among()
         .filter(name => name.startsWith(start))

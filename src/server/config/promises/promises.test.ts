@@ -157,15 +157,6 @@ describe('the configuration', () => {
     expect(idleChanges(before, isolated, foundationOf(before)).join()).toContain('has no tenants')
   })
 
-  it('refuses a quota until the upgrade is finalized', () => {
-    const open = inCluster(tenants)
-    const quotas = [{ tenant: open.cluster.tenants[0]!.id, storedBytes: 2 ** 30 }]
-    const limited = { ...open, retention: { ...open.retention, quotas } }
-    const faultsAt = (level: number) => idleChanges(open, limited, { ...foundationOf(open), level })
-    expect(faultsAt(7).join()).toContain('upgrade --finalize')
-    expect(faultsAt(8)).toEqual([])
-  })
-
   it('refuses a new setting for a missing part, but not one that it had before', () => {
     const withHook = (fields: string) => configOf(text => `${text}hook: { ${fields} }\n`)
     expect(idleChanges(before, withHook('rooms: false'), undefined).join()).toContain('no hook')

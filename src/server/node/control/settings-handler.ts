@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { Setting, Settings } from '@ringset/core/protocol/table/table.ts'
 import { tableLimits, validSettings } from '@ringset/core/protocol/table/table-rules.ts'
 import { commentBytes, type SettingsRevision } from '@ringset/core/roles/arbiter'
@@ -79,12 +78,6 @@ export class SettingsHandler {
     const known = values.filter(({ name }) => settableFields().includes(name))
     const next = withOverrides(this.#parts.settings.file, known)
     mustTakeEffect(this.#parts, next)
-    // An older node would refuse all settings because of a nested field that it does not know.
-    const isNew =
-      'handlers.endpoints' in request.set && next.handlers.endpoints.some(one => one.healthPath)
-    if (isNew && !hasLevel(this.#parts.keeper.view().table, featureLevels.healthPaths)) {
-      throw new RingsetError('FEATURE_DISABLED', '`healthPath` needs the cluster version 3.0')
-    }
     if (!request.confirmed) refuseDeletion(this.#parts.settings.config, next)
     const atMs = Math.max(0, Math.round(this.#parts.clock.wallMs()))
     await this.#store.write({ version, values, atMs, comment })

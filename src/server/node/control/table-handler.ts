@@ -2,7 +2,6 @@ import { firstWhere } from '@ringset/core/base/collections/lookup.ts'
 import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { type ApiKey, validApiKey } from '@ringset/core/protocol/table/api-keys.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { stableChangesMax } from '@ringset/core/protocol/table/handlers/stable-changes.ts'
 import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
@@ -72,15 +71,12 @@ export class TableHandler {
     )
   }
 
-  /** Until an upgrade from 2.2 is finalized, it only removes the rule. */
   async undoGrey({
     version,
     rejectedServices: services
   }: RequestOf<'undoGrey'>): Promise<{ epoch: number; changed: boolean }> {
+    if (services.length === 0) return await this.pins.undoGrey(version)
     const { table } = this.#parts.keeper.view()
-    if (services.length === 0 || !hasLevel(table, featureLevels.rejectedVersions)) {
-      return await this.pins.undoGrey(version)
-    }
     const { changes } = this.#leading()
     await this.#changed(
       { version, services },

@@ -1,6 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Clock, Log } from '@ringset/core/base/ports.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { type HostPort, listenOn } from '@ringset/net/address.ts'
 import type { HttpTimeouts } from '@ringset/net/clients/http-protocol.ts'
@@ -73,15 +72,14 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
 
 /**
  * Sends one line of words, for the shell script of a proxy: the epoch, and the drained nodes.
- * @param withFeatures adds what the proxy may use because all nodes support it.
+ * @param withFeatures adds the word without which a proxy of version 3.0.0 sends no PROXY header.
  */
 function sendDrained(
   response: ServerResponse,
   table: RoutingTable | undefined,
   withFeatures: boolean
 ): void {
-  const features =
-    withFeatures && hasLevel(table, featureLevels.proxiedMqtt) ? ['+proxy-protocol'] : []
+  const features = withFeatures ? ['+proxy-protocol'] : []
   const nodes = table?.drainedZones?.flatMap(zone => zone.nodes) ?? []
   if (table === undefined) send(response, 503, 'there is no routing table\n')
   else send(response, 200, `${[table.epoch, ...nodes, ...features].join(' ')}\n`)

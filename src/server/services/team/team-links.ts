@@ -8,7 +8,7 @@ import type { ServiceContext } from '../foundation/context/context.ts'
 import type { Collection } from '../foundation/records/collection.ts'
 import { placedId } from '../foundation/records/placed-id.ts'
 import { hashOf } from '../foundation/sign-in/guesses/known-sources.ts'
-import { endFormerUser, isTaken } from '../foundation/users/known-users.ts'
+import { isTaken } from '../foundation/users/known-users.ts'
 
 /** The page uses the personal link of a new account at once. */
 const personalLinkMs = 600_000
@@ -177,7 +177,6 @@ export class TeamLinks {
     if (reservedNames.includes(uid.slice(this.#context.directory.prefixOf(uid).length)))
       throw taken()
     if (await isTaken(this.#context, uid)) throw taken()
-    await endFormerUser(this.#context, uid)
     await this.#links.update(this.#ownerOf(id), id, now => ({
       ...usable(now, code),
       used: now!.used + 1

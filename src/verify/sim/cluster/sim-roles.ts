@@ -7,7 +7,6 @@ import {
 } from '@ringset/core/protocol/endpoint.ts'
 import { Observer } from '@ringset/core/protocol/observer.ts'
 import type { RoleEnv } from '@ringset/core/protocol/role.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { isDrainedReplica } from '@ringset/core/protocol/table/zones.ts'
 import {
   createReplica,
@@ -291,7 +290,6 @@ function replica(
       metrics: world.metrics,
       trim: { trailingEntries: world.swarm.trailingEntries, trailingBytes },
       snapshotChunkBytes: world.swarm.snapshotChunkBytes,
-      mayBranch: () => hasLevel(process.keeper.view().table, featureLevels.lineage),
       isDrained: id =>
         isDrainedReplica(
           process.keeper.view().table,

@@ -261,8 +261,8 @@ export const operationErrors = {
   ),
   FORMAT_TOO_OLD: refusal(
     212,
-    'The data is from a version of ringset before 2.2.0, or its upgrade to 2.2.0 was not finalized. It was not changed.',
-    'Run version 2.2.0 on all nodes, finalize that upgrade with its `roll --finalize`, and then upgrade to this version. Restore an older backup with 2.2.0 first. Data from before 1.1.0 cannot be upgraded. To start without the data, move the data folder away, or name another one with `--data`.'
+    'The data is from a version of ringset before 3.0.0, or its upgrade to 3.0.0 was not finalized. It was not changed.',
+    'Run version 3.0.0 on all nodes, finalize that upgrade with its `upgrade --finalize`, and then upgrade to this version. Restore an older backup with 3.0.0 first. To start without the data, move the data folder away, or name another one with `--data`.'
   ),
   ZONE_DECIDES: temporaryRefusal(
     142,

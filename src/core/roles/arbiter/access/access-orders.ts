@@ -1,6 +1,5 @@
 import { bool, list, optional, struct, text, uint, type ValueOf, variant } from '#base/fields.ts'
 import { hasSlot, isClosed, slotSetOf } from '#protocol/table/access/access-rules.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { modeOf } from '#protocol/table/lineage.ts'
 import { ownersOf } from '#protocol/table/runs.ts'
 import type { Cutoff, RoutingTable } from '#protocol/table/table.ts'
@@ -47,7 +46,7 @@ export function withAccessOrder(
  */
 export function closedForTakeover(table: RoutingTable, epoch: number): RoutingTable {
   const mode = modeOf(table)
-  if (mode === 'production' || !hasLevel(table, featureLevels.accessRules)) return table
+  if (mode === 'production') return table
   return withClosure(table, [], mode === 'trial' ? table.origin?.backupAtMs : undefined, epoch)
 }
 

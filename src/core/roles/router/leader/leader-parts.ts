@@ -51,7 +51,6 @@ import { RoomHome } from './rooms/room-home.ts'
 import { SessionRoutes } from './session-routes.ts'
 import type { SharedPorts } from './shared-ports.ts'
 import { ActiveUsers } from './statistics/active-users.ts'
-import { CountingStart } from './statistics/counting-start.ts'
 import { BranchStart } from './sync/branch-start.ts'
 import { ChangeIndex } from './sync/change-index.ts'
 import { StartTimes } from './sync/start-times.ts'
@@ -137,7 +136,7 @@ export function createLeaderParts(ports: LeaderPorts) {
   const puller = new GapPuller(parts, routes, proposals)
   const eraser = new Eraser(parts, proposals)
   const indexes = createIndexes(shared)
-  const statistics = { activeUsers: new ActiveUsers(parts), counting: new CountingStart(shared) }
+  const statistics = { activeUsers: new ActiveUsers(parts) }
   const online = new OnlineUsers(parts)
   const fencing = createFencing(shared, ports)
   return {

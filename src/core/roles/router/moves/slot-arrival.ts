@@ -26,7 +26,6 @@ import { eraMessages } from '#protocol/eras.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { SessionRange } from '#protocol/packets/layouts.ts'
 import { isGroup } from '#protocol/session.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { slotFamily } from '#protocol/table/slot-of.ts'
 import type { RouterParts } from '../leader/admission.ts'
 import { cursorOf } from '../leader/channels/base-pieces.ts'
@@ -308,12 +307,11 @@ export class SlotArrival {
       const found = answer.messages.map(({ message }) => message)
       const kept = found.filter(canBeStoredAgain)
       const missing = new Set(kept.slice(skipped))
-      const hasDepartures = hasLevel(this.#ports.parts.env.table().table, featureLevels.lineage)
       // A departure that is stored already has no effect.
       const messages = found
-        .filter(message => missing.has(message) || (hasDepartures && isDeparture(message)))
+        .filter(message => missing.has(message) || isDeparture(message))
         .map(encodeMessage)
-      const name = hasDepartures ? 'appendFork' : 'appendDiverged'
+      const name = 'appendFork'
       const targetSets = targetSetsOf(this.#ports, session)
       const command = { ...this.head, session, forkMsgid, targetSets, messages }
       const next = (found.at(-1)?.msgid ?? to) + 1

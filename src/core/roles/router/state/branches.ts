@@ -20,7 +20,7 @@ interface BranchesRow extends Row {
 /**
  * The branches of the set's log (docs/internals/lineage.md), as the state machine knows them.
  * Devices, witnesses and events name an entry by its branch and its index. Unlike the lineage that
- * replicas compare, this list also covers the time before `featureLevels.lineage`.
+ * replicas compare, this list also covers the entries that were written before version 3.0.0.
  */
 export class Branches extends GroupTable<BranchesRow> {
   constructor(catalog: RowCatalog) {

@@ -9,7 +9,7 @@ import { checkRecipient, type MailedLink, mailLink } from '../../foundation/acco
 import { readAvailable } from '../../foundation/records/sets.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
-import { endFormerUser, hasConversations } from '../../foundation/users/known-users.ts'
+import { hasConversations } from '../../foundation/users/known-users.ts'
 import { TeamLinks } from '../../team/team-links.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
@@ -138,7 +138,6 @@ export const accountMethods = {
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
       await checkRole(call, uid, role)
       const isOfNewUser = !(await hasConversations(call, uid))
-      await endFormerUser(call, uid)
       const invitation = {
         name,
         role,

@@ -5,7 +5,7 @@ import type { ApiRequest } from '@ringset/net/rpc/api-calls.ts'
 import { userOfAddress } from '../../foundation/accounts/verified-addresses.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
-import { endFormerUser, isTaken, mayBeGone } from '../../foundation/users/known-users.ts'
+import { isTaken, mayBeGone } from '../../foundation/users/known-users.ts'
 import { defaultGroups } from '../../team/default-groups.ts'
 import { invitedUid } from '../../team/provider-guests.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
@@ -138,7 +138,6 @@ export const guestMethods = {
       // The holder of the link gets the conversations that remain of a former user.
       const isReused = !caller.isOnChatPage && (await mayBeGone(call, uid))
       await guests.create(uid, { untilMs, invitedBy: caller.name }, isReused)
-      await endFormerUser(call, uid)
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
       await guests.ensureProfile(uid, name, uid.split('@')[0]!)
       await guests.addToGroups(uid, groups, by)

@@ -11,7 +11,6 @@ import {
   type Passkey,
   type UserRole
 } from '@ringset/core/protocol/records/account-records.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { readUid } from '@ringset/core/protocol/token-claim.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
@@ -261,8 +260,6 @@ export class Accounts {
   #update(uid: string, change: (before?: Account) => Account | Promise<Account>): Promise<Account> {
     return this.#accounts.update(uid, '', async before => {
       const after = { ...(await change(before)) }
-      // Nodes of version 2.2.0 cannot read tokens with an id, and note no changes.
-      if (!hasLevel(this.#table().table, featureLevels.accessRules)) return after
       if (before === undefined) return { ...after, id: newAccountId() }
       const withNow = (times: readonly number[] = []): number[] =>
         [...times, Math.floor(this.#wallMs())].slice(-accountChangesMax)

@@ -6,7 +6,6 @@ import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.t
 import { accountRecords } from '@ringset/core/protocol/records/account-records.ts'
 import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { taskRetryMs } from '../records/records.ts'
@@ -100,11 +99,10 @@ export class Guests {
   /**
    * Makes any user a guest who keeps only the memberships in `groups`, and no role. It adds the
    * user to no group, and is idempotent. While the set of a group is down, a task does the rest.
-   * Resolves with whether all memberships have ended. Rejects with FEATURE_DISABLED.
+   * Resolves with whether all memberships have ended.
    */
   async demote(uid: string, { groups, ...access }: GuestAccess): Promise<boolean> {
     const { accounts, records } = this.#context
-    this.#requireLevel()
     // The record ends the user's connections. Before that, devices still learn what to delete.
     await confineToGroups(this.#context, uid, groups).catch(ignoring('SET_UNAVAILABLE'))
     await accounts.setRole(uid, 'none').catch(ignoring('ACCOUNT_NOT_FOUND'))
@@ -116,11 +114,10 @@ export class Guests {
 
   /**
    * Invites a user of the identity provider, whose uid is unknown until the first sign-in. Until
-   * then the invitation is listed and changed like a guest. Rejects with FEATURE_DISABLED.
+   * then the invitation is listed and changed like a guest.
    * @param address the e-mail address in the form of a uid.
    */
   async inviteAddress(address: string, { groups, ...access }: GuestAccess): Promise<void> {
-    this.#requireLevel()
     const sinceMs = Math.floor(this.#context.records.wallMs())
     const invitation = { ...access, sinceMs, invitedTo: [...new Set(groups)] }
     await this.#change(address, [this.#guests.putting(address, invitation)])
@@ -230,11 +227,6 @@ export class Guests {
     const stored = await this.#guests.get(uid, uid)
     if (stored === undefined) throw new RingsetError('ACCOUNT_NOT_FOUND', `${uid} is no guest`)
     return stored
-  }
-
-  #requireLevel(): void {
-    if (hasLevel(this.#context.table().table, featureLevels.guestRole)) return
-    throw new RingsetError('FEATURE_DISABLED')
   }
 
   #isPast(untilMs: number): boolean {

@@ -1,7 +1,5 @@
 import { userDataPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
 import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
-import { scheduleRecords } from '@ringset/core/protocol/records/schedule-records.ts'
-import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { ServiceContext } from '../context/context.ts'
 
 /**
@@ -59,26 +57,5 @@ export async function* conversationsOf(
     })
     yield* conversations
     if (conversations.length < userDataPage) return
-  }
-}
-
-/**
- * Call it before a name is invited. After a restore or a recovery, the older data may lack a former
- * user of that name, or lack that the user has accepted an invitation. This revokes the tokens of
- * that user, and makes the scheduled messages of the name wait for a confirmation.
- * From cluster version 3.0 on, the id of the new account does that.
- */
-export async function endFormerUser(context: ServiceContext, uid: string): Promise<void> {
-  const { accounts, asBackend, records, table } = context
-  if (hasLevel(table().table, featureLevels.accessRules)) return
-  const { origin, lineage, recovery } = table().table ?? {}
-  if ((origin ?? lineage ?? recovery) === undefined) return
-  const account = await accounts.get(uid)
-  if (account?.passwordHash ?? account?.provider ?? account?.link?.isReset) return
-  await asBackend().signOut(uid)
-  const items = records.collection(scheduleRecords.item)
-  for await (const { key, value, version, dueAtMs } of items.all(uid)) {
-    // No cluster has this id, so the message counts as one from a backup.
-    await items.put(uid, key, { ...value, clusterId: '' }, { version, dueAtMs })
   }
 }

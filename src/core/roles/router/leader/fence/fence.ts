@@ -27,7 +27,6 @@ import { restMs } from '#base/collections/tick-list.ts'
 import { backoffMs } from '#base/retry/backoff.ts'
 import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { resumptionOf } from '#protocol/table/lineage.ts'
 import type { SetMark } from '#protocol/witnesses/set-marks.ts'
 import { isCommandError } from '../../state/commands/command.ts'
@@ -317,7 +316,6 @@ export class Fence {
     const { proposals, parts } = this.#ports
     const isCleared = this.#accusers.size + this.#proofs.size + this.#silentWitnesses().length === 0
     if (!isCleared || !parts.machine.history.mayLiftFence(parts.rows)) return
-    if (!hasLevel(parts.env.table().table, featureLevels.lineage)) return
     const writer = proposals.open()
     if (writer === undefined) return
     this.#isProposingCheck = true

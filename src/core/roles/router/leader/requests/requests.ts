@@ -37,7 +37,6 @@ import {
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RetentionPolicy } from '#protocol/packets/retention-kinds.ts'
 import { checkUid, isGroup, p2pSession, positionOf } from '#protocol/session.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { workOfValue } from '#protocol/work/work.ts'
 import type { Readiness } from '#raft/replica/read-ahead.ts'
 import { type AppendResult, type AppendRouting, writeAppend } from '../../state/commands/append.ts'
@@ -325,7 +324,7 @@ export class Requests {
       blocksPeer,
       isOverQuota,
       isToDeactivated,
-      statesLifetime: hasLevel(this.#with.parts.env.table().table, featureLevels.messageLifetimes),
+      statesLifetime: true,
       editWindowMs,
       archived
     }
@@ -496,23 +495,16 @@ export class Requests {
       if (request.kind === 'REGISTER') {
         const devicesMax = this.#with.limits.devices[route.class]
         const { accountId, ...fields } = { slot, slotEpoch, ...request.payload, devicesMax }
-        if (accountId === undefined || !this.#hasAccessRules())
-          writeCommand(writer, 'register', fields)
+        if (accountId === undefined) writeCommand(writer, 'register', fields)
         else writeCommand(writer, 'registerAccount', { ...fields, accountId })
       } else writeCommand(writer, 'unregister', { slot, slotEpoch, ...payload })
     })
-  }
-
-  #hasAccessRules(): boolean {
-    return hasLevel(this.#with.parts.env.table().table, featureLevels.accessRules)
   }
 
   #onUserChange(from: EndpointId, request: Packet<'USER_CHANGE'> | Packet<'END_SIGN_INS'>): void {
     const { uid } = request.payload
     checkUid(uid)
     if (!this.#admit(from, request, this.#slotOf(uid))) return
-    const needsLevel = request.kind === 'END_SIGN_INS' && request.payload.beforeMs !== undefined
-    if (needsLevel && !this.#hasAccessRules()) throw new RingsetError('FEATURE_DISABLED')
     const { slot, slotEpoch } = request
     this.#with.proposer.propose(from, request, writer => {
       if (request.kind === 'USER_CHANGE') {

@@ -8,19 +8,18 @@ import { directoryRecords } from '#protocol/records/directory-records.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
 import { groupSession, p2pSession } from '#protocol/session.ts'
 import { compileTable } from '#protocol/table/compile-table.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { defaultRouterLimits } from '../../limits.ts'
 
 const full = 'STORAGE_QUOTA_EXCEEDED'
 const half = 'x'.repeat(5_000)
 
 /** The tenant has slots in both sets. `ann` lives in the first, and `bob` in the second. */
-function setUp(level: number = featureLevels.tenantBytes, closure?: { epoch: number }) {
+function setUp(closure?: { epoch: number }) {
   const tenants = [{ id: 'acme', prefix: 'acme-', first: 16, count: 48 }]
   const view = compileTable({
     ...twoSetTable().table!,
     tenants,
-    level,
+
     ...(closure && { closure })
   })
   const quotas = [{ tenant: 'acme', storedBytes: 10_000 }]
@@ -121,7 +120,7 @@ it('lets an admin be demoted when the ration is spent', () => {
 })
 
 it('refuses nothing while the operator opens a restored cluster', () => {
-  const { ann, note } = setUp(featureLevels.tenantBytes, { epoch: 1 })
+  const { ann, note } = setUp({ epoch: 1 })
   expect([1, 2, 3].map(() => note(ann, half))).toEqual(['OK', 'OK', 'OK'])
 })
 
@@ -137,10 +136,4 @@ it('counts the ban lists of rooms', () => {
   }
   expect([change(1, uids, []), settledNote(ann)]).toEqual(['OK', full])
   expect([change(2, [], uids), settledNote(ann)]).toEqual(['OK', 'OK'])
-})
-
-it('stores no count, which an older node could not read, before its feature level', () => {
-  const { ann, note, usedBytes } = setUp(featureLevels.tenantBytes - 1)
-  expect([1, 2, 3].map(() => note(ann, half))).toEqual(['OK', 'OK', 'OK'])
-  expect(usedBytes('s1')).toBe(0)
 })

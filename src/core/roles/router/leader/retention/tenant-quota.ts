@@ -5,7 +5,6 @@ import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import type { AtQuota } from '#protocol/records/declaration.ts'
 import { hasSlot } from '#protocol/table/access/access-rules.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { Tenant } from '#protocol/table/table.ts'
 import { tenantOfSlot } from '#protocol/table/tenants/placements.ts'
 import { writeCommand } from '../../state/commands.ts'
@@ -52,7 +51,7 @@ export class TenantQuota {
   tick(): number {
     const { parts, proposals } = this.#ports
     const { table } = parts.env.table()
-    const isWanted = hasLevel(table, featureLevels.tenantBytes) && table!.tenants.length > 0
+    const isWanted = table !== undefined && table.tenants.length > 0
     const isDue = isWanted && !this.#isStarting && !parts.machine.tenantBytes.isCounting(parts.rows)
     const writer = isDue ? proposals.open() : undefined
     if (writer === undefined) return refreshMs

@@ -1,6 +1,5 @@
 import { restMs } from '#base/collections/tick-list.ts'
 import type { Position } from '#protocol/packets/layouts.ts'
-import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
@@ -39,17 +38,14 @@ export class BranchStart {
     const { env } = this.#parts
     const term = this.#term
     if (term === undefined || term.isProposed || env.table().table === undefined) return restMs
+    this.#countRealUsers()
     const writer = this.#proposals.open()
     if (writer === undefined) return 0
     term.isProposed = true
     const { replica } = this.#parts
     const newest = replica.lineage().branches.at(-1)
     const id = newest?.term === replica.term() ? newest.id : env.random.id48()
-    const isCounted = hasLevel(env.table().table, featureLevels.lineage)
-    writeCommand(writer, isCounted ? 'beginCountedBranch' : 'beginWitnessedBranch', {
-      id,
-      isStart: !this.#warmUp.isWarm
-    })
+    writeCommand(writer, 'beginCountedBranch', { id, isStart: !this.#warmUp.isWarm })
     this.#proposals.own(result => {
       if (isCommandError(result)) term.isProposed = false
       else if (term === this.#term) {
@@ -58,6 +54,15 @@ export class BranchStart {
       }
     })
     return restMs
+  }
+
+  /** Every log starts with the counting rules of the oldest stored logs, until this command. */
+  #countRealUsers(): void {
+    const { machine, rows } = this.#parts
+    const writer = machine.dailyCounts.countsRealUsers(rows) ? undefined : this.#proposals.open()
+    if (writer === undefined) return
+    writeCommand(writer, 'countRealUsers', {})
+    this.#proposals.own(() => {})
   }
 }
 

@@ -113,7 +113,7 @@ const unrestricted: SenderRights & {
   readonly blocksPeer: boolean
   readonly isOverQuota?: boolean
   readonly isToDeactivated?: boolean
-  /** All replicas know `lifetimeMs`, so a message under a timer gets that field. */
+  /** A message under a timer gets the field `lifetimeMs`. Old log entries lack this flag. */
   readonly statesLifetime?: boolean
   readonly archived?: ArchivedTarget | undefined
 } = {

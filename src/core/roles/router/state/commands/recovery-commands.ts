@@ -3,7 +3,6 @@ import { decodeMessage } from '#protocol/content/stored-message.ts'
 import { isNext } from '#protocol/eras.ts'
 import { name, session } from '#protocol/packets/layouts.ts'
 import { isGroup } from '#protocol/session.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { releaseFiles } from '../records/message-files.ts'
 import { timelineRow } from '../sessions/timelines.ts'
 import { applyMessage } from './apply-message.ts'
@@ -56,7 +55,6 @@ export const recoveryCommands = {
   /** Appends messages whose msgids another history has used too, after their session's break. */
   appendFork: arrivalCommand({
     number: 238,
-    level: featureLevels.lineage,
     layout: forkLayout,
     apply(state, { slot, session, messages, ...fork }, entry) {
       const row = state.sessions.get(entry.rows, slot, session)

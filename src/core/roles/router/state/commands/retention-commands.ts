@@ -11,7 +11,6 @@ import {
   retentionPolicy
 } from '#protocol/packets/retention-kinds.ts'
 import { isGroup, parseSession } from '#protocol/session.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { rulesOf } from '../participants/session-rules.ts'
 import { MessageFiles } from '../records/message-files.ts'
 import { firstAfter, installBase } from '../retention/bases.ts'
@@ -63,7 +62,6 @@ export const retentionCommands = {
   /** From this entry on, the set counts the stored data of tenants. */
   countTenantBytes: command({
     number: 251,
-    level: featureLevels.tenantBytes,
     layout: struct({}),
     apply({ tenantBytes }, _, { rows }) {
       tenantBytes.start(rows)

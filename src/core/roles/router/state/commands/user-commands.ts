@@ -2,7 +2,6 @@ import { bool, id48, oneOf, struct, text, u8, uint, type ValueOf } from '#base/f
 import type { DisconnectReason } from '#protocol/packets/event-kinds.ts'
 import { name, route, signInIds, uid, userChanges } from '#protocol/packets/layouts.ts'
 import { credentialRefusal, isSignedOut } from '#protocol/table/access/credentials.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import type { RouterState } from '../router-state.ts'
 import { accountIdOf } from '../users/account-id.ts'
 import {
@@ -31,7 +30,6 @@ export const userCommands = {
   /** Like `register`, for a token that names an account. */
   registerAccount: ownerCommand({
     number: 124,
-    level: featureLevels.accessRules,
     names: namesIn.uid,
     layout: struct({ ...registrationFields, accountId: text(32) }),
     apply: (state, fields, entry) => register(state, entry, fields)
@@ -40,7 +38,6 @@ export const userCommands = {
   /** From this entry on, the daily counts leave out probes, and names that never connect. */
   countRealUsers: command({
     number: 122,
-    level: featureLevels.realUsers,
     layout: struct({}),
     apply({ dailyCounts }, _, { rows }) {
       dailyCounts.startCountingRealUsers(rows)
@@ -59,7 +56,6 @@ export const userCommands = {
   /** Like `endSignIns`. It repeats a sign-out with its original time, after a restore. */
   endEarlierSignIns: ownerCommand({
     number: 123,
-    level: featureLevels.accessRules,
     names: namesIn.uid,
     layout: struct({ ...owned, uid, ids: signInIds, beforeMs: uint() }),
     apply: (state, fields, entry) => endSignIns(state, entry, fields)

@@ -1,6 +1,5 @@
 import { bool, id48, optional, struct, text } from '#base/fields.ts'
 import { name } from '#protocol/packets/layouts.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { setMark } from '#protocol/witnesses/set-marks.ts'
 import { command } from '../commands/command.ts'
 
@@ -23,7 +22,6 @@ export const fenceCommands = {
   /** Like `beginWitnessedBranch`. It also notes how many messages precede the branch. */
   beginCountedBranch: command({
     number: 228,
-    level: featureLevels.lineage,
     layout: struct({ id: id48(), isStart: bool() }),
     apply({ branches, history, index }, { id, isStart }, { rows }) {
       branches.begin(rows, id, index)
@@ -36,7 +34,6 @@ export const fenceCommands = {
   /** Lifts a fence whose proofs came from a history that no witness has any more. */
   liftFence: command({
     number: 229,
-    level: featureLevels.lineage,
     layout: struct({}),
     apply({ history }, _, { rows }) {
       if (history.mayLiftFence(rows)) history.liftFence(rows)

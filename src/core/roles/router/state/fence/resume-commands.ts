@@ -1,6 +1,5 @@
 import { list, struct, text, u16, uint } from '#base/fields.ts'
 import { hardLimits, name, session } from '#protocol/packets/layouts.ts'
-import { featureLevels } from '#protocol/table/feature-level.ts'
 import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
 import { type AppliedEntry, command } from '../commands/command.ts'
 import { canBeStoredAgain, carryOver, differ, isDeparture } from '../commands/forked-messages.ts'
@@ -22,7 +21,6 @@ export const resumeCommands = {
    */
   resume: command({
     number: 232,
-    level: featureLevels.lineage,
     layout: struct({ index: uint(), epoch: uint(), era: uint(), slots: list(u16()) }),
     apply(state, { index, epoch, era, slots }, { rows, space }) {
       const { ownership, eras, formerLogs, channels, gaps, divisions, history, resumption } = state
@@ -51,7 +49,6 @@ export const resumeCommands = {
    */
   dropDiverged: command({
     number: 233,
-    level: featureLevels.lineage,
     layout: struct({ slot: u16(), session, forkMsgid: uint(), limit: uint() }),
     apply(state, { limit, ...diverged }, entry) {
       const progress = state.resumption.ofGroup(entry.rows)
@@ -68,7 +65,6 @@ export const resumeCommands = {
   /** Continues `dropDiverged`. It has no effect if no message is left. */
   dropMessages: command({
     number: 234,
-    level: featureLevels.lineage,
     layout: struct({ limit: uint() }),
     apply(state, { limit }, entry) {
       dropSome(state, entry, limit)
@@ -79,7 +75,6 @@ export const resumeCommands = {
   /** Appends messages that were set aside to their sessions, unless these have them again. */
   appendSetAside: command({
     number: 235,
-    level: featureLevels.lineage,
     layout: struct({
       items: list(struct({ key: text(hardLimits.frameBytes), targetSets: list(name) }))
     }),
@@ -111,7 +106,6 @@ export const resumeCommands = {
   /** Ends the resumption: the set serves its slots. */
   resumed: command({
     number: 236,
-    level: featureLevels.lineage,
     layout: struct({}),
     apply({ ownership, resumption }, _, { rows, space }) {
       const progress = resumption.ofGroup(rows)
@@ -126,7 +120,6 @@ export const resumeCommands = {
   /** The channel from a set continues after `acked`, because one of the two sets was resumed. */
   restartInbox: command({
     number: 237,
-    level: featureLevels.lineage,
     layout: struct({ sourceSet: name, epoch: uint(), acked: uint() }),
     apply({ channels, ownership }, { sourceSet, epoch, acked }, { rows }) {
       ownership.raiseRouteEpoch(rows, epoch)
