@@ -264,6 +264,7 @@ const layers = {
     'operations/doctor'
   ],
   'operations/backup': [
+    'operations/deploy',
     'operations/operators',
     'core/base',
     'net',
@@ -306,6 +307,17 @@ const layers = {
     'operations/roll',
     'operations/backup',
     'operations/doctor'
+  ],
+  'operations/restore': [
+    'core/base',
+    'core/protocol/table',
+    'server/config',
+    'server/node',
+    'server/services/control',
+    'operations/deploy',
+    'operations/launch',
+    'operations/backup',
+    'operations/machines'
   ],
   'operations/cli': [
     'core/base',

@@ -61,18 +61,13 @@ const coreCommands: readonly ListedCommand[] = [
   },
   {
     name: 'backup',
-    summary: 'create, verify, list or fetch backups',
+    summary: 'create, verify or list backups',
     load: async () => (await import('./commands/backups/backup.ts')).configureBackup
   },
   {
     name: 'restore',
-    summary: 'make a new cluster from a backup',
-    load: async () => (await import('./commands/backups/backup.ts')).configureRestore
-  },
-  {
-    name: 'takeover',
-    summary: 'put a restored cluster into production',
-    load: async () => (await import('./commands/backups/backup.ts')).configureTakeover
+    summary: 'go from a backup to a serving cluster',
+    load: async () => (await import('./commands/backups/restore.ts')).configureRestore
   },
   {
     name: 'open',

@@ -225,8 +225,8 @@ it('the timeline that a takeover abandons returns only if its cluster takes the 
   await archiveAll(team)
 
   const copy = await start(backup)
-  expect((await copy.cli.run('takeover', '--yes')).stderr).toContain('TAKEOVER_REFUSED')
-  await copy.cli.json('takeover', '--from', backup, '--yes')
+  await expect(copy.cluster.takeOver()).rejects.toMatchObject({ code: 'TAKEOVER_REFUSED' })
+  await copy.cluster.takeOver(backup)
   await copy.cluster.open()
   await ann.send(team, 'fenced')
   await (await copy.client('ann')).group('team').remove(['bob'])
@@ -238,7 +238,6 @@ it('the timeline that a takeover abandons returns only if its cluster takes the 
   expect((await site.cli.run('backup', 'create', join(folder, 'replaced'))).stderr).toContain(
     'ARCHIVE_NOT_OWNED'
   )
-  await site.cli.json('takeover', '--yes')
-  await site.cluster.open()
+  await site.cli.json('restore', '--stores-only', '--yes')
   await poll(() => textsOf('ann', team)).toEqual(['', 'about bob', 'fenced'])
 })

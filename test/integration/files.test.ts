@@ -2,8 +2,11 @@ import { createHash, randomBytes } from 'node:crypto'
 import { mkdtempSync, openAsBlob, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fetchBackup, findBackup } from '@ringset/operations/backup/repository/fetch-backup.ts'
 import { openObjectStore } from '@ringset/operations/backup/repository/object-store.ts'
+import { Repository } from '@ringset/operations/backup/repository/repository.ts'
 import { backup } from '@ringset/server/config/schema/backup-schema.ts'
+import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'
 import { BrowserPush } from '../support/browser-push.ts'
@@ -196,13 +199,28 @@ it('scheduled backups in a bucket are encrypted, incremental, repaired, pruned a
   expect((await store.get(part))!.includes('plain text')).toBe(false)
 
   await store.put(part, randomBytes(100))
-  const fetch = (...words: string[]) =>
-    cli.json('backup', 'fetch', 'latest', 'out', '-c', 'c', ...words)
-  await expect(fetch()).rejects.toThrow('BACKUP_KEY_MISSING')
-  await expect(fetch('--identity', 'key')).rejects.toThrow('BACKUP_DAMAGED')
+  const verify = (...words: string[]) =>
+    cli.json(
+      'backup',
+      'verify',
+      'latest',
+      '--from',
+      settings.to!,
+      '--s3-credentials',
+      credentialsFile,
+      ...words
+    )
+  await expect(verify()).rejects.toThrow('BACKUP_KEY_MISSING')
+  await expect(verify('--recovery-key', 'key')).rejects.toThrow('BACKUP_DAMAGED')
   expect(await run('--check', '100')).toMatchObject({ copied: 1, repaired: 1 })
   expect(await store.list('files/')).toHaveLength(2)
-  await fetch('--identity', 'key')
+  const repository = new Repository(store)
+  await fetchBackup(
+    repository,
+    await findBackup(repository, 'latest'),
+    join(test.directory, 'out'),
+    { identities: readKeyFile(join(test.directory, 'key')) }
+  )
   const copy = await startFileCluster({}, join(test.directory, 'out'))
   onTestFinished(() => copy.test.close())
   const read = await (await copy.user('bob')).files.download(large.session, large.file)

@@ -117,7 +117,7 @@ echo '== A stale folder changes nothing, and is rebuilt'
 ringset deploy install stale 2>refused.txt && exit 1
 grep 'stale is older than the deployment' refused.txt
 ringset deploy pull stale --from b.example.com
-diff -r -x clients -x changed-at.json deploy stale
+diff -r -x clients -x changed-at.json -x recovery.age deploy stale
 ssh a.example.com 'setpriv --reuid ringset-proxy --regid ringset-proxy --clear-groups cat /etc/ringset/secrets/secret || echo no secret'
 ssh a.example.com 'sed /listenHost/d /etc/ringset/cluster.yaml >/tmp/c.yaml; ringset node run m1 -c /tmp/c.yaml --data /tmp/d --secrets /etc/ringset/secrets 2>&1 || true'
 ssh c.example.com 'echo ${'0'.repeat(64)} >/etc/ringset/secrets/secret'

@@ -88,12 +88,13 @@ it('Compose makes backups by itself, and restores one', { timeout }, async () =>
       })
     }
   }
-  const documented = /^docker compose run --rm backup (.*)/m.exec(
+  const documented = /^docker compose run --rm -T backup (.*)/m.exec(
     readText('docs/operate/containers.md')
   )![1]
   await expectRestore(
     folder,
     `chown -R 1000:1000 deploy/machines/*/secrets
+    cp deploy/recovery-key.txt .
     before_start() {
       [[ -z $backup ]] || inside $1 backup ${documented!.replace('NAME', '$backup').replace('m1', 'm$2')}
     }`

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import { groupSession } from '@ringset/core/protocol/session.ts'
+import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
@@ -107,7 +108,7 @@ it('is restored from a backup', { timeout: timeoutMs }, async () => {
   await cli.json('backup', 'create', backup)
   const config = await withEntryPoint(['s1', 's2', 's3'])
   writeFileSync(configFile, JSON.stringify({ ...config, ...settings, nodes: smallNodes(config) }))
-  await cli.json('restore', backup, '-c', configFile, '--data', data)
+  await restoreBackup({ backupDirectory: backup, configFile, dataDirectory: data })
   await cluster.close()
   cluster = await TestCluster.startIn(data, configFile)
   await cluster.open()

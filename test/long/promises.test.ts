@@ -45,15 +45,12 @@ const independent =
 /** Instead of examples that name another cluster, or that would take minutes. */
 const replacements: Readonly<Record<string, string>> = {
   up: 'up --data deploy',
-  restore: 'restore backups/monday -c deploy/cluster.yaml --data deploy',
-  takeover: 'takeover',
   open: 'open',
   roll: 'roll --dry-run',
   'set add': 'set add --dry-run',
   'chaos run': 'chaos run observe --attach --duration 2',
   'backup run': 'backup run',
   'backup list': 'backup list',
-  'backup restore': 'backup restore NAME --node m1 --label monday',
   'files copy': 'files copy former -c deploy/cluster.yaml',
   'deploy pull': 'deploy pull pulled --from a.example.com',
   'config check': 'config check deploy/cluster.yaml',

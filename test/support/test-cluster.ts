@@ -1,3 +1,4 @@
+import { planTakeover } from '@ringset/operations/backup/takeover.ts'
 import './registered-features.ts'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -134,6 +135,11 @@ export class TestCluster {
   ): Promise<TestCluster> {
     const options = { config, dataDirectory: directory, program: [builtProgram], ...spawning }
     return new TestCluster(await startCluster(options), directory)
+  }
+
+  /** Puts restored data into production, as one step of `ringset restore` does. */
+  async takeOver(backupDirectory?: string): Promise<void> {
+    await (await planTakeover(this.cluster.control, { backupDirectory })).run()
   }
 
   /** Client addresses of a set's gateways, or of all. */

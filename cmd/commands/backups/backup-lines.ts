@@ -21,11 +21,7 @@ export function clusterFolderOf({ connect, data }: TargetOptions): DataFolder | 
   return connect === undefined ? secretsFolder(data) : undefined
 }
 
-export function printBackup(
-  title: string,
-  manifest: Manifest,
-  { folder, isEncrypted }: { folder?: DataFolder | undefined; isEncrypted?: boolean } = {}
-): void {
+export function printContent(title: string, manifest: Manifest): void {
   print(title)
   print(describeBackup(manifest))
   const parts = [
@@ -45,14 +41,18 @@ export function printBackup(
   if (files)
     print(`\n${counted(files.count, 'file')}, ${(files.sizeBytes / mebibyte).toFixed(2)} MiB`)
   for (const text of exclusionsOf(manifest)) printText(`It lacks ${text}.`)
-  const state = isEncrypted ? 'encrypted' : 'not encrypted'
-  print(`\nThe backup has all messages and accounts, and is ${state}.`)
+}
+
+/** Describes a backup that is not encrypted, and therefore has no secrets. */
+export function printBackup(title: string, manifest: Manifest, folder?: DataFolder): void {
+  printContent(title, manifest)
+  print('\nThe backup has all messages and accounts, and is not encrypted.')
   print('It lacks these files, so keep them with it:')
   const keep = filesToKeep(manifest, folder).map(({ file, why }) => [file, why])
   for (const line of tableLines(['file', 'why'], keep)) print(line)
 }
 
-export function describeBackup({ cluster, clusterId, atMs }: Manifest): string {
+function describeBackup({ cluster, clusterId, atMs }: Manifest): string {
   return `cluster ${cluster} (${clusterId}) at ${new Date(atMs).toISOString()}`
 }
 

@@ -36,7 +36,7 @@ export interface Replay {
    */
   confirm(): Promise<void>
   /** Call this when all groups serve. It ends the closure, and may be repeated after a failure. */
-  run(control: ClusterControl): Promise<void>
+  run(control: ClusterControl, stopped?: string[]): Promise<void>
 }
 
 /** Adds the options that `restore` and `recover` share. */

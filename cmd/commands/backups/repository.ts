@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
@@ -7,27 +7,23 @@ import {
   type CheckOptions,
   checkBackup
 } from '@ringset/operations/backup/repository/check-backup.ts'
-import { fetchBackup } from '@ringset/operations/backup/repository/fetch-backup.ts'
 import { openObjectStore } from '@ringset/operations/backup/repository/object-store.ts'
 import { Repository } from '@ringset/operations/backup/repository/repository.ts'
 import { runBackup } from '@ringset/operations/backup/repository/run-backup.ts'
-import { restoreMachine } from '@ringset/operations/backup/restore-machine.ts'
 import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
 import { exitCodeOf, exitCodes, reportFailure } from '@ringset/operations/cli/failure.ts'
 import {
   type DataOptions,
   durationMs,
   type JsonOptions,
-  matching,
   wholeNumber,
   withCluster,
   withExample,
   withFoundData,
-  withJson,
-  withSecrets
+  withJson
 } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { withControl } from '@ringset/operations/cli/target.ts'
+import { credentialFileOf, withControl } from '@ringset/operations/cli/target.ts'
 import {
   bytesText,
   clean,
@@ -37,25 +33,28 @@ import {
   printText,
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
-import { supervisedNodes } from '@ringset/operations/launch/supervised.ts'
+import {
+  addRecoveryKey,
+  encryptBundle,
+  keepKeyText,
+  missingKeyAdvice
+} from '@ringset/operations/deploy/recovery-key.ts'
+import { secretsFolder, supervisedNodes } from '@ringset/operations/launch/supervised.ts'
 import {
   checkOnMachines,
   deployedSettings,
-  fetchDeployedBackup,
   listOnMachines,
   runOnMachine
 } from '@ringset/operations/machines/repositories.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { backup as backupSchema } from '@ringset/server/config/schema/backup-schema.ts'
-import { readKeyFile } from '@ringset/server/config/secrets.ts'
-import { generateIdentity, identityToRecipient } from 'age-encryption'
 import type { Command } from 'commander'
 import { accessTo, withSsh } from '../machines/site-options.ts'
 import { type CreateOptions, withBackup, withContent } from './backup-content.ts'
-import { clusterFolderOf, printBackup, reportOf } from './backup-lines.ts'
+import { clusterFolderOf, printBackup, printContent } from './backup-lines.ts'
 
-interface RepositoryOptions extends DataOptions, JsonOptions {
+export interface RepositoryOptions extends DataOptions, JsonOptions {
   readonly config?: string
   readonly to?: string
   readonly s3Credentials?: string
@@ -69,38 +68,24 @@ interface RunOptions extends CreateOptions, RepositoryOptions {
   readonly every?: number
 }
 
-interface FetchOptions extends RepositoryOptions {
-  readonly identity?: string
-  readonly acceptLoss?: boolean
-}
-
-interface RestoreOptions extends FetchOptions {
-  readonly node: string
-  readonly label: string
-  readonly secrets?: string
-}
-
-const label = matching(/^[\w-]{1,64}$/, '1 to 64 letters, digits, - or _')
-
 /** The pauses of `--every`. A late backup must not reach the limit of `doctor`. */
 const pauseMs = { usual: 1_800_000, clusterDown: 10_000 }
+
+/** Adds the options for a repository in S3. */
+export function withBucket(command: Command): Command {
+  return command
+    .option('--s3-credentials <file>', 'instead of `backup.credentialsFile`')
+    .option('--s3-region <name>', 'instead of `backup.region`')
+}
 
 /** The subcommands of `ringset backup` for a repository. */
 export function addRepositoryCommands(command: Command): void {
   const add = (name: string, about: string): Command =>
-    command
-      .command(name)
-      .description(about)
+    withBucket(command.command(name).description(about))
       .option('-c, --config <file>', 'configuration (default: that of the data folder)')
       .option('--to <place>', 'the repository, instead of `backup.to`')
-      .option('--s3-credentials <file>', 'instead of `backup.credentialsFile`')
-      .option('--s3-region <name>', 'instead of `backup.region`')
   const finish = (added: Command, example: string) =>
     withExample(withJson(withFoundData(added)), example)
-  const withKey = (added: Command): Command =>
-    added
-      .option('--identity <file>', 'private key, for an encrypted backup')
-      .option('--accept-loss', 'omit damaged files of messages')
   const run = add('run', 'add a backup to the repository, verify it, and delete old ones')
     .option('--check <percent>', 'of the files of earlier runs to read', wholeNumber(0, 100), 5)
     .option('--unless-within <time>', 'do nothing if a backup is more recent', durationMs)
@@ -116,30 +101,18 @@ export function addRepositoryCommands(command: Command): void {
     .option('--quick', 'read only about 64 MiB of the messages, and three files')
     .option('--suspect <part>', 'with --quick: read this part first')
   finish(withSsh(check), 'ringset backup check').action(runCheck)
-  const fetch = add('fetch', 'copy a backup from the repository into a folder, for a restore')
-    .argument('<name>', 'from `backup list`, or `latest`')
-    .argument('<dir>', 'a new or empty folder')
-  finish(withSsh(withKey(fetch)), 'ringset backup fetch latest fetched').action(runFetch)
-  const restore = add('restore', 'in a container: replace the data of its machine by a backup')
-    .argument('<name>', 'from `backup list`; the same on each machine')
-    .requiredOption('--node <id>', 'any node of this machine; all of them must be stopped')
-    .requiredOption('--label <text>', 'the same on each machine, and new for each restore', label)
-  finish(
-    withSecrets(withKey(restore)),
-    'ringset backup restore NAME --node m1 --label monday -c /etc/ringset/cluster.yaml'
-  ).action(runRestore)
   const keygen = command
     .command('keygen')
     .argument('<file>', 'a new file for the private key')
-    .description('make a pair of keys for encrypted backups, and print the public one')
-  withExample(withJson(keygen), 'ringset backup keygen backup-key.txt').action(makeKey)
+    .description('create a recovery key, and print its public key')
+  withExample(withJson(keygen), 'ringset backup keygen recovery-key.txt').action(makeKey)
 }
 
 const isDeployment = ({ data, config }: RepositoryOptions): boolean =>
   config === undefined && existsSync(dataFolder(data).connectFile)
 
 /** The access to the machines of a deployment, if the repository is a folder on them. */
-function machinesOf(options: RepositoryOptions) {
+export function machinesOf(options: RepositoryOptions) {
   const isThere =
     options.to === undefined &&
     isDeployment(options) &&
@@ -147,14 +120,16 @@ function machinesOf(options: RepositoryOptions) {
   return isThere ? accessTo(options.data, options) : undefined
 }
 
-function configFileOf({ data, config }: RepositoryOptions): string | undefined {
+/** The configuration that the options name, or that of their data folder. */
+export function configFileOf({ data, config }: RepositoryOptions): string | undefined {
   const folder = dataFolder(data)
   const supervised = supervisedNodes(folder).map(({ configFile }) => configFile)
   const usual = [...supervised, join(data, 'cluster.yaml'), folder.configFile]
   return config ?? usual.find(file => existsSync(file))
 }
 
-function openRepository(options: RepositoryOptions, mayCreate = false) {
+/** The `backup` section of the configuration, with the values that options override. */
+export function settingsOf(options: RepositoryOptions) {
   const { data, to, s3Credentials, s3Region } = options
   const path = configFileOf(options)
   const config = path === undefined ? undefined : loadConfig(path)
@@ -163,6 +138,12 @@ function openRepository(options: RepositoryOptions, mayCreate = false) {
   settings.to = to ?? settings.to
   settings.credentialsFile = s3Credentials ?? settings.credentialsFile
   settings.region = s3Region ?? settings.region
+  return { settings, config }
+}
+
+function openRepository(options: RepositoryOptions, mayCreate = false) {
+  const { data } = options
+  const { settings, config } = settingsOf(options)
   if (settings.to === undefined) {
     throw new RingsetError('USAGE', 'name a repository with --to, or with `backup.to` in --config')
   }
@@ -228,7 +209,14 @@ async function runHere(options: RunOptions): Promise<void> {
   if (config === undefined) {
     throw new RingsetError('USAGE', '--config is needed: it says what to encrypt and to keep')
   }
+  // With another --credential, the data folder may hold the secrets of another cluster, or none.
+  const secrets = secretsFolder(options.data)
+  const bundle =
+    credentialFileOf(options) === secrets.credentialFile
+      ? await encryptBundle(limits.settings.recipients, secrets.root, configFileOf(options))
+      : undefined
   const own = {
+    bundle,
     checkShare: options.check / 100,
     unlessWithinMs: options.unlessWithin,
     spareDirectory: options.data
@@ -244,8 +232,15 @@ async function runHere(options: RunOptions): Promise<void> {
   const lacks = exclusionsOf(manifest)
   if (options.json) return printJson({ name, copied, repaired, writtenBytes, pruned, lacks })
   const title = `wrote and verified ${name}: ${bytesText(writtenBytes)}, ${counted(copied, 'new file')}`
-  const isEncrypted = limits.settings.recipients.length > 0
-  printBackup(title, manifest, { folder: clusterFolderOf(options), isEncrypted })
+  if (limits.settings.recipients.length === 0) {
+    printBackup(title, manifest, clusterFolderOf(options))
+    printText(`To include the secrets and the configuration, ${missingKeyAdvice.remedy}.`)
+  } else {
+    printContent(title, manifest)
+    print(
+      `\nThe backup is encrypted, and ${bundle ? 'has' : 'lacks'} the secrets and the configuration.`
+    )
+  }
   for (const old of pruned) print(`deleted ${old}`)
   if (repaired > 0) note(`warning: the repository had ${counted(repaired, 'damaged file')}`)
 }
@@ -306,59 +301,10 @@ async function runCheck(options: RepositoryOptions & CheckOptions): Promise<void
   }
 }
 
-const keyOf = ({ identity, acceptLoss }: FetchOptions) => ({
-  identities: identity && readKeyFile(identity),
-  acceptsLoss: acceptLoss
-})
-
-async function runFetch(name: string, directory: string, options: FetchOptions): Promise<void> {
-  const machines = machinesOf(options)
-  const manifest = await (machines
-    ? fetchDeployedBackup(machines, { backup: name, ...keyOf(options) }, directory)
-    : fetchBackup(openRepository(options).repository, name, directory, keyOf(options)))
-  if (options.json) printJson(reportOf(directory, manifest))
-  else printBackup(`wrote and verified ${directory}`, manifest)
-}
-
-async function runRestore(name: string, options: RestoreOptions): Promise<void> {
-  const { data, node: nodeId, label, secrets: secretsDirectory = data } = options
-  if (existsSync(dataFolder(data).connectFile)) {
-    throw new RingsetError('USAGE', `${data} has a deployment: use \`ringset deploy restore\``)
-  }
-  if (name === 'latest') {
-    throw new RingsetError(
-      'USAGE',
-      'all machines need the same backup: name one of `ringset backup list`'
-    )
-  }
-  const configFile = configFileOf(options)
-  if (configFile === undefined)
-    throw new RingsetError('USAGE', 'name the configuration with --config')
-  const restored = await restoreMachine({
-    name,
-    label,
-    nodeId,
-    configFile,
-    secretsDirectory,
-    dataDirectory: data,
-    fetch: folder => fetchBackup(openRepository(options).repository, name, folder, keyOf(options))
-  })
-  if (options.json) return printJson(restored)
-  if (!restored.changed)
-    return print(`The restore "${clean(label)}" of ${name} is complete already.`)
-  for (const warning of restored.warnings) note(`warning: ${warning}`)
-  printText(`This machine has ${name}. Its former data is in ${restored.folder}.`)
-  print('When all machines are restored and run, end the trial with:')
-  print(`ringset takeover --from ${restored.folder}/backup --yes`)
-}
-
 async function makeKey(file: string, { json }: JsonOptions): Promise<void> {
   if (existsSync(file)) throw new RingsetError('USAGE', `${file} exists, and is not replaced`)
-  const identity = await generateIdentity()
-  const recipient = await identityToRecipient(identity)
-  const text = `# public key: ${recipient}\n${identity}\n`
-  writeFileSync(file, text, { flag: 'wx', mode: 0o600, flush: true })
+  const recipient = await addRecoveryKey(file)
   if (json) return printJson({ file, recipient })
-  note(`Keep ${file} away from the cluster. Add this key to \`backup.recipients\`:`)
+  note(`${keepKeyText(file)}\nAdd this public key to \`backup.recipients\`:`)
   print(recipient)
 }

@@ -20,6 +20,7 @@ import {
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Command } from 'commander'
+import { backupArgument, withBackupFolder, withBackupSource } from '../backups/backup-source.ts'
 
 const noteEveryMs = 5_000
 
@@ -29,9 +30,13 @@ export function configureArchive(command: Command): void {
   status.option('--full', 'look for every message, not only at the positions')
   withCluster(status, 'ringset archive status').action(showStatus)
   const refill = command
-    .command('refill <backup>')
+    .command('refill')
+    .argument('<backup>', backupArgument)
     .description('put lost messages back from a backup')
-  withCluster(refill, 'ringset archive refill backups/monday').action(refillFrom)
+  withCluster(withBackupSource(refill), 'ringset archive refill backups/monday').action(
+    (backup: string, options: ClusterOptions) =>
+      withBackupFolder(backup, options, folder => refillFrom(folder, options))
+  )
   const accept = command
     .command('accept-loss')
     .description('end the alert for messages that no backup has')

@@ -22,7 +22,7 @@ import {
   initDeployment,
   updateDeployment
 } from '@ringset/operations/deploy/deploy.ts'
-import { type Setup, webServers } from '@ringset/operations/deploy/deploy-folder.ts'
+import { pathsOf, type Setup, webServers } from '@ringset/operations/deploy/deploy-folder.ts'
 import { webServerBlock } from '@ringset/operations/deploy/nginx.ts'
 import {
   chooseProcesses,
@@ -31,6 +31,7 @@ import {
   processLayouts,
   setsMax
 } from '@ringset/operations/deploy/processes.ts'
+import { keepKeyText } from '@ringset/operations/deploy/recovery-key.ts'
 import { generatedSources } from '@ringset/operations/deploy/revisions.ts'
 import { type DataCentre, interleaved } from '@ringset/operations/deploy/sites.ts'
 import { mustKeepPromises } from '@ringset/operations/machines/consent.ts'
@@ -199,9 +200,10 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
       )
     )
   }
+  const { recoveryKey } = pathsOf(directory)
   const block = behind && webServerBlock(behind, deployment.publicUrl)
   if (options.json) {
-    printJson({ ...deployment, sets, processes, reason, block })
+    printJson({ ...deployment, sets, processes, reason, block, recoveryKey })
     return
   }
   print(reason)
@@ -214,6 +216,7 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
   print('')
   report(deployment, options, `${directory} --admin NAME`)
   print(`Keep ${directory} safe: it has the keys of the cluster.`)
+  printText(keepKeyText(recoveryKey))
 }
 
 function report(deployment: Deployment, { json }: JsonOptions, installWords: string): void {

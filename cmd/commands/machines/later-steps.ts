@@ -1,15 +1,13 @@
 import { withExample, withJson } from '@ringset/operations/cli/options.ts'
-import { clean, print, printJson, printText } from '@ringset/operations/cli/terminal.ts'
+import { print, printJson, printText } from '@ringset/operations/cli/terminal.ts'
 import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
 import { hostsOf } from '@ringset/operations/deploy/deploy-folder.ts'
 import { leftovers, uninstall } from '@ringset/operations/machines/install.ts'
 import { pullDeployment } from '@ringset/operations/machines/pull.ts'
-import { type RestorePlan, restoreDeployment } from '@ringset/operations/machines/restore.ts'
 import { isThisMachine } from '@ringset/operations/machines/shell.ts'
 import type { Site } from '@ringset/operations/machines/site.ts'
 import { surveyOwn } from '@ringset/operations/machines/survey.ts'
 import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
-import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import type { Command } from 'commander'
 import { type ChangeOptions, change, withChange, withPlan } from './machine.ts'
 import {
@@ -22,14 +20,6 @@ import {
   type SiteOptions,
   withSsh
 } from './site-options.ts'
-
-interface RestoreOptions extends ChangeOptions {
-  readonly from?: string
-  readonly identity?: string
-  readonly secrets?: string
-  readonly acceptLoss?: true
-  readonly trial?: true
-}
 
 interface UninstallOptions extends ChangeOptions {
   readonly purge?: true
@@ -54,19 +44,6 @@ export function addLaterCommands(command: Command): void {
     .option('--certificate <file>', 'for the new name, unless the deployment uses ACME')
     .option('--key <file>', 'private key of that certificate')
   withChange(moving, 'ringset deploy domain talk.example.com').action(domain)
-  const restoring = command
-    .command('restore')
-    .description('replace the data of the machines by a backup')
-    .argument('<backup>', 'its folder, its name in the repository, or `latest`')
-    .option('--from <dir>', 'a repository on this computer, instead of `backup.to`')
-    .option('--identity <file>', 'private key, for an encrypted backup')
-    .option('--secrets <dir>', 'folder of the original deployment, if this is another one')
-    .option('--accept-loss', 'continue although files or archived messages are missing')
-    .option('--trial', 'do not take over the stores and sinks of the original')
-  withPlan(restoring, 'ringset deploy restore latest').action(
-    (backup: string, options: RestoreOptions) =>
-      atSite(options.data, options, site => restore(site, backup, options))
-  )
   const removing = command
     .command('uninstall')
     .description('stop the cluster, and remove its services and the program from the machines')
@@ -102,40 +79,6 @@ function domain(url: string, options: ChangeOptions & CertificateOptions): Promi
     { add: [], remove: [], domain: { url, certificate } },
     options
   )
-}
-
-async function restore(site: Site, backup: string, options: RestoreOptions): Promise<void> {
-  const { yes = false, json, identity, trial: isTrial } = options
-  const request = {
-    backup,
-    isTrial,
-    repository: options.from,
-    identities: identity && readKeyFile(identity),
-    secretsDirectory: options.secrets,
-    acceptsLoss: options.acceptLoss
-  }
-  let plan: RestorePlan | undefined
-  const copies = await restoreDeployment(site, request, found => {
-    plan = found
-    if (json) return yes
-    const { manifest, hosts, aside, warnings } = found
-    const time = new Date(manifest.atMs).toISOString()
-    printText(
-      `${hosts.join(', ')} will return to cluster ${clean(manifest.clusterId)} at ${time}. Users lose all later messages and changes.`
-    )
-    printText(`The present data will stay in ${aside}.`)
-    warnings.forEach(site.onWarning)
-    return yes
-  })
-  if (json) printJson({ ...plan, copies, done: yes })
-  else if (yes) {
-    print(
-      `The restored cluster runs${isTrial ? ' as a trial' : ''}. It admits no users until you run:`
-    )
-    const newer = copies.length > 0 ? ` --newer ${copies.join(' ')}` : ''
-    print(`  ringset open --data ${site.directory}${newer}`)
-    if (newer) print('These copies have the former messages. Delete them afterwards.')
-  } else print(unchanged)
 }
 
 async function remove(site: Site, options: UninstallOptions): Promise<void> {

@@ -133,6 +133,15 @@ export function atSite<T>(
     throw new RingsetError('USAGE', text)
   }
   readDeployment(directory)
+  return withLockedSite(directory, options, work)
+}
+
+/** Like `atSite`, for a folder that need not have a deployment yet. */
+export function withLockedSite<T>(
+  directory: string,
+  options: SiteOptions,
+  work: (site: Site) => Promise<T>
+): Promise<T> {
   const site = {
     ...accessTo(directory, options),
     mayDowngrade: options.downgrade ?? false,

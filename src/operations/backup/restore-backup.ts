@@ -46,8 +46,6 @@ export interface RestoredCluster {
   readonly clusterId: string
   /** The ids of the clusters from which it descends. */
   readonly ancestors: readonly string[]
-  /** It may lack the revocations since then. For a closed original, that precedes the backup. */
-  readonly closedSinceMs: number
   readonly nodeIds: readonly string[]
   readonly secrets: RestoredSecrets
   /** What the operator must know or do before the cluster has all its data. */
@@ -106,13 +104,12 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
         ]
       : []),
     ...idle.map(id => `the backup has no set ${id}, so its roles stay idle`),
-    ...(manifest.files === undefined ? [] : storeWarnings(config, isOwnStore ? undefined : store))
+    ...(manifest.files === undefined ? [] : storeWarnings(config))
   ]
   return {
     manifest,
     clusterId,
     ancestors: ancestorsOf(table),
-    closedSinceMs: table.closure?.sinceMs ?? manifest.atMs,
     nodeIds: nodes.map(({ id }) => id),
     secrets,
     warnings
@@ -122,12 +119,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
 const hasSet = ({ sets }: RoutingTable, setId: string): boolean =>
   sets.some(({ id }) => id === setId)
 
-function storeWarnings(config: ClusterConfig, sharedStore: string | undefined): string[] {
-  if (sharedStore !== undefined) {
-    return [
-      `the files are not restored yet: the takeover puts back those that ${sharedStore} lacks`
-    ]
-  }
+function storeWarnings(config: ClusterConfig): string[] {
   if (missingFileStore(config) === undefined) return []
   return ['the files need a store that all entry points share: set `files.s3` or `files.folder`']
 }

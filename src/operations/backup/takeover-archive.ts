@@ -58,7 +58,7 @@ function problemOf(
       ? 'the archive is empty, so its messages would be missing'
       : 'archived messages that were erased after the backup would stay erased'
   if (backup?.table.clusterId !== clusterId || backup.reader.manifest.atMs !== backupAtMs) {
-    return `--from does not name the backup of ${new Date(backupAtMs).toISOString()}: ${result}`
+    return `this is not the backup of ${new Date(backupAtMs).toISOString()}: ${result}`
   }
   return backup.reader.manifest.omittedArchive
     ? `the backup lacks the archive: ${result}`

@@ -96,7 +96,7 @@ function divide(missing: NamedFile[], location: string, { backup, acceptsLoss }:
   const unexpected = lost.filter(({ id }) => backup?.fileSizes.get(id) !== 'withdrawn')
   if (unexpected.length === 0 || acceptsLoss)
     return { restorable: missing.filter(isInBackup), lost }
-  const text = `${location} lacks ${filesText(unexpected)}: name a backup that has them with --from, or add --accept-loss`
+  const text = `${location} lacks ${filesText(unexpected)}: name a backup that has them, or add --accept-loss`
   throw new RingsetError('TAKEOVER_REFUSED', text, { missing: unexpected.length })
 }
 

@@ -74,12 +74,13 @@ function modePlan({ mode, sinks }: ClusterStatus): Pick<StorePlan, 'steps' | 'wa
       ...sinks.map(
         ({ id, waiting }) => `start sink ${id}, with ${counted(waiting, 'waiting event')}`
       ),
-      'put the cluster into production, which starts push notifications and waiting deletions',
-      'keep users out, and hold sinks and notifications, until `ringset open`'
+      'put the cluster into production, which starts push notifications and waiting deletions'
     ],
-    warnings: [
-      'all changes in this cluster become final, also recalls and erasures that were only tests',
-      'stop the former cluster: it keeps serving its users, and their messages do not arrive here'
-    ]
+    warnings:
+      mode === 'replaced'
+        ? [
+            'stop the other cluster: it keeps serving its users, and their messages do not arrive here'
+          ]
+        : []
   }
 }

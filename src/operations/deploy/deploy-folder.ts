@@ -15,6 +15,8 @@ export const pathsOf = (directory: string) => ({
   revisions: join(directory, 'revisions'),
   changedAt: join(directory, 'changed-at.json'),
   change: join(directory, 'change.json'),
+  /** Not one of the sources, so no machine gets it. */
+  recoveryKey: join(directory, 'recovery-key.txt'),
   certificate: join(directory, 'public', 'certificate.pem'),
   key: join(directory, 'public', 'key.pem'),
   temporaryAuthority: join(directory, 'public', 'trial-ca.pem'),

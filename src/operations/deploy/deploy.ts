@@ -35,6 +35,7 @@ import {
   keepValidCertificate,
   writeTemporaryCertificate
 } from './public-certificate.ts'
+import { addRecoveryKey, bundleName, encryptBundle, missingKeyAdvice } from './recovery-key.ts'
 import { recordRevision } from './revisions.ts'
 import { storeFiles } from './seaweedfs.ts'
 import { addStore, type StoreChoice, storeFields } from './store-choice.ts'
@@ -86,7 +87,7 @@ export async function initDeployment(options: InitOptions): Promise<Deployment> 
   const text = edited(clusterFile({ ...options, hosts, publicHost, proxies }), { files, turn })
   if (certificate !== undefined) new Certificate(certificate, silentLog).close()
 
-  write(paths.config, text)
+  write(paths.config, edited(text, { recipients: [await addRecoveryKey(paths.recoveryKey)] }))
   changeSetup(directory, {
     acme,
     behind: options.behind,
@@ -145,10 +146,12 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
     machines.push({ host, nodes: nodes.map(({ id }) => id), folder })
   }
   const revision = recordRevision(directory)
+  const bundle = await encryptBundle(config.backup.recipients, directory)
   rmSync(paths.machines, { recursive: true, force: true })
   for (const [folder, files] of folders) {
     for (const [name, text] of Object.entries({ ...files, ...revision }))
       write(join(folder, name), text)
+    if (bundle) write(join(folder, 'secrets', 'pki', bundleName), bundle)
     chmodSync(join(folder, 'install.sh'), 0o700)
     // The user of a container reads these files.
     for (const name of ['cluster.yaml', 'revisions']) chmodSync(join(folder, name), 0o644)
@@ -166,6 +169,8 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
     )
   ]
   warnings.push(...[twoSitesWarning(config) ?? []].flat())
+  if (config.backup.to && !bundle)
+    warnings.push(`${missingKeyAdvice.text}: ${missingKeyAdvice.remedy}`)
   return { publicUrl, machines, promises: plannedVerdicts(config, setup.seaweedfs), warnings }
 }
 
@@ -223,7 +228,11 @@ async function nodeCredentials(pki: Pki, nodes: readonly NodeConfig[]): Promise<
 }
 
 /** The public name will lead to further machines, so a node needs the address behind it. */
-async function publicHostOf({ hosts, publicUrl, acme }: InitOptions): Promise<string | undefined> {
+export async function publicHostOf({
+  hosts,
+  publicUrl,
+  acme
+}: Pick<InitOptions, 'hosts' | 'publicUrl' | 'acme'>): Promise<string | undefined> {
   const name = hostOfUrl(publicUrl)
   if (acme && isIP(name) !== 0)
     throw new RingsetError('USAGE', '--acme needs a name in --public-url')

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { checkConfigText } from '@ringset/server/config/config.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
@@ -23,6 +24,13 @@ export interface ConfigEdit {
   /** The new site of some sets, by their id. */
   readonly homes?: Readonly<Record<string, string>>
   readonly removeHosts?: readonly string[]
+  /** The new host for each former one. `publicHost` is as in `Layout`. */
+  readonly moveHosts?: {
+    readonly moves: ReadonlyMap<string, string>
+    readonly publicHost: string | undefined
+  }
+  /** Replaces `backup.recipients`. */
+  readonly recipients?: readonly string[]
   readonly addProxies?: readonly string[]
   readonly removeProxies?: readonly string[]
   /** Removes `join` from all replicas. */
@@ -36,6 +44,9 @@ export function edited(text: string, edit: ConfigEdit): string {
   const nodes = document.get('nodes') as YAMLSeq<YAMLMap>
   if (edit.turn) document.setIn(['calls', 'turn'], document.createNode(edit.turn))
   if (edit.domain) moveDomain(document, edit.domain)
+  if (edit.moveHosts) moveHosts(nodes.items, edit.moveHosts)
+  if (edit.recipients)
+    document.setIn(['backup', 'recipients'], document.createNode(edit.recipients))
   if (files !== undefined) {
     if (document.has('files')) document.deleteIn(['files', 'folder'])
     for (const [key, value] of Object.entries(files))
@@ -91,6 +102,20 @@ function editSets(document: Document, edit: ConfigEdit): void {
       return set === removeSet || (role.has('replica') && groups.includes(set))
     }
     roleList(node).items = roleList(node).items.filter(role => !leaves(role))
+  }
+}
+
+function moveHosts(
+  nodes: readonly YAMLMap[],
+  { moves, publicHost }: NonNullable<ConfigEdit['moveHosts']>
+): void {
+  for (const node of nodes) {
+    const host = moves.get(String(node.get('host')))
+    if (host === undefined) continue
+    node.set('host', host)
+    // A name may resolve to loopback on its own machine, and a public address may be translated.
+    if (isIP(host) === 0 || host === publicHost || node.has('listenHost'))
+      node.set('listenHost', isIP(host) === 6 ? '::' : '0.0.0.0')
   }
 }
 

@@ -21,12 +21,12 @@ const sourceNames = 'cluster.yaml setup.yaml secret credential pki public secret
 const isSource = (path: string): boolean =>
   sourceNames.includes(path.split('/')[0]!) && !path.split('/').includes('..')
 
-const sourcesSchema = z.record(z.string().refine(isSource), z.base64())
+export const sourcesSchema = z.record(z.string().refine(isSource), z.base64())
 
 /** By path, the content of each file in base64. */
 export type Sources = z.infer<typeof sourcesSchema>
 
-export function readSources(directory: string): Sources {
+export function readSources(directory: string, names = sourceNames): Sources {
   const filesAt = (name: string): [string, string][] => {
     const path = join(directory, name)
     if (!existsSync(path)) return []
@@ -35,7 +35,7 @@ export function readSources(directory: string): Sources {
       .sort()
       .flatMap(inner => filesAt(`${name}/${inner}`))
   }
-  return Object.fromEntries(sourceNames.flatMap(filesAt))
+  return Object.fromEntries(names.flatMap(filesAt))
 }
 
 /** Undefined if the text is empty or damaged. */

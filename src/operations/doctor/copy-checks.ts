@@ -13,7 +13,7 @@ export function copiedFolders(folder: DataFolder, { nodes }: ClusterConfig): Fin
     const record = readPlacement(path)
     if (record?.copyReason !== undefined) {
       const text = `node ${id} does not start, because its data is a copy: ${record.copyReason}`
-      const remedy = `for a second cluster use ringset backup create and ringset restore; if the original is gone permanently, remove \`copyReason\` from ${path}`
+      const remedy = `for a second cluster use ringset backup create and ringset restore --trial; if the original is gone permanently, remove \`copyReason\` from ${path}`
       return [fail('copies', text, remedy)]
     }
     if (record?.movedFrom === undefined) return []
@@ -45,8 +45,10 @@ export function modeChecks({ table }: ClusterSample): Finding[] {
   const mode = modeOf(table ?? {})
   if (mode === 'production') return []
   const text = `${modeTexts[mode]}: it calls no sink or push service, and changes neither the archive nor a shared file store`
-  if (mode === 'trial') return [warn('mode', text, 'to serve users, run `ringset takeover`')]
-  const remedy = 'send its users to the other cluster and stop it, or run `ringset takeover` here'
+  if (mode === 'trial')
+    return [warn('mode', text, 'for production, run `ringset restore` without --trial')]
+  const remedy =
+    'send its users to the other cluster and stop it, or run `ringset restore --stores-only` here'
   return [fail('mode', text, remedy)]
 }
 

@@ -1,10 +1,12 @@
 import { existsSync } from 'node:fs'
+import { checkConfigText } from '@ringset/server/config/config.ts'
 import { type DataFolder, installed } from '@ringset/server/config/data-folder.ts'
 import { configurationId } from '@ringset/server/config/promises/configuration.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'
+import { missingKeyAdvice } from '../deploy/recovery-key.ts'
 import { uninstalledNames } from '../deploy/revisions.ts'
 import { holderLives } from '../launch/launch-lock.ts'
 import { type Finding, fail, warn } from './finding.ts'
@@ -16,7 +18,18 @@ export function deploymentChecks(folder: DataFolder, sample: ClusterSample): Fin
   if (!existsSync(folder.connectFile)) return []
   const unfinished = unfinishedChange(folder)
   if (unfinished.length > 0) return unfinished
-  return [...uninstalledEdits(folder, sample), ...uninstalledFiles(folder, sample)]
+  return [
+    ...uninstalledEdits(folder, sample),
+    ...uninstalledFiles(folder, sample),
+    ...missingKey(folder)
+  ]
+}
+
+function missingKey({ root }: DataFolder): Finding[] {
+  const backup = checkConfigText(withPublicAddresses(textOf(pathsOf(root).config) ?? '')).config
+    ?.backup
+  if (backup?.to === undefined || backup.recipients.length > 0) return []
+  return [warn('backups', missingKeyAdvice.text, missingKeyAdvice.remedy)]
 }
 
 /** The nodes do not report their keys, certificates and secrets, but the revision that has them. */

@@ -18,7 +18,7 @@ const session = p2pSession(uid, uid)
 const probeBytes = 2 * 1024 * 1024
 const timeoutMs = 15_000
 const storeRemedy =
-  'check the section `files` on its machine; `ringset takeover --from BACKUP` restores lost files'
+  'check the section `files` on its machine; `ringset restore BACKUP --stores-only` restores lost files'
 
 /**
  * Uploads a file through the public address, downloads it as a device would, and deletes it.
@@ -125,7 +125,13 @@ function uploadFindings(url: string, { code, message, facts }: RingsetError): Fi
     return [fail(check, text, 'check the section files; `entry_failed` in the log has the reason')]
   }
   if (code === 'FILE_STORE_NOT_OWNED') {
-    return [fail(check, text, 'mount or configure the right store, or see `ringset takeover`')]
+    return [
+      fail(
+        check,
+        text,
+        'mount or configure the right store, or see `ringset restore --stores-only`'
+      )
+    ]
   }
   if (facts.status === 413) {
     return [

@@ -131,12 +131,22 @@ export async function mustBeCurrent(site: Site, request: Request, abandons = fal
   if (!abandons) unfinishedChange(site.directory, request)
   const { remove, domain } = request
   const { config, setup } = readDeployment(site.directory)
+  if (hostsOf(config).every(host => remove.includes(host))) await mustHaveSurvivor(site)
   const surveys = await surveyOwn(
     site,
     hostsOf(config, setup).filter(host => !remove.includes(host))
   )
   if (domain === undefined) mustKeepDomain(site, surveys)
   await mustKeepPromises(site, installedSources(surveys))
+}
+
+/** New machines copy their data from running ones. Throws USAGE if there is none. */
+async function mustHaveSurvivor(site: Site): Promise<void> {
+  const { nodes } = await withNodes(site, [], control => control.sample())
+  if (nodes.some(({ status }) => status !== undefined)) return
+  const text =
+    'no machine responds, so there is no data to copy. If they are lost, run `ringset restore latest --hosts NEW`: see docs/operate/lost-server.md'
+  throw new RingsetError('USAGE', text)
 }
 
 async function checkMachines(site: Site, { hosts, storeHosts }: Change): Promise<void> {

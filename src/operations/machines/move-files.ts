@@ -134,7 +134,7 @@ export async function checkAllFiles(control: ClusterControl): Promise<void> {
   for (const node of await entryNodes(control)) {
     const missing = await missingOf(control.node(node).calls, files)
     if (missing.length === 0) continue
-    const text = `the store of node ${node} lacks ${filesText(missing)}; \`ringset takeover\` restores lost files or accepts their loss`
+    const text = `the store of node ${node} lacks ${filesText(missing)}; \`ringset restore --stores-only\` restores lost files or accepts their loss`
     throw new RingsetError('FILE_STORE_FAILED', text)
   }
 }

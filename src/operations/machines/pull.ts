@@ -5,8 +5,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { checkConfigText } from '@ringset/server/config/config.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
 import { type Deployment, updateDeployment } from '../deploy/deploy.ts'
 import { hostsOf, isHost, pathsOf, write } from '../deploy/deploy-folder.ts'
+import { missingKeyAdvice } from '../deploy/recovery-key.ts'
 import {
   differences,
   parseSources,
@@ -56,6 +58,14 @@ export async function pullDeployment(
     write(pathsOf(draft).revisions, revisions)
     for (const copy of copies) recordDifferences(draft, copy.sources)
     if (change !== '') write(pathsOf(draft).change, change)
+    const key = textOf(pathsOf(root).recoveryKey)
+    if (key !== undefined) write(pathsOf(draft).recoveryKey, key)
+    const recipients = configIn(sources)?.backup.recipients ?? []
+    if (recipients.length > 0 && !recipients.some(recipient => key?.includes(recipient))) {
+      access.onWarning(
+        `the machines do not have the recovery key. If it is lost, no backup can be restored: ${missingKeyAdvice.remedy}`
+      )
+    }
     if (formerFolder) renameSync(root, formerFolder)
     renameSync(draft, root)
   } finally {

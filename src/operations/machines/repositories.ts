@@ -1,14 +1,12 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { parseJson } from '@ringset/core/base/parse-json.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import type { BackupSettings } from '@ringset/server/config/schema/backup-schema.ts'
 import { z } from 'zod'
-import type { Manifest } from '../backup/backup-folder.ts'
-import { fetchBackup, findBackup } from '../backup/repository/fetch-backup.ts'
 import { openObjectStore } from '../backup/repository/object-store.ts'
-import { Repository } from '../backup/repository/repository.ts'
+import { Repository, type StoredBackup } from '../backup/repository/repository.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf, pathsOf } from '../deploy/deploy-folder.ts'
 import { quoted } from '../deploy/templates.ts'
@@ -17,14 +15,10 @@ import type { Access } from './site.ts'
 
 /* The repository of a deployment, from the computer of the operator. */
 
-export interface FetchRequest {
-  /** The name of a backup in the repository, or `latest`. */
-  readonly backup: string
-  /** A repository in a folder of this computer, instead of `backup.to`. */
-  readonly repository?: string | undefined
-  /** The content of a file with private keys. */
-  readonly identities?: string | undefined
-  readonly acceptsLoss?: boolean | undefined
+/** A repository whose backups may have to be copied to this computer before they are read. */
+export interface ReadableRepository {
+  readonly repository: Repository
+  load?(backup: StoredBackup, withoutFiles: boolean): Promise<void>
 }
 
 const backupSchema = z.object({ name: z.string(), clusterId: z.string(), atMs: z.number() })
@@ -55,8 +49,12 @@ function backupOn({ shell }: Access, host: string, words: readonly string[]): Pr
 }
 
 /** The results of the machines on which `work` succeeds. Throws the last error if there is none. */
-async function onMachines<T>(access: Access, work: (host: string) => Promise<T>, most = Infinity) {
-  const hosts = hostsOf(readDeployment(access.directory).config)
+async function onMachines<T>(
+  access: Access,
+  work: (host: string) => Promise<T>,
+  most = Infinity,
+  hosts: readonly string[] = hostsOf(readDeployment(access.directory).config)
+) {
   const results: { host: string; result: T }[] = []
   for (const host of hosts) {
     if (results.length >= most) break
@@ -106,39 +104,17 @@ export async function runOnMachine(access: Access, words: readonly string[]): Pr
   return await backupOn(access, first!.host, ['run', ...words])
 }
 
-/** Like `fetchBackup`. Each machine may have its own repository. */
-export async function fetchDeployedBackup(
+/**
+ * Joins the repositories of all machines into one, by copying their indexes into `work`.
+ * @param hosts default: those of the deployment.
+ */
+export async function repositoryOnMachines(
   access: Access,
-  request: FetchRequest,
-  folder: string
-): Promise<Manifest> {
+  work: string,
+  hosts?: readonly string[]
+): Promise<ReadableRepository> {
   const settings = deployedSettings(access.directory)
-  const fetchFrom = (to: string | undefined) =>
-    fetchBackup(
-      new Repository(openObjectStore({ ...settings, to })),
-      request.backup,
-      folder,
-      request
-    )
-  if (request.repository !== undefined || !settings.to?.startsWith('/'))
-    return await fetchFrom(request.repository ?? settings.to)
-  // /tmp is often in memory.
-  const copy = mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', 'ringset-repository-'))
-  try {
-    await copyRepository(access, settings, copy, request.backup)
-    return await fetchFrom(copy)
-  } finally {
-    rmSync(copy, { recursive: true, force: true })
-  }
-}
-
-/** Copies all indexes, and the wanted backup. */
-async function copyRepository(
-  access: Access,
-  settings: BackupSettings,
-  local: string,
-  wanted: string
-): Promise<void> {
+  const local = mkdtempSync(join(work, 'repository-'))
   const remote = quoted(settings.to!)
   const copy = (host: string, patterns: string) =>
     withTar(['-x', '-f', '-', '-C', local], ({ stdin }) => {
@@ -148,11 +124,17 @@ async function copyRepository(
     })
   const repository = new Repository(openObjectStore({ ...settings, to: local }))
   const holders = new Map<string, string>()
-  await onMachines(access, async host => {
+  const copyIndexes = async (host: string): Promise<void> => {
     await copy(host, 'backups/*/index backups/*/position')
     for (const { name } of await repository.backups()) holders.set(name, holders.get(name) ?? host)
+  }
+  await onMachines(access, copyIndexes, Infinity, hosts).catch(({ message }: Error) => {
+    const text = `${message}\nIf the machines are lost, name a copy of the repository with --from.`
+    throw new RingsetError('MACHINE_FAILED', text)
   })
-  const { name, clusterId } = await findBackup(repository, wanted)
-  access.onProgress(`fetching ${name} from ${holders.get(name)}`)
-  await copy(holders.get(name)!, `backups/${name} files/${clusterId}`)
+  return {
+    repository,
+    load: ({ name, clusterId }, withoutFiles) =>
+      copy(holders.get(name)!, `backups/${name} ${withoutFiles ? '' : `files/${clusterId}`}`)
+  }
 }

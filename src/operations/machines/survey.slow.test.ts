@@ -103,7 +103,7 @@ it('refuses to start a renamed node, or a cluster that has lost its data', async
   for (const found of [fresh, inUse, { ...inUse, nodes: '', backups: '' }]) {
     expect(check(found)).not.toThrow()
   }
-  expect(check({ ...inUse, nodes: '' })).toThrow('deploy restore')
+  expect(check({ ...inUse, nodes: '' })).toThrow('ringset restore')
   write(join(directory, 'cluster.yaml'), inUse.config.replace('id: m1\n', 'id: chat\n'))
   expect(check(inUse)).toThrow('that of node m1')
 })

@@ -141,7 +141,7 @@ export function mustKeepData({ directory, onWarning }: Site, surveys: readonly S
     throw new RingsetError('MACHINE_UNFIT', text)
   }
   if (withData.length > 0 || surveys.length < hostsOf(config).length) return
-  const remedy = '`ringset deploy restore latest` restores a backup'
+  const remedy = '`ringset restore latest` restores a backup'
   if (surveys.every(({ backups }) => backups === '')) {
     onWarning(`the nodes have no data, so the cluster starts empty; ${remedy}`)
     return

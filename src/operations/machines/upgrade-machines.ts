@@ -39,6 +39,7 @@ export async function planInstallation(
   if (!first?.config) return undefined
   const without = hostsOf(config, setup).filter(host => hosts?.includes(host) === false)
   const prepared = await prepareInstall({ ...site, onProgress: () => {} }, without, mustBeSafe)
+  prepared.deployment.warnings.forEach(site.onWarning)
   const isOutdated = (found: Survey, pid: number): boolean => {
     const program = found.processes.split('\n').find(line => line.startsWith(`/proc/${pid}/`))
     // An interrupted upgrade may have installed the archive without restarting the node.

@@ -180,20 +180,18 @@ it('restores on one spare machine, and devices receive every new message', async
   await leaving.close()
 
   const data = join(folder, 'restored')
-  await cli.json(
-    'restore',
-    backup,
-    '-c',
-    spareFile,
-    '--data',
-    data,
-    '--secrets',
-    original.directory
-  )
+  await restoreBackup({
+    backupDirectory: backup,
+    configFile: spareFile,
+    dataDirectory: data,
+    secretsDirectory: original.directory
+  })
   restored = await TestCluster.startIn(data, spareFile)
   expect(await diagnose({ features: toolFeatures, dataDirectory: data })).toContainEqual(
     expect.objectContaining({ check: 'access', level: 'fail' })
   )
+  expect((await restored.status()).mode).toBe('trial')
+  await restored.takeOver()
   await restored.open(original.cluster.control)
   // The credential of the original is still valid.
   const { credential } = readSecrets(original.directory)
@@ -204,11 +202,7 @@ it('restores on one spare machine, and devices receive every new message', async
   expect(await diagnose({ features: toolFeatures, dataDirectory: data })).toContainEqual(
     expect.objectContaining({ check: 'origin', text: expect.stringContaining(created.clusterId) })
   )
-  expect([before.mode, after.mode]).toEqual(['production', 'trial'])
-  expect(await cli.json('takeover', '--data', data)).toMatchObject({ mode: 'trial', done: false })
-  expect(await cli.json('takeover', '--data', data, '--yes')).toMatchObject({ mode: 'trial' })
-  expect((await restored.status()).mode).toBe('production')
-  await restored.open(original.cluster.control)
+  expect([before.mode, after.mode]).toEqual(['production', 'production'])
   expect(await say('undisturbed')).toMatchObject({ msgid: 3 })
   await sees(seenRunning, 'undisturbed')
 

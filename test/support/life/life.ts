@@ -175,7 +175,7 @@ export class Life {
     const former = this.#site
     await former.erase('bob')
     const site = await this.#addSite(model.sets, directory)
-    await site.cli.json('takeover', '--from', directory, '--yes')
+    await site.cluster.takeOver(directory)
     await site.cluster.open()
     await expect.poll(async () => (await former.cluster.status()).mode, patiently).toBe('replaced')
     await this.#sites.shift()!.close()
@@ -186,8 +186,8 @@ export class Life {
   async rewindArchive(): Promise<void> {
     await this.#loseRows(async () => {
       this.#archiveCopy.putBack()
-      if (this.#archiveCopy.owner !== this.#site) await this.#site.cli.json('takeover', '--yes')
-      await this.#site.cluster.open()
+      if (this.#archiveCopy.owner !== this.#site)
+        await this.#site.cli.json('restore', '--stores-only', '--yes')
     })
   }
 

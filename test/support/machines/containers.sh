@@ -46,8 +46,7 @@ for name in b c; do
 done
 stop
 start
-until api takeover --from /var/lib/ringset/replaced-monday/backup --yes; do sleep 1; done
-api open --yes
+api restore "$backup" --label monday --yes
 history | tee restored.txt
 
 echo '== A later start does not restore again'

@@ -59,7 +59,7 @@ refused 'stale is older than the deployment' admin ringset deploy install stale
 refused 'stale is older than the deployment' admin ringset machine add b.example.com --data stale --yes
 refused 'stale is older than the deployment' admin ringset deploy uninstall --purge --data stale --yes
 refused 'this folder is older' admin sudo stale/machines/*/install.sh
-admin 'rm -r deploy; ringset deploy init --hosts chat.example.com --acme you@example.com'
+admin 'cp deploy/recovery-key.txt .; rm -r deploy; ringset deploy init --hosts chat.example.com --acme you@example.com'
 refused 'belongs to another deployment' admin ringset deploy install
 refused 'would replace the authority' admin ringset deploy pull
 admin ringset deploy pull --accept "$(grep -oP '^copy \K\w+' refusal.txt)"
@@ -90,8 +90,7 @@ ssh b.example.com systemctl start ringset-backup
 # The service does nothing if its timer has just made a backup, as it does from 03:00 to 03:30.
 admin ringset backup run
 ringset send --as ann --to bob 'after the backup'
-admin ringset deploy restore latest --yes
-admin ringset open --yes
+admin ringset restore latest --recovery-key recovery-key.txt --yes
 ringset history --as bob --with ann | tee restored.txt
 check_files files.txt
 healthy

@@ -53,7 +53,6 @@ echo '== Back up'
 cp files.txt backed-up.txt
 ssh a.example.com 'test -e /etc/systemd/system/ringset-backup.timer && systemctl start ringset-backup'
 ssh a.example.com 'cp -r /var/lib/ringset/repository /mnt/backups'
-ringset backup fetch latest backups/monday --to /mnt/backups
 ringset send --as ann --to bob 'after the backup'
 ringset history --as bob --with ann | tee production.txt
 check_traffic

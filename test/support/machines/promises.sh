@@ -79,7 +79,7 @@ found warn backups 'no backup yet'
 ringset backup run
 found ok backups 'off the machines'
 ringset backup list | grep 'yes *10.99.0.1'
-ringset backup fetch latest fetched
+ringset backup verify latest
 ssh a.example.com 'rm /var/lib/ringset/repository/backups/*/0.0'
 found fail backups 'no recent backup can be restored' 'ringset backup run'
 refused 'has lost' ringset backup check

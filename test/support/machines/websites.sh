@@ -44,9 +44,7 @@ for turn in 'a 1 nginx /etc/nginx/conf.d/chat.conf' 'b 2 caddy /etc/caddy/Caddyf
 
   ssh "$host" systemctl start ringset-backup
   ringset send --as ann --to ann 'after the backup'
-  ringset deploy restore latest --yes
-  ringset open --yes | tee opened.txt
-  grep 'Compared with the folders' opened.txt
+  ringset restore latest --yes
   ringset history --as ann --with ann | tee history.txt
   grep 'after the backup' history.txt && exit 1
   ringset message download 1 --as ann --with ann -o "saved-$name"

@@ -76,14 +76,14 @@ spec:
         - name: restore
           {{- include "ringset.container" $ | nindent 10 }}
           args:
-            - backup
             - restore
             - {{ .backup | quote }}
             - --label={{ required "`restore.label` is needed" .label }}
             - --node=$(POD_NAME)
+            - --yes
             - --config=/etc/ringset/config/cluster.yaml
             {{- with .identityFile }}
-            - {{ printf "--identity=%s" . | quote }}
+            - {{ printf "--recovery-key=%s" . | quote }}
             {{- end }}
           resources: {{ toJson $.Values.resources }}
       {{- end }}

@@ -46,12 +46,12 @@ export const fileErrors = {
   NOT_IN_PRODUCTION: refusal(
     600,
     'The cluster is a trial restore or was replaced, so it changes no other system.',
-    'Use the cluster that is in production. An operator can put this one into production with `ringset takeover`.'
+    'Use the cluster that is in production. A replaced cluster returns to production with `ringset restore --stores-only`.'
   ),
   FILE_STORE_NOT_OWNED: refusal(
     602,
     'The store for files does not name this cluster as its owner.',
-    'An operator must mount or configure the right store. `ringset takeover` shows how to use the present one.'
+    'An operator must mount or configure the right store. `ringset restore --stores-only` shows how to use the present one.'
   ),
   FILE_STORE_FAILED: temporaryRefusal(
     558,

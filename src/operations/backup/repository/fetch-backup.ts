@@ -1,11 +1,10 @@
-import { mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { filesName } from '../backup-files.ts'
-import { BackupReader, BackupWriter, type Manifest, mustBeEmpty } from '../backup-folder.ts'
-import { verifyBackup } from '../verify-backup.ts'
+import { BackupReader, BackupWriter } from '../backup-folder.ts'
 import { decrypterFor, filesPrefix, type Repository, type StoredBackup } from './repository.ts'
 
 interface FetchOptions {
@@ -13,44 +12,31 @@ interface FetchOptions {
   readonly identities?: string | undefined
   /** Counts damaged files of messages as lost, and does not fail. */
   readonly acceptsLoss?: boolean | undefined
+  /** Omits the attachments. */
+  readonly withoutFiles?: boolean | undefined
 }
 
 /**
- * Writes a backup of a repository as an ordinary folder, and verifies it. After a failure the
- * folder is empty. Throws FOLDER_NOT_EMPTY, BACKUP_INCOMPLETE, and like `Repository`.
- * @param wanted a name, or `latest`.
+ * Finds a complete backup. Throws USAGE.
+ * @param wanted a name, or `latest` for the newest one that began before `untilMs`.
  */
-export async function fetchBackup(
+export async function findBackup(
   repository: Repository,
   wanted: string,
-  directory: string,
-  options: FetchOptions
-): Promise<Manifest> {
-  mustBeEmpty(directory)
-  const backup = await findBackup(repository, wanted)
-  mkdirSync(directory, { recursive: true, mode: 0o700 })
-  try {
-    await download(repository, backup, directory, options)
-    return (await verifyBackup(directory)).reader.manifest
-  } catch (error) {
-    for (const name of readdirSync(directory))
-      if (name !== 'lost+found') rmSync(join(directory, name))
-    throw error
+  untilMs = Infinity
+): Promise<StoredBackup> {
+  const candidates = (await repository.backups()).filter(
+    ({ isComplete, name, atMs }) =>
+      isComplete && (wanted === 'latest' ? atMs <= untilMs : name === wanted)
+  )
+  const newest = candidates.filter(({ clusterId }, i) => clusterId !== candidates[i - 1]?.clusterId)
+  const [backup] = newest
+  if (backup === undefined) {
+    const text = 'the repository has no such complete backup: see `ringset backup list`'
+    throw new RingsetError('USAGE', text)
   }
-}
-
-/** Throws USAGE. @param wanted a name, or `latest`. */
-export async function findBackup(repository: Repository, wanted: string): Promise<StoredBackup> {
-  const complete = (await repository.backups()).filter(({ isComplete }) => isComplete)
-  const backup = complete.find(({ name }) => wanted === name || wanted === 'latest')
-  if (!backup)
-    throw new RingsetError(
-      'USAGE',
-      `the repository has no complete backup ${wanted}: see \`ringset backup list\``
-    )
-  // After the loss of a cluster, its empty successor may already have made a backup.
-  const newest = complete.filter(({ clusterId }, i) => clusterId !== complete[i - 1]?.clusterId)
-  if (wanted !== 'latest' || newest.length === 1) return backup
+  // After the loss of a cluster, an empty one in its place may already have made a backup.
+  if (newest.every(({ clusterId }) => familyOf(backup).includes(clusterId))) return backup
   const names = newest.map(({ name }) => name).join(', ')
   throw new RingsetError(
     'USAGE',
@@ -58,11 +44,32 @@ export async function findBackup(repository: Repository, wanted: string): Promis
   )
 }
 
-async function download(
+type DatedBackup = Pick<StoredBackup, 'clusterId' | 'atMs'> & Partial<StoredBackup>
+
+const familyOf = ({ clusterId, position }: DatedBackup): string[] => [
+  ...(position?.ancestors ?? []),
+  clusterId
+]
+
+/** The complete backups of related clusters that follow `chosen`, in the order of `all`. */
+export function laterBackups(all: readonly StoredBackup[], chosen: DatedBackup): StoredBackup[] {
+  const at = all.findIndex(({ name }) => name === chosen.name)
+  const family = [chosen, ...all]
+    .filter(one => one.clusterId === chosen.clusterId)
+    .flatMap(familyOf)
+  return all.filter((backup, i) => {
+    if (!backup.isComplete || !familyOf(backup).some(id => family.includes(id))) return false
+    // The log orders the backups of one cluster, even if its clock was wrong.
+    return at >= 0 && backup.clusterId === chosen.clusterId ? i < at : backup.atMs > chosen.atMs
+  })
+}
+
+/** Writes a backup of a repository as an ordinary folder. Throws like `Repository`. */
+export async function fetchBackup(
   repository: Repository,
   { name, clusterId }: StoredBackup,
   directory: string,
-  { identities, acceptsLoss }: FetchOptions
+  { identities, acceptsLoss, withoutFiles }: FetchOptions
 ): Promise<void> {
   const { recipients, entries, files } = await repository.index(name)
   if (recipients.length > 0 && identities === undefined) {
@@ -72,6 +79,7 @@ async function download(
     )
   }
   const key = recipients.length > 0 ? decrypterFor(identities!) : undefined
+  mkdirSync(directory, { recursive: true, mode: 0o700 })
   for (const [i, [entry, sizeBytes]] of entries.entries()) {
     const file = await open(join(directory, entry), 'wx', 0o600)
     const parts = repository.readParts(`backups/${name}/${i}`, sizeBytes, key)
@@ -80,6 +88,9 @@ async function download(
   const { manifest, sums } = new BackupReader(directory)
   const counts = manifest.files
   if (counts === undefined) return
+  const writer = new BackupWriter(directory, sums)
+  if (withoutFiles)
+    return writer.finish({ ...manifest, files: undefined, omittedFiles: counts.count })
   const prefix = filesPrefix(clusterId, recipients)
   async function* chunks(): AsyncGenerator<Buffer> {
     for (const [id, sizeBytes] of files) {
@@ -97,7 +108,6 @@ async function download(
       }
     }
   }
-  const writer = new BackupWriter(directory, sums)
   await writer.writeChunks(filesName, chunks())
   writer.finish(manifest)
 }

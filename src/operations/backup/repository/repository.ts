@@ -34,7 +34,12 @@ const indexSchema = z.object({
 })
 
 /** `entries`: the sum of the log indexes of all groups. The groups change only with the epoch. */
-const positionSchema = z.object({ epoch: size, entries: size })
+const positionSchema = z.object({
+  epoch: size,
+  entries: size,
+  /** The clusters from which this one was restored. Version 3.0.0 did not record them. */
+  ancestors: z.array(z.string()).optional()
+})
 
 export type Position = z.infer<typeof positionSchema>
 export type BackupIndex = z.infer<typeof indexSchema>

@@ -1,9 +1,18 @@
-import { createReadStream, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
+import {
+  createReadStream,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  writeFileSync
+} from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { ancestorsOf } from '@ringset/core/protocol/table/lineage.ts'
 import type { BackupSettings } from '@ringset/server/config/schema/backup-schema.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import { bundleName } from '#deploy/recovery-key.ts'
 import { filesName, type NamedFile } from '../backup-files.ts'
 import { type BackupOptions, type CreatedBackup, createBackup } from '../create-backup.ts'
 import { verifyBackup } from '../verify-backup.ts'
@@ -25,6 +34,8 @@ export interface RunOptions extends BackupOptions {
   readonly unlessWithinMs?: number | undefined
   /** A folder for the temporary copy of the messages, if the usual folder is read-only. */
   readonly spareDirectory?: string | undefined
+  /** The encrypted configuration and secrets, if the cluster has a recovery key. */
+  readonly bundle?: Buffer | undefined
 }
 
 export interface BackupRun extends CreatedBackup {
@@ -79,7 +90,8 @@ const scratchPrefix = 'ringset-backup-'
 /** A folder that has not changed for this time is that of a killed run. */
 const abandonedMs = 12 * 3_600_000
 
-function scratchFolder(spareDirectory: string | undefined): string {
+/** Creates a temporary folder, in `spareDirectory` if the usual place is read-only. */
+export function scratchFolder(spareDirectory: string | undefined): string {
   try {
     // /tmp is often in memory.
     return mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', scratchPrefix))
@@ -132,9 +144,11 @@ class Upload {
 
   async finish(folder: string): Promise<void> {
     const { recipients, entries, files } = this.#index
-    const { signal } = this.#options
+    const { signal, bundle } = this.#options
+    if (bundle !== undefined) writeFileSync(join(folder, bundleName), bundle)
     const { table, reader } = await verifyBackup(folder)
     await this.#repository.writePosition(this.name, {
+      ancestors: [...ancestorsOf(table)],
       epoch: table.epoch,
       entries: reader.manifest.groups.reduce((sum, { index }) => sum + index, 0)
     })

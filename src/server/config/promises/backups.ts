@@ -80,7 +80,7 @@ function historyFault(history: BackupHistory, place: BackupPlace): Judgement | u
   if (hasFailed) return broken('the last backup has failed', `read ${backupLog}, or ${run}`)
   if (place === 'none') return undefined
   if (!isProduction) {
-    return lacking('only a cluster in production makes backups', 'see `ringset takeover`')
+    return lacking('only a cluster in production makes backups', 'see docs/operate/backup.md')
   }
   if (!isRecent(lastMs || sinceMs, history)) {
     return broken('there is no backup from the last 26 hours', `read ${backupLog}, or ${run}`)

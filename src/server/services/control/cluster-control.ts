@@ -205,6 +205,7 @@ export class ClusterControl {
   async sample({ isFresh = false, isBrief = false }: SampleOptions = {}): Promise<ClusterSample> {
     if (isFresh) this.#previous.clear()
     const nodes = await this.#samplePatiently(isBrief)
+    if (nodes.length === 0) return { atMs: performance.now(), nodes, table: this.#table }
     const epochOf = (node: NodeSample) => node.status?.epoch ?? 0
     const newest = nodes.reduce((best, node) => (epochOf(node) > epochOf(best) ? node : best))
     this.#newest = newest.status && newest.id

@@ -5,12 +5,12 @@ export const backupErrors = {
   NODE_DUPLICATE: refusal(
     375,
     'Another process is running as this node.',
-    'Stop one of the two. To make a second cluster, use `ringset backup create` and `ringset restore`.'
+    'Stop one of the two. To make a second cluster, use `ringset backup create` and `ringset restore --trial`.'
   ),
   NODE_COPIED: refusal(
     376,
     'The data folder is a copy of a node that is running elsewhere.',
-    'To make a second cluster, use `ringset backup create` and `ringset restore`. To move a node, stop it and copy its folder again.'
+    'To make a second cluster, use `ringset backup create` and `ringset restore --trial`. To move a node, stop it and copy its folder again.'
   ),
   BACKUP_INTERRUPTED: temporaryRefusal(
     377,
@@ -30,7 +30,7 @@ export const backupErrors = {
   BACKUP_LACKS_FILES: refusal(
     603,
     'Files of messages were missing in their store when the backup was made.',
-    'Mount the store, or put the files back with `ringset takeover --from BACKUP`. If they are lost permanently, run `backup create` once with `--accept-loss`.'
+    'Mount the store, or put the files back with `ringset restore BACKUP --stores-only`. If they are lost permanently, run `backup create` once with `--accept-loss`.'
   ),
   REPOSITORY_FAILED: refusal(
     760,
@@ -40,12 +40,12 @@ export const backupErrors = {
   BACKUP_KEY_MISSING: refusal(
     761,
     'The backup is encrypted, and no matching private key was given.',
-    'Name the file of `ringset backup keygen` with `--identity`.'
+    'Name the recovery key with `--recovery-key`. It is the file from `ringset deploy init` or `ringset backup keygen`.'
   ),
   TAKEOVER_REFUSED: refusal(
     601,
     'A store or the backup belongs to an unrelated cluster, or data would be missing.',
-    'Check the stores in the configuration, and name the backup with `--from`. See docs/operate/backup.md.'
+    'Check the stores in the configuration, and the backup. See docs/operate/backup.md.'
   ),
   FOLDER_NOT_EMPTY: refusal(
     380,

@@ -32,7 +32,7 @@ export const eventErrors = {
   ARCHIVE_NOT_OWNED: refusal(
     435,
     'The archive belongs to the original of this cluster, or to a restored copy of it.',
-    'If this cluster is to be the one in production, run `ringset takeover`.'
+    'If this cluster is to be the one in production, run `ringset restore --stores-only`.'
   ),
   ARCHIVE_UNSUITABLE: refusal(
     436,

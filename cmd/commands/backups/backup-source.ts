@@ -1,0 +1,68 @@
+import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { openObjectStore } from '@ringset/operations/backup/repository/object-store.ts'
+import { Repository } from '@ringset/operations/backup/repository/repository.ts'
+import { scratchFolder } from '@ringset/operations/backup/repository/run-backup.ts'
+import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
+import { repositoryOnMachines } from '@ringset/operations/machines/repositories.ts'
+import {
+  type BackupSource,
+  backupFolder,
+  isBackupName,
+  obtainBackup
+} from '@ringset/operations/restore/backup-source.ts'
+import { readKeyFile } from '@ringset/server/config/secrets.ts'
+import type { Command } from 'commander'
+import { accessTo, withSsh } from '../machines/site-options.ts'
+import { machinesOf, type RepositoryOptions, settingsOf, withBucket } from './repository.ts'
+
+export interface SourceOptions extends RepositoryOptions {
+  readonly from?: string
+  readonly recoveryKey?: string
+  readonly acceptLoss?: boolean
+  readonly hosts?: string[]
+  readonly until?: number
+}
+
+export const backupArgument = 'its folder, its name in the repository, or `latest`'
+
+/** Adds the options of a command that reads a backup. */
+export function withBackupSource(command: Command): Command {
+  command
+    .option('--from <place>', 'the repository, a folder or S3 URL, instead of `backup.to`')
+    .option('--recovery-key <file>', '- for stdin (default: recovery-key.txt in the data folder)')
+  return withSsh(withBucket(command))
+}
+
+export function backupSourceOf(options: SourceOptions): BackupSource {
+  const { data, from, recoveryKey, hosts } = options
+  const keyFiles = [recoveryKey ?? [], [pathsOf(data).recoveryKey].filter(existsSync)].flat()
+  const read = (file: string) => (file === '-' ? readFileSync(0, 'utf8') : readKeyFile(file))
+  const place = from === undefined ? options : { ...options, to: from }
+  return {
+    identities: keyFiles.map(read).join('\n') || undefined,
+    acceptsLoss: options.acceptLoss,
+    untilMs: options.until,
+    onProgress: accessTo(data, options).onProgress,
+    async open(work) {
+      const machines = machinesOf(place)
+      if (machines) return await repositoryOnMachines(machines, work, hosts)
+      const { settings } = settingsOf(place)
+      return settings.to ? { repository: new Repository(openObjectStore(settings)) } : undefined
+    }
+  }
+}
+
+/** Runs `work` with the folder of a backup, which is temporary if it comes from a repository. */
+export async function withBackupFolder<T>(
+  backup: string,
+  options: SourceOptions,
+  work: (directory: string) => Promise<T>
+): Promise<T> {
+  if (!isBackupName(backup)) return await work(backupFolder(backup))
+  const scratch = scratchFolder(options.data)
+  try {
+    return await work(await obtainBackup(backupSourceOf(options), backup, scratch))
+  } finally {
+    rmSync(scratch, { recursive: true, force: true })
+  }
+}

@@ -1,0 +1,118 @@
+import { existsSync, mkdtempSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { dataFolder, installed } from '@ringset/server/config/data-folder.ts'
+import { readDeployment } from '#deploy/deploy.ts'
+import { hostsOf, pathsOf } from '#deploy/deploy-folder.ts'
+import { quoted } from '#deploy/templates.ts'
+import { awaitNodes, installAll, prepareInstall } from '#machines/install.ts'
+import { send, withTar } from '#machines/shell.ts'
+import { type Site, withNodes } from '#machines/site.ts'
+import { originalOf, type RestoreRequest } from './draft.ts'
+import { controlFor } from './local-target.ts'
+import type { RestoreTarget } from './target.ts'
+
+const uploaded = `${installed.data}/restored`
+
+const stopScript = (units: string): string =>
+  `for unit in $(grep -Eos '${units}\\.service' /etc/ringset/units); do
+    [ ! -e /etc/systemd/system/$unit ] || systemctl stop $unit
+  done`
+
+/** A part leaves the upload last, so a retry skips the parts that are in place. */
+const swapScript = (replacedName: string): string => `cd ${installed.data}
+  for part in files nodes; do
+    [ -e ${uploaded}/$part ] || continue
+    [ ! -e $part ] || { mkdir -p ${replacedName}; mv --backup=numbered $part ${replacedName}; }
+    mv ${uploaded}/$part .
+  done
+  rm -rf ${uploaded}; sync -f .`
+
+/** On a new machine, the nodes' user may have another uid than the repository's owner. */
+const repositoryScript = (path: string): string => `cd ${quoted(path)} 2>/dev/null || exit 0
+  ls backups/*/index >/dev/null 2>&1 || exit 0
+  id ringset >/dev/null 2>&1 ||
+    useradd --system --user-group --home-dir /nonexistent --shell /usr/sbin/nologin ringset
+  setpriv --reuid ringset --regid ringset --init-groups test -w backups ||
+    { chown ringset: . && chown -hR ringset: $(ls -d backups files 2>/dev/null); } ||
+    echo 'warning: the user ringset cannot write to the backup repository' >&2`
+
+/** The machines of a deployment. `draft` holds the deployment as it will be after the restore. */
+export function deployedTarget(site: Site, draft: string, request: RestoreRequest): RestoreTarget {
+  const { config } = readDeployment(draft)
+  const hosts = hostsOf(config)
+  const onAll = async (script: string): Promise<string[]> => {
+    const outputs: string[] = []
+    for (const host of hosts) outputs.push(await site.shell(host, script))
+    return outputs
+  }
+  return {
+    place: hosts.join(', '),
+    root: installed.data,
+    check: () => check(site, draft, request),
+    list: async () => (await onAll(`ls ${installed.data} || true`)).join('').split('\n'),
+    async read(name) {
+      const copy = mkdtempSync(join(dirname(draft), `${name || 'present'}-`))
+      const script = `{ cd ${installed.data}/${name} && ls -d nodes/*/db nodes/*/table.bin; } 2>/dev/null |
+        { cd ${installed.data}/${name} 2>/dev/null || true; tar -c -T -; }`
+      for (const host of hosts) {
+        site.onProgress(`reading ${name || 'the present data'} on ${host}`)
+        await withTar(['-x', '-o', '-f', '-', '-C', copy], ({ stdin }) =>
+          site.shell(host, script, '', stdin)
+        )
+      }
+      return copy
+    },
+    async upload() {
+      for (const host of hosts) {
+        site.onProgress(`copying the data to ${host}`)
+        const nodes = config.nodes.filter(node => node.host === host)
+        const paths = nodes.map(({ id }) => `nodes/${id}`)
+        const hasEntry = nodes.some(({ roles }) => roles.some(({ role }) => role === 'entry'))
+        if (hasEntry && existsSync(dataFolder(draft).filesFolder)) paths.push('files')
+        const script = `rm -rf ${uploaded}; sync -f "$d"; mv "$d" ${uploaded}`
+        await send(site.shell, host, { folder: draft, paths, below: installed.data }, script)
+      }
+    },
+    async stop() {
+      await onAll(stopScript('ringset(-node-[^ ]+)?'))
+      // SeaweedFS cannot change its CA in a rolling restart, so it is installed as if it were new.
+      if (request.isBreakIn)
+        await onAll(`${stopScript('ringset-store-[a-z]+')}; rm -rf ${installed.store}`)
+    },
+    swap: async replacedName => void (await onAll(swapScript(replacedName))),
+    async start() {
+      const { to } = config.backup
+      if (!request.isTrial && to?.startsWith('/')) await onAll(repositoryScript(to))
+      await installAll(site, await prepareInstall({ ...site, onProgress() {} }, []), false)
+      await awaitNodes(site, [])
+    },
+    connect() {
+      const isKnown = existsSync(pathsOf(site.directory).revisions)
+      const directory = isKnown ? site.directory : originalOf(draft)
+      return controlFor(readDeployment(directory).config, dataFolder(directory).credentialFile)
+    }
+  }
+}
+
+async function check(site: Site, draft: string, request: RestoreRequest): Promise<void> {
+  const { change } = pathsOf(site.directory)
+  if (existsSync(change)) {
+    const text = `a change of the machines is unfinished: complete it, or delete ${change}`
+    throw new RingsetError('USAGE', text)
+  }
+  await prepareInstall({ ...site, directory: draft }, []).catch((error: RingsetError) => {
+    const text = error.message.replaceAll(draft, site.directory)
+    if (error.code === 'DEPLOYMENT_DIFFERS') throw new RingsetError(error.code, text)
+    if (error.code !== 'MACHINE_FAILED' || request.hosts) throw error
+    throw new RingsetError(error.code, `${text}\nTo restore onto other machines, add --hosts.`)
+  })
+  if (request.isTrial) return
+  // A machine that is left behind would keep serving users, and its revocations would be lost.
+  const hosts = hostsOf(readDeployment(draft).config)
+  const left = await withNodes({ directory: originalOf(draft) }, hosts, control => control.sample())
+  const running = left.nodes.find(({ status }) => status !== undefined)
+  if (running === undefined) return
+  const text = `the former cluster still runs at ${running.controlAddress}: stop it, and name a copy of its ${installed.data} with --newer. To test the backup, add --trial`
+  throw new RingsetError('USAGE', text)
+}

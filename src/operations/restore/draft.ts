@@ -1,0 +1,206 @@
+/*
+ * The *draft* is a private directory with the configuration, secrets and data of the restored
+ * cluster. It is complete before the plan is shown, so a bad backup or configuration is found while
+ * the former cluster still serves.
+ */
+
+import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { readYaml } from '@ringset/server/config/checked-yaml.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { readCredential } from '@ringset/server/config/secrets.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { createTurnSecret } from '#deploy/coturn.ts'
+import { addressesOf, publicHostOf, readDeployment } from '#deploy/deploy.ts'
+import {
+  changeSetup,
+  hostOfUrl,
+  hostsOf,
+  pathsOf,
+  readSetup,
+  write
+} from '#deploy/deploy-folder.ts'
+import { type ConfigEdit, edited } from '#deploy/edits.ts'
+import { addRecoveryKey, type RecoveryBundle, readBundle } from '#deploy/recovery-key.ts'
+import { differences } from '#deploy/revisions.ts'
+import { storeKeyName } from '#deploy/seaweedfs.ts'
+import { addStore } from '#deploy/store-choice.ts'
+
+/** What the operator has asked for. */
+export interface RestoreRequest {
+  /** A folder, a name in the repository, or `latest`. */
+  readonly backup: string
+  /** Default: the target's configuration, or else the backup's. */
+  readonly configFile?: string | undefined
+  /** A folder with the original's secrets, which takes the place of the recovery bundle. */
+  readonly secretsDirectory?: string | undefined
+  /** The machines of a deployment, if they have changed. */
+  readonly hosts?: readonly string[] | undefined
+  readonly isTrial?: boolean | undefined
+  readonly isBreakIn?: boolean | undefined
+  readonly acceptsLoss?: boolean | undefined
+}
+
+/** Sentences for the plan. */
+export interface PlanNotes {
+  readonly steps: string[]
+  readonly warnings: string[]
+}
+
+/** The draft's configuration and secrets before any host or key was changed. */
+export const originalOf = (draft: string): string => join(dirname(draft), 'original')
+
+export const isDeployment = (directory: string): boolean => existsSync(pathsOf(directory).revisions)
+
+/**
+ * Writes the configuration and the secrets into the draft. Throws USAGE and SECRET_MISSING.
+ * @param directory the target's folder, which is only read.
+ * @param stored the recovery bundle from the repository, if there is one.
+ */
+export async function writeDraft(
+  directory: string,
+  draft: string,
+  request: RestoreRequest,
+  stored: RecoveryBundle | undefined
+): Promise<PlanNotes> {
+  const { sources, revisions } = chooseBundle(directory, request, stored)
+  if (sources['cluster.yaml'] === undefined) {
+    const text = `neither ${directory} nor this backup has a configuration: name your copy of the cluster's folder with --secrets, or a file with --config`
+    throw new RingsetError('USAGE', text)
+  }
+  if (sources.secret === undefined && !request.isTrial && !request.isBreakIn) {
+    const text = `neither ${directory} nor this backup has the secrets: name their folder with --secrets. If they are lost, --break-in creates new ones`
+    throw new RingsetError('USAGE', text)
+  }
+  for (const folder of [draft, originalOf(draft)]) {
+    for (const [name, content] of Object.entries(sources))
+      write(join(folder, name), Buffer.from(content, 'base64'))
+    if (revisions !== '') write(pathsOf(folder).revisions, revisions)
+  }
+  const notes: PlanNotes = { steps: [], warnings: [] }
+  if (revisions !== '') await moveHosts(draft, request.hosts, notes)
+  else if (request.hosts) throw new RingsetError('USAGE', '--hosts is only for deployments')
+  if (request.isBreakIn) {
+    await replaceKeys(directory, draft, notes)
+    const changes = stored ? differences(stored.sources, sources) : []
+    if (changes.length > 0)
+      notes.warnings.push(
+        `Check that you made these changes since the backup: ${changes.join('; ')}`
+      )
+  }
+  return notes
+}
+
+/** The target's own files are newer than any backup's, so they win unless an option says not. */
+function chooseBundle(
+  directory: string,
+  { configFile, secretsDirectory, isTrial, hosts }: RestoreRequest,
+  stored: RecoveryBundle | undefined
+): RecoveryBundle {
+  if (secretsDirectory !== undefined) readCredential(dataFolder(secretsDirectory).secretFile)
+  const kept = secretsDirectory === undefined ? stored : readBundle(secretsDirectory)
+  const own = readBundle(directory)
+  if (own.revisions !== '' && (configFile !== undefined || (isTrial && hosts))) {
+    const text = `${directory} has a deployment: name a new folder for the other cluster with --data`
+    throw new RingsetError('USAGE', text)
+  }
+  const base = own.sources.secret === undefined && kept ? kept : own
+  const sources = { ...base.sources }
+  const firstRevision = (bundle?: RecoveryBundle) => bundle?.revisions.split('\n')[0]
+  const isSpare = firstRevision(kept) !== firstRevision(own)
+  if (kept?.sources.secret && (secretsDirectory !== undefined || isSpare))
+    sources.secret = kept.sources.secret
+  if (configFile !== undefined) loadConfig(configFile)
+  const config = configFile ? readFileSync(configFile, 'base64') : own.sources['cluster.yaml']
+  if (config !== undefined) return { ...own, sources: { ...sources, 'cluster.yaml': config } }
+  return { sources: { ...kept?.sources, ...sources }, revisions: kept?.revisions ?? '' }
+}
+
+function editConfig(draft: string, edit: ConfigEdit): void {
+  const path = pathsOf(draft).config
+  write(path, edited(readYaml(path), edit))
+}
+
+/** Gives the nodes of each lost machine to a new one. A machine that stays keeps its nodes. */
+async function moveHosts(
+  draft: string,
+  wanted: readonly string[] | undefined,
+  { steps, warnings }: PlanNotes
+): Promise<void> {
+  if (wanted === undefined) return
+  const { config, setup } = readDeployment(draft)
+  const before = hostsOf(config)
+  const publicUrl = config.entry.publicUrl!
+  const publicHost = await publicHostOf({ hosts: wanted, publicUrl, acme: setup.acme })
+  const after = wanted.map(host => (host === hostOfUrl(publicUrl) && publicHost) || host)
+  if (new Set(after).size !== before.length) {
+    const text = `--hosts must name one machine for each of ${before.join(', ')}. For another layout, restore into a folder from \`ringset deploy init\``
+    throw new RingsetError('USAGE', text)
+  }
+  const added = after.filter(host => !before.includes(host))
+  const lost = before.filter(host => !after.includes(host))
+  const moves = new Map(lost.map((host, i) => [host, added[i]!]))
+  const addProxies = (await Promise.all(after.map(addressesOf))).flat()
+  const former = (await Promise.all(lost.map(addressesOf))).flat()
+  const removeProxies = former.filter(address => !addProxies.includes(address))
+  editConfig(draft, { moveHosts: { moves, publicHost }, addProxies, removeProxies })
+  changeSetup(draft, { seaweedfs: setup.seaweedfs?.map(host => moves.get(host) ?? host) })
+  for (const { id } of config.nodes.filter(({ host }) => moves.has(host)))
+    rmSync(dataFolder(draft).issuedFile('node', id), { force: true })
+  for (const [from, to] of moves) steps.push(`move the nodes of ${from} to ${to}`)
+  warnings.push(`${hostOfUrl(publicUrl)} must resolve to ${after.join(', ')}.`)
+  const known = ['127.0.0.1', ...addProxies, ...removeProxies]
+  const others = config.cluster.proxies.filter(address => !known.includes(address))
+  if (others.length > 0)
+    warnings.push(`\`proxies\` in cluster.yaml still trusts ${others.join(', ')}.`)
+  if (config.cluster.relays.length > 0)
+    warnings.push('Afterwards, update each relay with `ringset relay init`.')
+}
+
+/** Replaces every key that ringset has generated. Later steps create those that are deleted here. */
+async function replaceKeys(directory: string, draft: string, notes: PlanNotes): Promise<void> {
+  const generated = ['secret', 'credential', 'pki', 'store', 'public/acme-key.pem']
+  for (const name of [...generated, `secrets/${storeKeyName}`])
+    rmSync(join(draft, name), { recursive: true, force: true })
+  const { seaweedfs, coturn } = readSetup(draft)
+  if (seaweedfs) addStore(draft, { kind: 'seaweedfs' }, seaweedfs)
+  if (coturn) createTurnSecret(draft)
+  notes.steps.push('replace the cluster secret and the CA, which signs all users out')
+  notes.warnings.push(
+    'Back ends, relays, operators and Prometheus need new certificates, and services that create tokens need the new secret.',
+    'Replace the keys that ringset did not generate: those of the public certificate, S3, databases, the identity provider and webhooks.'
+  )
+  if (loadConfig(configFileOf(draft)).backup.recipients.length === 0) return
+  // Otherwise an intruder with the old key could read the new secrets in the next backup.
+  const { recoveryKey } = pathsOf(draft)
+  write(recoveryKey, textOf(pathsOf(directory).recoveryKey) ?? '')
+  editConfig(draft, { recipients: [await addRecoveryKey(recoveryKey)] })
+  notes.steps.push('replace the recovery key; earlier backups still need the old one')
+}
+
+/** Writes the draft's configuration as the nodes will read it, and returns that file. */
+export function configFileOf(draft: string): string {
+  const { configFile } = dataFolder(draft)
+  const text = isDeployment(draft) ? readDeployment(draft).text : readYaml(pathsOf(draft).config)
+  write(configFile, text)
+  return configFile
+}
+
+/** Gives the target's folder the draft's configuration and secrets. May be retried. */
+export function adoptDraft(directory: string, draft: string, replacedName: string): void {
+  const key = textOf(pathsOf(draft).recoveryKey)
+  if (key !== undefined) write(pathsOf(directory).recoveryKey, key)
+  const before = readBundle(directory).sources
+  const { sources, revisions } = readBundle(draft)
+  for (const name of Object.keys({ ...before, ...sources })) {
+    if (before[name] === sources[name]) continue
+    const file = name === 'cluster.yaml' && revisions === '' ? 'config.yaml' : name
+    if (before[name] !== undefined)
+      write(join(directory, replacedName, file), Buffer.from(before[name], 'base64'))
+    if (sources[name] === undefined) rmSync(join(directory, file))
+    else write(join(directory, file), Buffer.from(sources[name], 'base64'))
+  }
+  if (revisions !== '' && !isDeployment(directory)) write(pathsOf(directory).revisions, revisions)
+}

@@ -1,0 +1,81 @@
+import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs'
+import { join } from 'node:path'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { readCredential } from '@ringset/server/config/secrets.ts'
+import { syncFolder } from '@ringset/server/config/whole-file.ts'
+import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { hostsOf } from '#deploy/deploy-folder.ts'
+import { isLaunched, openCluster, startCluster } from '#launch/launch.ts'
+import { placesOf } from '#launch/running-cluster.ts'
+import { supervisedNodes } from '#launch/supervised.ts'
+import { refuseUsedPorts } from '#launch/used-ports.ts'
+import { isThisMachine } from '#machines/shell.ts'
+import type { Site } from '#machines/site.ts'
+import type { RestoreTarget } from './target.ts'
+
+/** A cluster on this machine whose nodes the restore starts, as `ringset up --detach` does. */
+export function localTarget({ directory, timeoutMs }: Site, draft: string): RestoreTarget {
+  const folder = dataFolder(directory)
+  const { root, configFile } = folder
+  return {
+    place: directory,
+    root: directory,
+    async check() {
+      const config = loadConfig(dataFolder(draft).configFile)
+      const areHere = await Promise.all(hostsOf(config).map(isThisMachine))
+      if (areHere.includes(false) || supervisedNodes(folder).length > 0) {
+        const text =
+          'the nodes run under a supervisor or on other machines: restore each machine with --node and --label, or name another --config and --data'
+        throw new RingsetError('USAGE', text)
+      }
+      if (!isLaunched(root)) await refuseUsedPorts(config, 'the configuration')
+    },
+    list: async () => readdirSync(root),
+    read: async name => join(root, name),
+    upload: async () => {},
+    async stop() {
+      if (!isLaunched(root)) return
+      const cluster = openCluster(root)
+      await cluster.stopAll().finally(() => cluster.close())
+      if (isLaunched(root)) throw new RingsetError('ALREADY_RUNNING', 'a former node does not stop')
+    },
+    swap: async replacedName => swap(root, draft, replacedName),
+    async start() {
+      if (isLaunched(root)) {
+        const cluster = openCluster(root)
+        const isComplete = cluster.config.nodes.every(({ id }) => cluster.isRunning(id))
+        cluster.close()
+        if (isComplete) return
+        // An earlier run was interrupted while it started the nodes.
+        await this.stop()
+      }
+      const cluster = await startCluster({ config: configFile, dataDirectory: root, timeoutMs })
+      cluster.close()
+    },
+    connect: () =>
+      isLaunched(root) ? controlFor(loadConfig(configFile), folder.credentialFile) : undefined
+  }
+}
+
+/** Connects to the nodes of a configuration. */
+export function controlFor(config: ClusterConfig, credentialFile: string): ClusterControl {
+  const nodes = placesOf(config)
+  return new ClusterControl({ nodes, credential: readCredential(credentialFile) })
+}
+
+/** A part leaves the draft last, so a retry skips the parts that are in place. */
+function swap(root: string, draft: string, replacedName: string): void {
+  for (const part of ['files', 'nodes'].filter(part => existsSync(join(draft, part)))) {
+    if (existsSync(join(root, part))) {
+      mkdirSync(join(root, replacedName), { recursive: true, mode: 0o700 })
+      const kept = join(root, replacedName, part)
+      // Nodes that were started after an interruption have created the directory again.
+      renameSync(join(root, part), existsSync(kept) ? `${kept}-${Date.now()}` : kept)
+    }
+    renameSync(join(draft, part), join(root, part))
+  }
+  syncFolder(root)
+}

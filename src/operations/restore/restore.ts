@@ -1,0 +1,296 @@
+/*
+ * A restore goes from a backup to a serving cluster:
+ *
+ *   1. Plan: fetch the backup, build the draft, and find what survives of the former cluster.
+ *   2. Install: stop the former nodes, move their data aside, and put the draft in its place.
+ *   3. Finish: start the nodes, take over the external stores, and replay the revocations.
+ *
+ * Planning changes nothing outside its work directory. From step 2 on, a journal lets the same
+ * command continue after an interruption. Former data is never deleted, and the cluster admits no
+ * user before the replay. A trial omits the takeover, and cannot take over later.
+ */
+
+import { existsSync, mkdirSync, mkdtempSync, readdirSync } from 'node:fs'
+import { basename, resolve } from 'node:path'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
+import { familyOf, modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { cachedTableIn } from '@ringset/server/node/table-cache.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
+import { type RestoredCluster, type RestoreOptions, restoreBackup } from '#backup/restore-backup.ts'
+import { planTakeover } from '#backup/takeover.ts'
+import { pathsOf } from '#deploy/deploy-folder.ts'
+import { persist, type Site } from '#machines/site.ts'
+import {
+  type BackupSource,
+  newestBundle,
+  obtainBackup,
+  obtainLaterBackups
+} from './backup-source.ts'
+import { deployedTarget } from './deployed-target.ts'
+import { adoptDraft, configFileOf, isDeployment, type RestoreRequest, writeDraft } from './draft.ts'
+import { type Journal, readJournal, workPrefix, writeJournal } from './journal.ts'
+import { localTarget } from './local-target.ts'
+import type { RestoreTarget } from './target.ts'
+
+/** One run of `ringset restore`. The caller holds the lock of `site.directory`. */
+export interface RestoreRun {
+  readonly site: Site
+  readonly source: BackupSource
+  readonly request: RestoreRequest
+  /** Identifies the replay options, to tell a repeated command from a different one. */
+  readonly choices: string
+  /** Abandons an unfinished restore, or repeats a completed one. */
+  readonly startsOver: boolean
+}
+
+/** A restore that is planned, unfinished or complete. */
+export interface Restore {
+  readonly journal: Journal
+  /** Undefined if this restore is already complete. */
+  readonly target?: RestoreTarget
+}
+
+export const draftOf = ({ directory }: Site, { workName }: Pick<Journal, 'workName'>): string =>
+  resolve(directory, workName, 'draft')
+
+/** Plans a restore, or finds the unfinished one. Throws USAGE if it could be a mistake. */
+export async function planRestore(run: RestoreRun): Promise<Restore> {
+  const { site, source, request } = run
+  const targetOf = (draft: string) =>
+    isDeployment(draft) ? deployedTarget(site, draft, request) : localTarget(site, draft)
+  const command = commandOf(request)
+  const last = run.startsOver ? undefined : readJournal(site.directory)
+  if (last !== undefined && last.step !== 'done') {
+    if (last.command === command) return { journal: last, target: targetOf(draftOf(site, last)) }
+    const text = `\`ringset restore ${last.command}\` is unfinished: rerun it, or add --again to abandon it`
+    throw new RingsetError('USAGE', text)
+  }
+  const { journal, restored } = await stage(run, command, async (draft, plan) => {
+    // An intruder may have changed the configuration in later backups.
+    const trusted = request.isBreakIn ? [] : plan.laterBackups
+    const stored = await newestBundle(source, plan.backupDirectory, trusted)
+    const { steps, warnings } = await writeDraft(site.directory, draft, request, stored)
+    plan.steps.push(...steps)
+    plan.warnings.push(...warnings)
+    return { configFile: configFileOf(draft) }
+  })
+  const target = targetOf(draftOf(site, journal))
+  await target.check()
+  const present = await presentTable(target)
+  const isRepeated =
+    last?.command === command &&
+    last.choices === run.choices &&
+    last.clusterId === present?.clusterId &&
+    last.origin.backupAtMs === journal.origin.backupAtMs &&
+    modeOf(present) !== 'replaced'
+  if (isRepeated) return { journal: last }
+  if (present !== undefined) journal.warnings.push(...judgeReplacement(run, restored, present))
+  if ((await target.list()).includes('nodes')) {
+    const kept = `${target.root}/${journal.replacedName}`
+    journal.steps.unshift(`stop the present cluster, and move its data to ${kept}`)
+  }
+  return { journal, target }
+}
+
+function commandOf(request: RestoreRequest): string {
+  const { backup, configFile, secretsDirectory, hosts, isTrial, isBreakIn } = request
+  const words = [
+    backup,
+    configFile && `--config ${configFile}`,
+    secretsDirectory && `--secrets ${secretsDirectory}`,
+    hosts && `--hosts ${hosts}`,
+    isTrial && '--trial',
+    isBreakIn && '--break-in'
+  ]
+  return words.filter(Boolean).join(' ')
+}
+
+type Fetched = Pick<Journal, 'backupDirectory' | 'laterBackups' | 'steps' | 'warnings'>
+type Placement = Omit<RestoreOptions, 'backupDirectory' | 'dataDirectory'>
+
+/** Fetches the backup, and writes the restored nodes into the draft of a new work directory. */
+export async function stage(
+  { site, source, request }: RestoreRun,
+  command: string,
+  configure: (draft: string, plan: Fetched) => Promise<Placement>
+): Promise<{ journal: Journal; restored: RestoredCluster }> {
+  const work = mkdtempSync(resolve(site.directory, workPrefix))
+  const workName = basename(work)
+  const draft = draftOf(site, { workName })
+  const warnings: string[] = []
+  const backupDirectory = await obtainBackup(source, request.backup, work)
+  const laterBackups = await obtainLaterBackups(source, backupDirectory, work, warnings)
+  const plan = { backupDirectory, laterBackups, steps: [], warnings }
+  const placement = await configure(draft, plan)
+  site.onProgress('verifying the backup, and preparing the data')
+  const restored = await restoreBackup({ ...placement, backupDirectory, dataDirectory: draft })
+  const { manifest, clusterId } = restored
+  // The former attachments go with the former data, unless the backup relies on them.
+  if (!manifest.omittedFiles)
+    mkdirSync(dataFolder(draft).filesFolder, { recursive: true, mode: 0o700 })
+  warnings.push(...restored.warnings)
+  if (restored.secrets === 'other' && !request.isBreakIn)
+    warnings.push('The backup was made with another cluster secret, so users must sign in again.')
+  const origin = { clusterId: manifest.clusterId, backupAtMs: manifest.atMs }
+  const replacedName = `replaced-${new Date().toISOString().replaceAll(':', '-')}`
+  return {
+    journal: { ...plan, step: 'staged', command, clusterId, origin, workName, replacedName },
+    restored
+  }
+}
+
+/** The routing table of the cluster whose data the target holds, running or not. */
+async function presentTable(target: RestoreTarget): Promise<RoutingTable | undefined> {
+  if (!(await target.list()).includes('nodes')) return undefined
+  const control = target.connect()
+  const sample = await control?.sample().finally(() => control.close())
+  if (sample?.table !== undefined) return sample.table
+  const { nodesFolder, nodeFolder } = dataFolder(await target.read(''))
+  return (existsSync(nodesFolder) ? readdirSync(nodesFolder) : [])
+    .flatMap(id => cachedTableIn(nodeFolder(id)) ?? [])
+    .sort((a, b) => b.epoch - a.epoch)[0]
+}
+
+/** Returns warnings about replacing this cluster. Throws USAGE if that is probably not intended. */
+function judgeReplacement(
+  { request, startsOver }: RestoreRun,
+  { manifest, ancestors }: RestoredCluster,
+  present: RoutingTable
+): string[] {
+  const { clusterId, origin } = present
+  if (modeOf(present) === 'trial') return []
+  const isRelated = familyOf(present).some(id => ancestors.includes(id))
+  if (request.isTrial && (isRelated || !startsOver)) {
+    const text = `the trial would replace cluster ${clusterId}, which is not a trial: use a new --data folder, with other --hosts or another --config${isRelated ? '' : ', or add --again'}`
+    throw new RingsetError('USAGE', text)
+  }
+  // Once the restored cluster has made a backup, a repeated `latest` means that one.
+  const looksRepeated =
+    origin && (origin.backupAtMs === manifest.atMs || request.backup === 'latest')
+  if (looksRepeated && !startsOver) {
+    const text = `cluster ${clusterId} was already restored from the backup of ${new Date(origin.backupAtMs).toISOString()}. To restore again and discard its changes since ${new Date(manifest.atMs).toISOString()}, add --again`
+    throw new RingsetError('USAGE', text)
+  }
+  return isRelated ? [] : [`The present cluster ${clusterId} is not related to this backup.`]
+}
+
+/** Runs `work` with everything that may have recorded revocations since the backup. */
+export async function withSurvivors<T>(
+  site: Site,
+  { journal, target }: Required<Restore>,
+  work: (found: (ClusterControl | string)[]) => Promise<T>
+): Promise<T> {
+  const entries = new Set(await target.list())
+  const names = [...entries].filter(name => /^replaced-[\w.-]+$/.test(name))
+  const found: (ClusterControl | string)[] = [...journal.laterBackups]
+  const control = journal.step === 'staged' ? target.connect() : undefined
+  try {
+    if (control !== undefined && (await servingTable(control))) found.push(control)
+    else if (journal.step === 'staged' && entries.has('nodes')) names.push('')
+    for (const name of names) {
+      const warn = (error: Error) => void site.onWarning(`${name || 'nodes'}: ${error.message}`)
+      found.push(...((await formerData(target, name).catch(warn)) ?? []))
+    }
+    return await work(found)
+  } finally {
+    control?.close()
+  }
+}
+
+async function formerData(target: RestoreTarget, name: string): Promise<string[]> {
+  return [await target.read(name)].filter(path => existsSync(dataFolder(path).nodesFolder))
+}
+
+/** The cluster's routing table, if every group has a leader. */
+async function servingTable(control: ClusterControl): Promise<RoutingTable | undefined> {
+  const sample = await control.sample()
+  const status = clusterStatus(sample)
+  const groups = [status.arbiter, ...listedSets(status).map(({ router }) => router)]
+  return groups.every(({ leader }) => leader !== null) ? sample.table : undefined
+}
+
+/** Replaces the former data, unless that is done. Returns the file of a new recovery key, if any. */
+export async function installRestore(
+  site: Site,
+  { journal, target }: Required<Restore>
+): Promise<string | undefined> {
+  const { directory } = site
+  const draft = draftOf(site, journal)
+  if (journal.step === 'staged') {
+    if (readJournal(directory)?.clusterId !== journal.clusterId) await target.upload()
+    writeJournal(directory, journal)
+    site.onProgress('replacing the data')
+    await target.stop()
+    await target.swap(journal.replacedName)
+    adoptDraft(directory, draft, journal.replacedName)
+    writeJournal(directory, { ...journal, step: 'installed' })
+  }
+  return existsSync(pathsOf(draft).recoveryKey) ? pathsOf(directory).recoveryKey : undefined
+}
+
+/**
+ * Starts the installed cluster, takes over, and calls `replay` with the stopped former nodes. They
+ * also hold the revocations that were made after the plan was shown.
+ */
+export async function finishRestore(
+  { site, request, choices }: RestoreRun,
+  { journal, target }: Required<Restore>,
+  replay: (control: ClusterControl, stopped: string[]) => Promise<void>
+): Promise<void> {
+  const stopped = await formerData(target, journal.replacedName).catch(({ message }: Error) => {
+    const text = `the revocations in the former data cannot be read: ${message}`
+    if (!request.acceptsLoss)
+      throw new RingsetError('MACHINE_FAILED', `${text}\n--accept-loss continues without them`)
+    site.onWarning(text)
+    return []
+  })
+  site.onProgress('starting the restored cluster')
+  await target.start()
+  const control = target.connect()
+  if (control === undefined) throw new RingsetError('NODE_FAILED', 'the restored nodes have exited')
+  try {
+    const table = await persist(site, async () => {
+      const serving = await servingTable(control)
+      if (serving === undefined) throw new RingsetError('NO_LEADER', 'a group has no leader yet')
+      return serving
+    })
+    if (table.clusterId !== journal.clusterId || modeOf(table) === 'replaced') {
+      throw new RingsetError('USAGE', `another cluster has replaced cluster ${journal.clusterId}`)
+    }
+    if (!request.isTrial && modeOf(table) === 'trial') {
+      if (!isClosed(table)) throw trialRefusal()
+      const { backupDirectory } = journal
+      await takeOver(site, control, { backupDirectory, acceptsLoss: request.acceptsLoss })
+    }
+    await replay(control, stopped)
+    await control.awaitChanges()
+  } finally {
+    control.close()
+  }
+  writeJournal(site.directory, { ...journal, step: 'done', choices })
+}
+
+/** What was done in a trial must not reach production. */
+export const trialRefusal = (): RingsetError =>
+  new RingsetError('USAGE', 'a trial cannot enter production: restore the backup without --trial')
+
+async function takeOver(site: Site, ...words: Parameters<typeof planTakeover>): Promise<void> {
+  const attempt = async () => {
+    const { steps, warnings, run } = await planTakeover(...words)
+    steps.forEach(site.onProgress)
+    await run()
+    warnings.forEach(site.onWarning)
+  }
+  // A refusal is final, but a store may still be starting.
+  const refusal = await persist(site, () =>
+    attempt().catch(error => {
+      if (error.code !== 'TAKEOVER_REFUSED') throw error
+      return error
+    })
+  )
+  if (refusal) throw refusal
+}

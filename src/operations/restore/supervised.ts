@@ -1,0 +1,98 @@
+/*
+ * Nodes that a supervisor starts, such as containers, are restored in two parts. Each machine
+ * installs its own data while its nodes are stopped. When all run again, any one machine finishes
+ * the restore. The machines agree on the new cluster id without contact: it is a hash of the
+ * backup's name and the operator's label.
+ */
+
+import { createHash } from 'node:crypto'
+import { join } from 'node:path'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { BackupReader } from '#backup/backup-folder.ts'
+import { backupName } from '#backup/repository/repository.ts'
+import { write } from '#deploy/deploy-folder.ts'
+import { isBackupName } from './backup-source.ts'
+import { type Journal, readJournal, writeJournal } from './journal.ts'
+import { controlFor, localTarget } from './local-target.ts'
+import { draftOf, type Restore, type RestoreRun, stage } from './restore.ts'
+
+/** The machine on which the command runs. */
+export interface SupervisedMachine {
+  /** The same on each machine, and new for each restore. */
+  readonly label: string
+  readonly configFile: string
+  readonly secretsDirectory: string
+  readonly credentialFile: string
+}
+
+/** Machines that were given different backups get different ids, and refuse each other. */
+function clusterIdOf(backup: string, label: string): string {
+  if (backup === 'latest') {
+    const text = 'all machines need the same backup: name one of `ringset backup list`'
+    throw new RingsetError('USAGE', text)
+  }
+  const manifest = isBackupName(backup) ? undefined : new BackupReader(backup).manifest
+  const name = manifest ? backupName(manifest.atMs, manifest.clusterId) : backup
+  return createHash('sha256').update(`${name}\n${label}`).digest('hex').slice(0, 12)
+}
+
+/**
+ * Plans the first part for the machine of a node. Returns undefined once that part is complete, so
+ * it can run before each start of a container. Throws ALREADY_RUNNING and NODE_UNKNOWN.
+ */
+export async function planMachineRestore(
+  run: RestoreRun,
+  machine: SupervisedMachine,
+  nodeId: string
+): Promise<{ journal: Journal; install(): Promise<void> } | undefined> {
+  const { site, request } = run
+  const config = loadConfig(machine.configFile)
+  const host = config.nodes.find(({ id }) => id === nodeId)?.host
+  if (host === undefined)
+    throw new RingsetError('NODE_UNKNOWN', `the configuration has no node ${nodeId}`)
+  const nodeIds = config.nodes.flatMap(node => (node.host === host ? node.id : []))
+  const clusterId = clusterIdOf(request.backup, machine.label)
+  // It lists all earlier restores too, because a rollback of a Helm release brings back old labels.
+  const doneFile = join(dataFolder(site.directory).root, 'restores')
+  const done = textOf(doneFile) ?? ''
+  if (done.includes(clusterId)) return undefined
+  const control = controlFor(config, machine.credentialFile)
+  const { nodes, table } = await control.sample().finally(() => control.close())
+  // This machine is new, or has lost its disk since. The other replicas have newer data.
+  if (table?.clusterId === clusterId && modeOf(table) === 'production') return undefined
+  const running = nodes.find(({ id, status }) => nodeIds.includes(id) && status !== undefined)
+  if (running !== undefined)
+    throw new RingsetError('ALREADY_RUNNING', `first stop node ${running.id}`)
+
+  const command = `${request.backup} --label ${machine.label}`
+  const { journal } = await stage(run, command, async () => ({ ...machine, nodeIds, clusterId }))
+  return {
+    journal,
+    async install() {
+      await localTarget(site, draftOf(site, journal)).swap(journal.replacedName)
+      writeJournal(site.directory, { ...journal, step: 'installed' })
+      write(doneFile, `${done}${clusterId}\n`)
+    }
+  }
+}
+
+/** Finds the restore that this machine has installed, for the second part. Throws USAGE. */
+export function installedRestore(run: RestoreRun, machine: SupervisedMachine): Restore {
+  const { site, request, choices } = run
+  const journal = readJournal(site.directory)
+  if (journal?.clusterId !== clusterIdOf(request.backup, machine.label)) {
+    throw new RingsetError('USAGE', 'first run this command with --node on each stopped machine')
+  }
+  if (journal.step === 'done') {
+    if (journal.choices === choices) return { journal }
+    const text = 'this restore was completed with other options: restore again with a new label'
+    throw new RingsetError('USAGE', text)
+  }
+  const connect = () => controlFor(loadConfig(machine.configFile), machine.credentialFile)
+  const local = localTarget(site, draftOf(site, journal))
+  return { journal, target: { ...local, connect, start: async () => {} } }
+}

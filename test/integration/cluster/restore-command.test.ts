@@ -1,0 +1,150 @@
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { readJournal } from '@ringset/operations/restore/journal.ts'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { CommandLine } from '../../support/command-line.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'ringset-restore-'))
+const data = join(folder, 'data')
+const cli = new CommandLine(folder, data)
+const fromRepository = ['--from', 'repository', '--recovery-key', 'key']
+let first: string
+
+const read = (path: string): string => readFileSync(join(folder, path), 'utf8')
+const say = (text: string) => cli.json('send', '--as', 'ann', '--to', 'bob', `note-${text}`)
+const backUp = async () => (await cli.json<{ name: string }>('backup', 'run')).name
+const restore = (...words: string[]) => cli.json('restore', ...words, ...fromRepository, '--yes')
+
+async function notes(...words: string[]) {
+  const { stdout } = await cli.run('history', '--as', 'ann', '--with', 'bob', ...words)
+  return stdout.match(/(?<=note-)\w+/g)
+}
+
+async function writeConfig(name: string, backup: object): Promise<void> {
+  const [peerPort, controlPort, tcpPort] = await freePorts(3)
+  const roles = [
+    { role: 'arbiter', replica: 1 },
+    { role: 'router', set: 's1', replica: 1 },
+    { role: 'transfer', id: 't1', set: 's1', tcpPort },
+    { role: 'logic', id: 'l1', set: 's1' }
+  ]
+  const nodes = [{ id: 'n1', peerPort, controlPort, roles }]
+  const config = {
+    cluster: { name: 'restored', slotCount: 64 },
+    sets: [{ id: 's1' }],
+    nodes,
+    backup
+  }
+  writeFileSync(join(folder, name), JSON.stringify(config))
+}
+
+beforeAll(async () => {
+  const { recipient } = await cli.json('backup', 'keygen', 'key')
+  const to = join(folder, 'repository')
+  mkdirSync(to)
+  await writeConfig('production.yaml', { to, recipients: [recipient] })
+  await writeConfig('other.yaml', {})
+  await cli.json('up', '-c', 'production.yaml', '--detach')
+  await say('kept')
+  first = await backUp()
+  await say('lost')
+})
+
+afterAll(async () => {
+  cli.close()
+  for (const name of ['data', 'trial']) await cli.run('down', '--data', name)
+  rmSync(folder, { recursive: true, force: true })
+})
+
+it('changes nothing without confirmation, or after a refusal', async () => {
+  const before = readdirSync(data)
+  expect((await cli.run('restore', 'latest', ...fromRepository)).stdout).toMatch(
+    /stop the present cluster.*Nothing was changed/s
+  )
+  await expect(cli.json('restore', 'latest', '--yes')).rejects.toThrow('BACKUP_KEY_MISSING')
+  await expect(restore('latest', '--trial', '--again')).rejects.toThrow('which is not a trial')
+  await expect(restore(first, '--until', '2020-01-01T00:00Z')).rejects.toThrow('--until precedes')
+  expect(readdirSync(data)).toEqual(before)
+
+  await cli.json('backup', 'create', 'plain')
+  await expect(restore('plain', '-c', 'other.yaml', '--data', 'new')).rejects.toThrow('--secrets')
+  expect(existsSync(join(folder, 'new'))).toBe(false)
+  expect(await notes()).toEqual(['kept', 'lost'])
+})
+
+it('runs a trial beside production, and never promotes it', async () => {
+  await restore('latest', '--trial', '-c', 'other.yaml', '--data', 'trial')
+  expect(await notes('--data', 'trial')).toEqual(['kept'])
+  await expect(restore('--stores-only', '--data', 'trial')).rejects.toThrow('a trial cannot enter')
+  await cli.json('down', '--data', 'trial')
+})
+
+it('continues after it was killed, and a rerun after success keeps the new messages', async () => {
+  for (const step of ['staged', 'installed']) {
+    const running = cli.start('restore', 'latest', ...fromRepository, '--yes')
+    const poll = expect.poll(() => readJournal(data)?.step, { interval: 5, timeout: 60_000 })
+    await poll.toBeOneOf([step, 'installed'])
+    running.signal('SIGKILL')
+    await running.finished
+  }
+  await expect(restore('latest', '--trial')).rejects.toThrow('is unfinished')
+  const { clusterId, replacedName } = readJournal(data)!
+  expect(await restore('latest')).toMatchObject({ clusterId, changed: true })
+  expect(await cli.status()).toMatchObject({ clusterId, mode: 'production' })
+  expect(readdirSync(data).filter(name => /^(replaced|restoring)-/.test(name))).toEqual([
+    replacedName
+  ])
+
+  await say('new')
+  expect(await restore('latest')).toMatchObject({ clusterId, changed: false })
+  await expect(restore(first, '--break-in')).rejects.toThrow('add --again')
+  await backUp()
+  await expect(restore('latest')).rejects.toThrow('add --again')
+  await restore('--stores-only', 'latest')
+  expect(await notes()).toEqual(['kept', 'new'])
+})
+
+it('needs only the repository and the key, and does not bring back a retired secret', async () => {
+  const retired = read('data/secret')
+  await cli.json('down')
+  writeFileSync(join(data, 'secret'), `${'ab'.repeat(32)}\n`)
+  await cli.json('up', '--detach')
+  await backUp()
+  const secrets = () => [read('data/secret'), read('data/pki/authority.pem')]
+  const before = secrets()
+  await cli.json('down')
+  rmSync(data, { recursive: true })
+
+  await restore(first)
+  expect(secrets()).toEqual(before)
+  expect(secrets()).not.toContain(retired)
+  expect(await notes()).toEqual(['kept'])
+})
+
+it('after a break-in, the old secret, certificates and recovery key are useless', async () => {
+  await cli.json('pki', 'issue', 'backend', 'intruder')
+  const secret = read('data/secret')
+  writeFileSync(join(folder, 'stolen'), read('data/credential'))
+  expect(await restore(first, '--break-in', '--again')).toMatchObject({
+    recoveryKey: join(data, 'recovery-key.txt')
+  })
+  expect(await notes()).toEqual(['kept'])
+  expect(read('data/secret')).not.toContain(secret.trim())
+  expect(readdirSync(join(data, 'pki'))).not.toContain('backend-intruder.pem')
+  await cli.json('key', 'list')
+  await expect(cli.json('key', 'list', '--credential', 'stolen')).rejects.toThrow()
+  const name = await backUp()
+  await cli.json('backup', 'verify', name)
+  const verifying = cli.json('backup', 'verify', name, ...fromRepository, '--data', 'none')
+  await expect(verifying).rejects.toThrow('BACKUP_KEY_MISSING')
+})
