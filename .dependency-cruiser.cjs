@@ -231,6 +231,18 @@ const layers = {
     'net',
     'server/services/control'
   ],
+  'operations/recovery': [
+    'core/base',
+    'core/protocol/table',
+    'core/protocol',
+    'core/raft',
+    'core/roles/arbiter',
+    'core/roles/router',
+    'operations/backup',
+    'operations/operators',
+    'server/services/control',
+    'server/storage'
+  ],
   'operations/zones': [
     'core/base',
     'core/protocol/table',
@@ -438,7 +450,7 @@ const layers = {
     'server/node',
     'server/services/control',
     'operations/backup',
-    'operations/operators',
+    'operations/recovery',
     'verify/follow',
     'verify/check',
     'sdk/client'

@@ -75,9 +75,9 @@ const coreCommands: readonly ListedCommand[] = [
     load: async () => (await import('./commands/backups/open.ts')).configureOpen
   },
   {
-    name: 'resume',
-    summary: 'continue after nodes were started from older folders',
-    load: async () => (await import('./commands/backups/resume.ts')).configureResume
+    name: 'recover',
+    summary: 'repair diverged replicas or a lost majority',
+    load: async () => (await import('./commands/backups/recover.ts')).configureRecover
   },
   {
     name: 'archive',

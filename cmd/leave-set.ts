@@ -41,8 +41,6 @@ export interface Leaving {
   readonly again: string
   /** Undefined if the table no longer lists the set. */
   readonly carried: CarriedSlots | undefined
-  /** Further fields of the JSON report. */
-  readonly facts?: object
   /** Advice on the folders of its nodes. */
   readonly folders: string
   /** Removes the nodes of the set from the machines of a deployment. */
@@ -53,7 +51,7 @@ export interface Leaving {
 export async function leaveCluster(
   { target, deployed, slowOperator, work, endProgress }: SetScene,
   id: string,
-  { startMs, again, carried, facts, folders, uninstall }: Leaving,
+  { startMs, again, carried, folders, uninstall }: Leaving,
   { json }: JsonOptions
 ): Promise<void> {
   const report = (): SetReport => {
@@ -65,7 +63,7 @@ export async function leaveCluster(
     if (through) await slowOperator.drainGateways(id, work)
     if (!through || !(await slowOperator.remove(id, work))) {
       endProgress()
-      if (json) printJson({ ...report(), ...facts, removed: false })
+      if (json) printJson({ ...report(), removed: false })
       else print(`set ${id} is not removed yet, ${movedText(report())}`)
       sayWhatIsLeft(report(), work.signal, again)
       process.exitCode = exitCodes.refused
@@ -80,7 +78,7 @@ export async function leaveCluster(
   const rest = deployed
     ? `when all machines run, remove its nodes with \`ringset set remove ${id}\``
     : 'stop its nodes, and remove the set and its nodes from the configuration'
-  if (json) printJson({ ...report(), ...facts, removed: true })
+  if (json) printJson({ ...report(), removed: true })
   else {
     print(`set ${id} is removed, ${movedText(report())}`)
     if (retired !== undefined) stoppedLines(retired, folders).forEach(print)

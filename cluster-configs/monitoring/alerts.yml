@@ -206,7 +206,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Set {{ $labels.set }} runs on older copies of its folders, and refuses its users.
-          description: Put its newest folders back, or run `ringset resume`.
+          description: Put its newest folders back, or run `ringset recover`.
 
       - alert: RingsetAccessClosed
         expr: max by (cluster) (ringset_access_closed) > 0

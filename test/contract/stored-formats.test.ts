@@ -714,6 +714,14 @@ routerScript.push(
   })
 )
 
+routerScript.push(
+  slotStep('imported', 95, 0, resumed.slot),
+  step('resumed', {}),
+  step('dropCopy', { ...resumed, forkMsgid: 2 }),
+  step('resetMembers', { uids: ['gus'] }),
+  step('dropMessages', { limit: 9 })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

@@ -45,9 +45,9 @@ describe('a set that permanently loses two of its three routers', () => {
     return JSON.parse(stderr.trim().split('\n').at(-1)!).error.code
   }
 
-  it('cannot be recovered while it can elect a leader', async () => {
-    expect(await codeOf('set', 'recover', 's1', '--accept-loss')).toBe('SET_ALIVE')
-    expect(await codeOf('set', 'recover', 's9')).toBe('SET_UNKNOWN')
+  it('is left alone while it can elect a leader', async () => {
+    expect(await ringset.json('recover', '--yes')).toEqual({ plans: [], isRecovered: false })
+    expect(await codeOf('recover', '--only', 's9')).toBe('SET_UNKNOWN')
   })
 
   it('prints the possible loss, and changes nothing without consent', async () => {
@@ -68,7 +68,7 @@ describe('a set that permanently loses two of its three routers', () => {
       const { sets } = await cluster.status()
       return sets.find(({ id }) => id === 's1')?.router.leader === null ? true : undefined
     })
-    const { code, stdout, stderr } = await ringset.run('set', 'recover', 's1')
+    const { code, stdout, stderr } = await ringset.run('recover')
     expect(code).not.toBe(0)
     const said = stdout + stderr
     expect(said).toContain(leader)
@@ -78,9 +78,8 @@ describe('a set that permanently loses two of its three routers', () => {
   })
 
   it('continues in the other set, with all acknowledged messages', async () => {
-    const done = await ringset.run('set', 'recover', 's1', '--accept-loss')
+    const done = await ringset.run('recover', '--yes')
     expect(done.code, done.stderr).toBe(0)
-    await cluster.open()
     const { sets } = await cluster.newestTable()
     expect(sets.map(({ id }) => id)).toEqual(['s2'])
     const lines = await history(bob, ann)

@@ -32,11 +32,35 @@ export const rollbackMutants: readonly Mutant[] = [
     })
   },
   {
-    name: 'forks-unmerged',
+    name: 'copies-uncompared',
     breaks: 'A resumed set does not see the copies of its sessions in the other sets.',
     noticedBy: ['copies', 'recovery'],
     world: timeTravel,
     tamper: () => ({ packet: withoutCopies })
+  },
+  {
+    name: 'conflicts-kept',
+    breaks: 'A set keeps a copy that conflicts with the chosen history.',
+    noticedBy: ['copies'],
+    world: { ...rollback, rollback: 'isolated' },
+    tamper: () => ({
+      packet: sent =>
+        sent.kind === 'SLOT_READ' && sent.payload.part === 'drop'
+          ? { ...sent, payload: { ...sent.payload, part: 'messages' } }
+          : sent
+    })
+  },
+  {
+    name: 'drop-without-reset',
+    breaks: 'A set drops a conflicting copy, but the devices of its users keep theirs.',
+    noticedBy: ['recovery'],
+    world: { ...rollback, rollback: 'isolated' },
+    tamper: () => ({
+      machine: machine => {
+        if (machine instanceof RouterMachine) machine.resets.isDue = () => false
+        return machine
+      }
+    })
   },
   {
     name: 'witness-forgets',

@@ -32,18 +32,18 @@ describe('a set whose replicas all start from older disks', () => {
   it.each(sample([2, 3, 4], 1))('keeps what it has accepted in isolation, seed %s', seed => {
     const verdict = rolledBack(seed, 'isolated')
     mustPass(verdict)
-    expect(verdict.marks['diverged message stored again']).toBeGreaterThan(0)
+    expect(verdict.marks['conflicting copy dropped']).toBeGreaterThan(0)
   })
 
-  it.each(sample([3, 6, 7], 1))('resets devices whose cursors hide a fork, seed %s', seed => {
-    const verdict = rolledBack(seed, 'isolated')
-    mustPass(verdict)
-    expect(verdict.marks['reset instead of a diverged message']).toBeGreaterThan(0)
+  it.each(['conflicts-kept', 'drop-without-reset'])('fails with the mutant %s', mutant => {
+    const world = { sets: 3, rollback: 'isolated' } as const
+    const { check } = play({ seed: 2, seconds: 3, world, mutant }, () => {})
+    expect(mutantNamed(mutant).noticedBy).toContain(check)
   })
 
   it.each(sample([2, 3, 4], 0))('is recovered while other leaders crash, seed %s', seed => {
     let crashes = 0
-    const verdict = rolledBack(seed, 'isolated', world =>
+    const verdict = rolledBack(seed, 'connected', world =>
       repeatedly(world, { fromMs: 3_000, untilMs: 60_000, everyMs: 70 }, () => {
         const { sets = [], moves = [] } = leaderOf(world, arbiterGroup)?.keeper.view().table ?? {}
         const isRecovering = sets.some(({ state }) => state === 'lost')

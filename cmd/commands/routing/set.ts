@@ -38,7 +38,6 @@ import {
   sayWhatIsLeft
 } from '../../leave-set.ts'
 import { planLines, progressText } from '../../output/plan-lines.ts'
-import { type RecoverOptions, recoverSet } from '../../recover-set.ts'
 import { type SetTargetOptions, withFile, withSetTarget } from '../../set-target.ts'
 import { atSite, type SiteOptions, withSite } from '../machines/site-options.ts'
 
@@ -85,26 +84,6 @@ export function configureSet(command: Command): void {
   finish(remove, 'ringset set remove s3 --dry-run', 'ringset set remove s3')
   remove.action((id: string, options: SetOptions) =>
     run(options, scene => removeSet(scene, id, options))
-  )
-  const recover = command
-    .command('recover')
-    .argument('<id>', 'name of the set', setId)
-    .description(
-      'remove a set that has lost its majority permanently or is fenced, and save its data'
-    )
-    .option(
-      '--from <replica>',
-      'number of the replica to read (default: the one with the most data)',
-      wholeNumber(1, 255)
-    )
-    .option(
-      '--accept-loss',
-      'consent to data loss; without it, the command prints the possible loss and fails'
-    )
-  withPace(recover)
-  finish(recover, 'ringset set recover s2', 'ringset set recover s2 --from 3 --accept-loss')
-  recover.action((id: string, options: RecoverOptions & SetOptions) =>
-    run(options, scene => recoverSet(scene, id, options))
   )
 }
 

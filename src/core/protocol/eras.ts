@@ -108,3 +108,13 @@ export function isNext(message: Message, cursor: number): boolean {
 export function messagesIn({ from, to }: { readonly from: number; readonly to: number }): number {
   return Math.min(to - from, to % eraMessages) + 1
 }
+
+/**
+ * Whether two messages with one msgid are from two histories. A recall or a timer erases the body
+ * of a message, but keeps its time.
+ */
+export function differ(a: Message, b: Message): boolean {
+  if (isGap(a) || isGap(b)) return false
+  const haveBodies = a.body.length > 0 && b.body.length > 0
+  return a.atMs !== b.atMs || (haveBodies && !a.body.equals(b.body))
+}

@@ -49,7 +49,7 @@ async function attemptCut(control: ClusterControl): Promise<Cut> {
   const status = clusterStatus(await control.sample())
   const lost = status.sets.find(({ state }) => state === 'lost')
   if (lost !== undefined) {
-    const text = `set ${lost.id} is lost: complete \`ringset set recover\` first`
+    const text = `set ${lost.id} is lost: complete \`ringset recover\` first`
     throw new RingsetError('SET_UNAVAILABLE', text, { set: lost.id })
   }
   const [fenced] = fencedGroups(status)

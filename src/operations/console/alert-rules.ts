@@ -217,7 +217,7 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   SetFenced: rule(
     'critical',
     0,
-    'Put its newest folders back, or run `ringset resume`.',
+    'Put its newest folders back, or run `ringset recover`.',
     ({ status }) => fencedGroups(status).map(({ id, text }) => [id || 'arbiters', sentence(text)])
   ),
   AccessClosed: rule(

@@ -194,7 +194,11 @@ describe('the checks of a cluster', () => {
       { check: 'nodes', level: 'fail', remedy: expect.stringContaining('node resume n1') },
       { check: 'nodes', level: 'fail', remedy: expect.stringContaining('node start n2') },
       { check: 'leaders', text: 'the arbiters: no leader', level: 'fail' },
-      { check: 'leaders', text: 'set s1: no leader', remedy: 'start n1, n2' }
+      {
+        check: 'leaders',
+        text: 'set s1: no leader',
+        remedy: 'start n1, n2; if their data is lost: ringset recover'
+      }
     ])
     const stopping = wrong({ say: onNode(2, { state: 'stopping' }) })
     expect(stopping).toMatchObject([{ check: 'nodes', level: 'warn' }])
@@ -210,7 +214,7 @@ describe('the checks of a cluster', () => {
     expect(wrong({ say: headless, lostWith: 9 })).toMatchObject([
       { check: 'lost-sets', level: 'warn', text }
     ])
-    const remedy = 'start n1, then run: ringset set recover s1 --accept-loss'
+    const remedy = 'start n1, then run: ringset recover'
     const dead = (status: NodeStatus, id: number) => (id === 1 ? undefined : headless(status))
     expect(wrong({ say: dead, lostWith: 9 })).toContainEqual(
       expect.objectContaining({ check: 'lost-sets', level: 'fail', remedy })
@@ -226,7 +230,7 @@ describe('the checks of a cluster', () => {
       return { ...status, routers: status.routers.map(own => ({ ...own, fence })) }
     }
     const text = expect.stringMatching(/^set s1 is fenced: .* set s2 knows/)
-    const remedy = expect.stringContaining('ringset resume')
+    const remedy = expect.stringContaining('ringset recover')
     expect(wrong({ say })).toMatchObject([{ check: 'fenced', level: 'fail', text, remedy }])
   })
 

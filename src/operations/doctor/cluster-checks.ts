@@ -196,7 +196,7 @@ function leaders(sample: ClusterSample): Finding[] {
   const found = groups.flatMap(({ name, view }) => {
     if (view.leader !== null) return []
     const down = view.replicas.filter(({ role }) => role === 'unreachable').map(({ node }) => node)
-    const lost = name === arbitersName ? '; if their data is lost: ringset arbiter recover' : ''
+    const lost = '; if their data is lost: ringset recover'
     const remedy =
       down.length === 0
         ? `wait a moment and rerun the check${lost}`
@@ -210,7 +210,7 @@ function leaders(sample: ClusterSample): Finding[] {
 function lostSets(sample: ClusterSample): Finding[] {
   return clusterStatus(sample).sets.flatMap(({ id, state, slots, router }) => {
     if (state !== 'lost') return []
-    const again = `ringset set recover ${id} --accept-loss`
+    const again = `ringset recover`
     const silent = router.replicas.find(({ role }) => role === 'unreachable')
     if (silent !== undefined && slots > 0) {
       const text = `set ${id} is lost, and node ${silent.node}, which holds the data of its last ${slots} slots, does not respond`

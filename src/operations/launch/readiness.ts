@@ -48,7 +48,7 @@ export function readiness(config: ClusterConfig, sample: ClusterSample): Readine
 }
 
 /**
- * Whether all nodes run, and a group has stopped without a working leader. `ringset resume` needs
+ * Whether all nodes run, and a group has stopped without a working leader. `ringset recover` needs
  * these nodes running.
  */
 export function needsOperator({ arbiter, sets, nodes }: ClusterStatus): boolean {

@@ -184,7 +184,7 @@ export class RunningCluster {
 
   /**
    * Waits until every node is running, every group has a leader and every process is in the table,
-   * except for sets that the table does not list. It also ends if only `ringset resume` can help.
+   * except for sets that the table does not list. It also ends if only `ringset recover` can help.
    * Throws TIMEOUT, NODE_FAILED or EPOCH_CONFLICT.
    */
   async waitReady(options: WaitOptions = {}): Promise<Readiness> {

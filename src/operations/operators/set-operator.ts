@@ -140,7 +140,7 @@ export class SetOperator {
   }
 
   /**
-   * The plan for the recovery of a set that has lost its majority, or is fenced. It waits until the
+   * The plan for the recovery of a set that has lost its majority. It waits until the
    * timeout: a node may respond late, and replicas need time to elect a leader after their start.
    * Throws the errors of `planDrain`, and SET_ALIVE, NODE_UNKNOWN, NO_SURVIVOR, REPLICA_UNKNOWN,
    * REPLICA_DOWN, SURVIVOR_BEHIND, SET_LOST.
@@ -159,12 +159,12 @@ export class SetOperator {
       others = clusterStatus(sample).sets.filter(other => other.id !== id)
     }
     await waitUntil(collect, { timeoutMs: this.#timeoutMs, intervalMs: pollMs })
-    const inState = (wanted: string): string[] =>
-      others.filter(({ state }) => state === wanted).map(other => other.id)
-    const [awaited, avoided] = [inState('unavailable'), inState('fenced')]
+    const avoided = others.flatMap(other =>
+      ['unavailable', 'fenced', 'resuming'].includes(other.state) ? other.id : []
+    )
     const open = withClosed(table, avoided)
     mustLeave(open, id)
-    const facts = { set: id, lost: set.state === 'lost', fence: reports.fence, awaited, avoided }
+    const facts = { set: id, lost: set.state === 'lost', avoided }
     const chosen = reports.choose(from)
     const missingSlots = reports.missingSlots(chosen.survivor.replica, table)
     return { ...facts, ...chosen, missingSlots, moves: drainOf(open, id) }
@@ -182,7 +182,7 @@ export class SetOperator {
     const order = {
       change: 'close',
       sets: [set],
-      sinceMs: plan.fence ? undefined : survivor.appliedAtMs
+      sinceMs: survivor.appliedAtMs
     }
     await this.#arbiters.ask(({ calls }) => calls.changeAccess(order))
     return this.#carry(async () => drainOf(withClosed(await this.table(), avoided), set), work)

@@ -26,7 +26,7 @@ class FakeCluster implements SetCluster {
   said: Said[]
   readonly orders: RequestOf<'changeSet'>[] = []
   looks = 0
-  /** The sets that report a fence. Other sets than s2 report it on n9. */
+  /** The other sets that report a fence. Their routers lead on n9. */
   fenced: string[] = []
   /** The slots that the replicas of s2 lack, in their order. */
   missing: number[][] = []
@@ -80,14 +80,17 @@ class FakeCluster implements SetCluster {
         {
           set: 's2',
           raft: { ...plain, replica: i + 1, ...own },
-          missingSlots: this.missing[i] ?? [],
-          ...(this.fenced.includes('s2') && { fence })
+          missingSlots: this.missing[i] ?? []
         }
       ]
       return this.#node(`n${i + 1}`, routers && { routers })
     })
     const arbiters = [{ raft: { replica: 1, role: 'leader', term: 1 } }]
-    const routers = this.fenced.filter(set => set !== 's2').map(set => ({ set, fence }))
+    const routers = ['s1', 's3'].map(set => ({
+      set,
+      ...arbiters[0],
+      ...(this.fenced.includes(set) && { fence })
+    }))
     const nodes = [...said, this.#node('n9', { arbiters, routers })]
     return { atMs: 0, nodes, table: this.table }
   }
@@ -109,16 +112,16 @@ const numbers = (cluster: FakeCluster, from?: number) =>
 const quarantined = { quarantined: true }
 const damaged = { quarantined: true, damaged: true }
 
-it('a fenced set is recovered although it has a leader, but not into another fenced set', async () => {
-  const cluster = new FakeCluster([end(9, { role: 'leader', leader: 1 }), end(9), end(9)])
-  cluster.fenced = ['s2', 's3']
+it('the slots of a lost set do not move into a fenced set', async () => {
+  const cluster = new FakeCluster([end(9), null, null])
+  cluster.fenced = ['s3']
   const operator = new SetOperator(cluster, 0)
   const plan = await operator.planRecovery('s2')
-  expect(plan).toMatchObject({ fence, avoided: ['s3'] })
+  expect(plan).toMatchObject({ avoided: ['s3'] })
   await operator.recover(plan)
   const owners = ownersOf(cluster.table.runs)
   expect(new Set(plan.moves.map(({ slot }) => owners[slot]))).toEqual(new Set(['s1']))
-  cluster.fenced = ['s1', 's2', 's3']
+  cluster.fenced = ['s1', 's3']
   await expect(operator.planRecovery('s2')).rejects.toMatchObject({ code: 'LAST_SET' })
 })
 

@@ -1,7 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { RoutingTable, SetEntry } from '@ringset/core/protocol/table/table.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
-import type { SetFence } from '@ringset/server/services/control/cluster-status.ts'
 import type { ReplicaStatus } from '@ringset/server/services/control/control-source.ts'
 import type { PlannedMove } from './move-sizes.ts'
 
@@ -22,23 +21,19 @@ export interface LogEnd {
   readonly appliedAtMs?: number | undefined
 }
 
-/** The recovery of a set that has lost its majority, or is fenced. */
+/** The recovery of a set that has lost its majority. */
 export interface RecoveryPlan {
   readonly set: string
   /** The recovery has already started with this `survivor`. */
   readonly lost: boolean
-  /** The fence of the set, if it is fenced. It counts the messages that the set lacks. */
-  readonly fence?: SetFence | undefined
-  /** The other sets without a leader. The recovery waits for them, to read their copies. */
-  readonly awaited: readonly string[]
-  /** The other sets that are fenced. They get no slots. */
+  /** The other sets that do not serve. They get no slots. */
   readonly avoided: readonly string[]
   /** The replica whose data is read. */
   readonly survivor: LogEnd
   readonly others: readonly LogEnd[]
   /**
    * The slots of the set whose arrival the survivor lacks, ascending. Their whole past is lost,
-   * except for copies in other sets, and the fence does not count it.
+   * except for copies in other sets.
    */
   readonly missingSlots: readonly number[]
   /** The slots of the set and their targets. */
@@ -50,8 +45,6 @@ export interface RecoveryPlan {
  * reachable.
  */
 export class ReplicaReports {
-  /** The fence of the set, if it is fenced. */
-  fence: SetFence | undefined
   readonly #set: SetEntry
   readonly #said = new Map<
     number,
@@ -69,16 +62,15 @@ export class ReplicaReports {
   }
 
   /**
-   * Throws SET_ALIVE as soon as a replica is or may become the leader of a set that is not fenced;
+   * Throws SET_ALIVE as soon as a replica is or may become the leader;
    * NODE_UNKNOWN for a replica whose node is unknown.
    */
   add({ nodes }: ClusterSample): void {
     for (const { status } of nodes) {
-      for (const { set, raft, fence, missingSlots, appliedAtMs } of status?.routers ?? []) {
+      for (const { set, raft, missingSlots, appliedAtMs } of status?.routers ?? []) {
         if (set !== this.#set.id || raft === undefined) continue
         this.#said.set(raft.replica, { node: status!.nodeId, raft, appliedAtMs })
         this.#missing.set(raft.replica, { epoch: status!.epoch, slots: new Set(missingSlots) })
-        if (raft.role === 'leader' || this.fence === undefined) this.fence = fence
       }
     }
     if (this.#set.state === 'lost') return
@@ -91,7 +83,7 @@ export class ReplicaReports {
       const text = `replica ${unlisted.replicaId} of set ${this.#set.id} is on node ${unlisted.nodeId}, which is not in the configuration, so its state cannot be read`
       throw new RingsetError('NODE_UNKNOWN', text, { replica: unlisted.replicaId })
     }
-    if (this.fence === undefined) this.#mustLackLeader()
+    this.#mustLackLeader()
   }
 
   /**

@@ -109,7 +109,7 @@ describe('a rolling restart', () => {
   })
 
   it.each<[Scene, string, RegExp]>([
-    [{ lost: true, silent: ['n2'] }, 'SET_LOST', /^set s1 is lost: .* set recover s1/],
+    [{ lost: true, silent: ['n2'] }, 'SET_LOST', /^set s1 is lost: .*ringset recover/],
     [{ silent: ['n2'] }, 'REPLICA_DOWN', /^set s1: replica 2 \(n2\)/],
     [{ silent: ['a3'] }, 'REPLICA_DOWN', /^the arbiters: replica 3 \(a3\)/],
     [{ isolated: 'a3' }, 'REPLICA_DOWN', /^the arbiters: replica 3 .* no contact/],

@@ -31,7 +31,7 @@ interface NamedGroup {
 export function groupFault(sample: ClusterSample): RingsetError | undefined {
   const lost = sample.table?.sets.find(({ state }) => state === 'lost')
   if (lost !== undefined) {
-    const text = `set ${lost.id} is lost: first complete its recovery with \`ringset set recover ${lost.id} --accept-loss\``
+    const text = `set ${lost.id} is lost: first complete its recovery with \`ringset recover\``
     return new RingsetError('SET_LOST', text, { set: lost.id })
   }
   for (const group of groupsOf(sample)) {

@@ -1,3 +1,4 @@
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import type { SimHistory } from './history.ts'
 import type { Invariants } from './invariants/invariants.ts'
 import type { Kernel } from './kernel.ts'
@@ -14,9 +15,9 @@ export interface Rollback {
   readonly hasHappened: boolean
   acknowledged(session: string, msgid: number, message: number): boolean
   /** A device has received the message with this number. */
-  received(device: string, message: number): void
+  received?(device: string, session: string, message: Message): void
   /** A device has got the report of a rollback. */
-  reset(device: string): void
+  reset?(device: string): void
 }
 
 /**

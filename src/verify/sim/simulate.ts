@@ -159,7 +159,7 @@ class Run {
     const world = new World(seed, this.#trace, variant, swarm)
     this.#world = world
     this.#options.script?.(world)
-    const Kind = world.swarm.rollback === 'any' ? TimeTravel : SetRollback
+    const Kind = world.swarm.rollback === 'connected' ? SetRollback : TimeTravel
     const rollback = world.swarm.rollback === 'none' ? undefined : new Kind(world, faultMs)
     world.rollback = rollback
     if (rollback !== undefined) for (const device of world.devices) device.onlyMessages = true
@@ -189,7 +189,6 @@ class Run {
     checkService(world)
     this.#compareReplicas(world, settledByMs() + writtenMs)
     this.#compareCopies(world, rollback)
-    rollback?.check()
     this.#checkErasure(world)
     this.#readLists(world)
     world.groups?.check()

@@ -134,8 +134,8 @@ export interface Swarm extends ClusterShape {
   readonly keptMessages: number
   /**
    * After the faults, all replicas of one set start from older disks: see `SetRollback`. With
-   * `isolated` they first reach no other node. With `any`, any nodes do: see `TimeTravel`. It needs
-   * a world for which `mayRollBack` holds.
+   * `isolated` they first reach no other node, and with `any`, any nodes go back: see `TimeTravel`.
+   * It needs a world for which `mayRollBack` holds.
    */
   readonly rollback: 'none' | 'connected' | 'isolated' | 'any'
   /** Lifetime of a token; 0: unlimited. */
@@ -198,14 +198,18 @@ export const withTimeTravel = {
   retention: false
 } as const
 
-/** What an isolated set accepts for a slot that has left it is lost: see ADR 321. */
 function isExcluded(kind: FaultKind, rollback: Swarm['rollback']): boolean {
   if (rollback === 'any') return kind === 'lateRepeat' || kind === usersKind
-  return notWithRollback.includes(kind) || (rollback === 'isolated' && kind === 'moveSlots')
+  return notWithRollback.includes(kind)
+}
+
+function neededFor({ rollback, groups }: Pick<Swarm, 'rollback' | 'groups'>) {
+  if (rollback === 'any') return withTimeTravel
+  return rollback === 'isolated' ? { ...withRollback, groups, mixed: false } : withRollback
 }
 
 function mayRollBack(swarm: Swarm): boolean {
-  const needed = swarm.rollback === 'any' ? withTimeTravel : withRollback
+  const needed = neededFor(swarm)
   return (
     (swarm.sets > 1 || swarm.rollback === 'any') &&
     Object.entries(needed).every(([name, value]) => swarm[name as keyof Swarm] === value) &&
@@ -233,7 +237,7 @@ export function drawSwarm(seed: number): Swarm {
   const rollback = pick(random, ['connected', 'isolated'] as const)
   return {
     ...swarm,
-    ...withRollback,
+    ...neededFor({ ...swarm, rollback }),
     sets: pick(random, [2, 3]),
     rollback,
     faults: swarm.faults.filter(({ kind }) => !isExcluded(kind, rollback))

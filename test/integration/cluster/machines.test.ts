@@ -139,13 +139,13 @@ describe('a cluster under a supervisor', () => {
 
   it('recovers its arbiters from a survivor, and ignores those that return', async () => {
     const moved = [1, 2, 3].map(n => machine(n, { moved: true }))
-    expect((await ringset.run('arbiter', 'recover')).stderr).toMatch(/ARBITERS_ALIVE/)
+    expect((await ringset.run('recover')).stdout).toMatch(/Nothing to recover/)
     await supervisor.kill(['m2'])
-    const recovered = await done('arbiter', 'recover', '--accept-loss')
-    expect(recovered).toMatchObject({ source: 'survivor', voters: [1] })
+    const recovered = await done('recover', '--only', 'arbiters', '--yes')
+    expect(recovered).toMatchObject({ plans: [{ arbiters: { source: 'survivor' } }] })
     start(moved, 'm2', 'm3')
     const status = () => healthy(moved[0]!, 'm1 m2 m3')
-    expect((await status()).epoch).toBeGreaterThanOrEqual(recovered.epoch as number)
+    expect((await status()).epoch).toBeGreaterThanOrEqual(1_000_000)
     // A node can run before it has the table from which it learns of its removal.
     await expect
       .poll(async () => (await status()).arbiter.replicas.map(({ role }) => role))
@@ -159,8 +159,8 @@ describe('a cluster under a supervisor', () => {
     rmSync(join(data, 'nodes', 'm1'), { recursive: true })
     start(nodes, 'm4', 'm5')
     const connect = ['--connect', addressOf(added[0]!)]
-    const recovered = await done('arbiter', 'recover', '--from', 'm4', '--accept-loss', ...connect)
-    expect(recovered).toMatchObject({ source: 'sets', voters: [4] })
+    const recovered = await done('recover', '--from', 'm4', '--yes', ...connect)
+    expect(recovered).toMatchObject({ plans: [{ arbiters: { source: 'sets' } }] })
     await done('arbiter', 'add', '--node', 'm5', ...connect)
     await done('arbiter', 'promote', '5', ...connect)
     await done('arbiter', 'remove', '4', ...connect)

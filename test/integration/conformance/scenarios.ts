@@ -106,8 +106,7 @@ export const scenarios: readonly Scenario[] = [
         await Promise.all(['m2', 'm3'].map(node => stage.destroy(node)))
         const leader = async () => (await stage.cluster.status()).sets[0]!.router.leader
         await expect.poll(leader).toBeNull()
-        await stage.command('set', 'recover', 's1', '--accept-loss')
-        await stage.cluster.open()
+        await stage.command('recover', '--yes')
       })
     }
   },
@@ -126,8 +125,7 @@ export const scenarios: readonly Scenario[] = [
         await stage.rollBack(['m2'], snapshot)
         const state = async () => (await stage.cluster.status()).sets[0]!.state
         await expect.poll(state).toBe('fenced')
-        await stage.command('set', 'recover', 's1', '--accept-loss')
-        await stage.cluster.open()
+        await stage.command('recover', '--yes')
       })
       await each(life => life.checkWritten())
     }

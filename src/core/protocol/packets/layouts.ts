@@ -310,7 +310,7 @@ export const kickReasons = [
 ] as const
 export type KickReason = (typeof kickReasons)[number]
 
-/** `role-changed` is not final: the client reconnects, and its gateway learns the new role. */
+/** `role-changed` is not final: the client reconnects, to learn of a new role or of a reset. */
 export const evictionReasons = [...kickReasons, 'role-changed'] as const
 export type EvictionReason = (typeof evictionReasons)[number]
 
@@ -338,7 +338,8 @@ export type UserChange = (typeof userChanges)[number]
 
 /**
  * `sessions`: the list of sessions with their latest msgids · `messages`: those of `ranges` ·
- * `rows`: all other data, once the slot is sealed · `seal` · `journal`: its full blocks.
+ * `rows`: all other data, once the slot is sealed · `seal` · `journal`: its full blocks ·
+ * `drop`: drop the copy of the first range's session, which conflicts with its home from `from` on.
  */
 export const slotParts = [
   'sessions',
@@ -347,7 +348,8 @@ export const slotParts = [
   'seal',
   'journal',
   'sizes',
-  'plain'
+  'plain',
+  'drop'
 ] as const
 
 /** The slots of a batch; missing if there is only one. */

@@ -17,6 +17,8 @@ export const tableLevels = { '1.1.0': 3, '2.1.0': 5, '2.2.0': 7, '3.0.0': 8 } as
  */
 export const featureLevels = {
   // Version 4.0.0.
+  /** Sets drop the copies that conflict with the chosen history of a resumed set. */
+  chosenHistory: 9,
   /** Routers and arbiters record each revocation, so that a recovery can replay it. */
   revocationLog: 9
 } as const

@@ -52,6 +52,14 @@ export function channelEpoch(table: RoutingTable | undefined, a: string, b: stri
   return Math.max(resumptionOf(table, a)?.epoch ?? 0, resumptionOf(table, b)?.epoch ?? 0)
 }
 
+/**
+ * The ids of all sets, in the order in which their copies may extend the sessions of a resumed set.
+ * Sets that have kept serving come first, so that their users lose as little as possible.
+ */
+export function inRepairOrder(table: RoutingTable, isResumed: (id: string) => boolean): string[] {
+  return table.sets.map(({ id }) => id).sort((a, b) => Number(isResumed(a)) - Number(isResumed(b)))
+}
+
 export function modeOf(table: Pick<RoutingTable, 'lineage'>): ClusterMode {
   return table.lineage?.mode ?? 'production'
 }

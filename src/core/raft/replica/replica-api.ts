@@ -109,8 +109,9 @@ export interface ReplicaApi {
   /**
    * A frozen view of all rows, with everything applied before the call. `done` runs in a later
    * turn, without a view unless the replica leads then. The caller closes the view.
+   * @param isLocal the replica need not lead.
    */
-  openSnapshot(done: (source: SnapshotSource | undefined) => void): void
+  openSnapshot(done: (source: SnapshotSource | undefined) => void, isLocal?: boolean): void
   /**
    * Proposes one entry with `data`. After a refusal there was no effect and `done` is never called.
    * Otherwise `done` is called exactly once, in a later `flush`.

@@ -303,8 +303,9 @@ class Replica implements ReplicaApi {
     this.#writeRows()
   }
 
-  openSnapshot(done: (source: SnapshotSource | undefined) => void): void {
-    this.#rows.whenStored(() => done(this.#serving ? this.#store.openSnapshot() : undefined))
+  openSnapshot(done: (source: SnapshotSource | undefined) => void, isLocal = false): void {
+    const mayOpen = (): boolean => this.#serving || (isLocal && !this.#receiver.finishing)
+    this.#rows.whenStored(() => done(mayOpen() ? this.#store.openSnapshot() : undefined))
     this.#writeRows()
   }
 

@@ -10,6 +10,7 @@
  */
 
 import { RingsetError } from '#base/errors.ts'
+import { isClosed } from '#protocol/table/access/access-rules.ts'
 import type { ReplicaEntry, RoutingTable } from '#protocol/table/table.ts'
 import { encodeTable, peekTable } from '#protocol/table/table-codec.ts'
 import { tableFault, tableLimits } from '#protocol/table/table-rules.ts'
@@ -35,7 +36,8 @@ export interface Recovery {
 
 /**
  * Returns the table of the history that the operator has chosen (`own`), with its epoch, feature
- * level and era raised to those of `newest`, because these must never decrease.
+ * level and era raised to those of `newest`, because these must never decrease. If `newest` closes
+ * the cluster, so does the result: the chosen history may lack revocations.
  * @param newest the table with the highest epoch, which may belong to the abandoned history.
  */
 export function chosenTable(own: RoutingTable, newest: RoutingTable): RoutingTable {
@@ -44,6 +46,7 @@ export function chosenTable(own: RoutingTable, newest: RoutingTable): RoutingTab
     ...own,
     epoch: Math.max(own.epoch, newest.epoch),
     level: Math.max(own.level, newest.level),
+    closure: isClosed(newest) ? newest.closure : own.closure,
     recovery: hasLaterEra ? newest.recovery : own.recovery
   }
 }

@@ -214,10 +214,11 @@ export class Router implements Role {
 
   /** A leader whose log may be outdated only asks its witnesses. */
   #tickLeader(nowMs: number): void {
-    const { fence, branchStart, calls, resumption } = this.#leader
+    const { fence, branchStart, calls, resumption, dropper } = this.#leader
     if (fence.state === 'open') this.#steps.ticks.tick(nowMs)
     else for (const part of [branchStart, calls, fence]) part.tick(nowMs)
     if (fence.state === 'resuming') resumption.advance(nowMs)
+    dropper.advance()
   }
 
   tickRaft(): void {

@@ -41,7 +41,7 @@ export class BackupHandler {
   }
 
   readonly calls: BackupCalls = {
-    openSnapshot: ({ set }) => this.#open(set),
+    openSnapshot: ({ set, isLocal = false }) => this.#open(set, isLocal),
     confirmSnapshot: async ({ snapshot }) => {
       await this.#snapshot(snapshot).confirm()
       return {}
@@ -72,9 +72,9 @@ export class BackupHandler {
     for (const snapshot of this.#snapshots.values()) snapshot.close()
   }
 
-  async #open(set: string): Promise<ResponseOf<'openSnapshot'>> {
+  async #open(set: string, isLocal: boolean): Promise<ResponseOf<'openSnapshot'>> {
     const { config, clock, log, secrets: own } = this.#parts
-    const group = this.#group(set)
+    const group = this.#group(set, isLocal)
     if (this.#snapshots.size >= snapshotsMax * this.#roles.replicas().length) {
       throw new RingsetError('OVERLOADED', 'too many backups are in progress')
     }
@@ -93,13 +93,15 @@ export class BackupHandler {
   }
 
   /** @param set empty for the arbiter group. */
-  #group(set: string): ExportedGroup {
+  #group(set: string, isLocal: boolean): ExportedGroup {
     const { arbiters, routers } = this.#roles
     const router = routers.find(({ setId }) => setId === set)
     const group = set === '' ? arbiters[0] : router
-    if (group === undefined || !group.replica.leading()) throw new RingsetError('NOT_LEADER')
+    const localStore = isLocal ? router?.store : undefined
+    if (group === undefined || !(localStore || group.replica.leading()))
+      throw new RingsetError('NOT_LEADER')
     const wake = (): void => this.#parts.runner.wake(group.role)
-    return { replica: group.replica, gate: router?.gate, wake }
+    return { replica: group.replica, gate: localStore ? undefined : router?.gate, localStore, wake }
   }
 
   #snapshot(id: number): SnapshotExport {

@@ -1,11 +1,14 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { ReplicaApi, SnapshotMeta, SnapshotSource } from '@ringset/core/raft'
+import type { GroupStore, ReplicaApi, SnapshotMeta, SnapshotSource } from '@ringset/core/raft'
 import type { OutputGate } from './output-gate.ts'
+import { withWholeLog } from './whole-log.ts'
 
 export interface ExportedGroup {
   readonly replica: ReplicaApi
   /** None for the arbiters, whose snapshot is the last one. */
   readonly gate: OutputGate | undefined
+  /** The store of a router that is read for a recovery, whether it leads or not. */
+  readonly localStore?: GroupStore | undefined
   /** The replica has work to do. */
   wake(): void
 }
@@ -42,9 +45,9 @@ export class SnapshotExport {
 
   /** Throws NOT_LEADER, BACKUP_INTERRUPTED. */
   async open(): Promise<SnapshotMeta> {
-    const { replica, gate } = this.#group
+    const { replica, gate, localStore } = this.#group
     this.#term = replica.term()
-    await this.#confirmLeadership()
+    if (localStore === undefined) await this.#confirmLeadership()
     this.#endHold = gate?.hold()
     if (gate !== undefined && this.#endHold === undefined) {
       throw interrupted('another backup is starting')
@@ -52,9 +55,9 @@ export class SnapshotExport {
     await this.#wait<void>(done =>
       replica.openSnapshot(source => {
         if (this.#closed) source?.close()
-        else this.#source = source
+        else this.#source = source && localStore ? withWholeLog(source, localStore) : source
         done()
-      })
+      }, localStore !== undefined)
     )
     if (this.#source === undefined) throw new RingsetError('NOT_LEADER')
     return this.#source.meta

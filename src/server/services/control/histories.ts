@@ -1,10 +1,10 @@
 /*
  * Finds the groups that have stopped because replicas went back in time, and says which copy has
- * what. `status`, `doctor`, the console and `ringset resume` all use this one analysis.
+ * what. `status`, `doctor`, the console and `ringset recover` all use this one analysis.
  */
 import { counted } from '@ringset/core/base/counted.ts'
 import { resumptionOf } from '@ringset/core/protocol/table/lineage.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ReplicaEntry, RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { commonIndex, type LogLineage, relationOf } from '@ringset/core/raft'
 import type { ArbiterStatus, NodeStatus, ReplicaStatus, RouterStatus } from './control-source.ts'
 
@@ -34,17 +34,22 @@ export interface StoppedGroup {
    * - `diverged`: its replicas have different histories.
    * - `outdated`: another group, or the routing table, knows a state that all replicas lack.
    * - `minority`: too few replicas have kept their data to form a majority.
+   * - `unreachable`: too few replicas with their data respond. They may still return.
    */
-  readonly cause: 'diverged' | 'outdated' | 'minority'
+  readonly cause: 'diverged' | 'outdated' | 'minority' | 'unreachable'
   readonly copies: readonly Copy[]
   /** The most complete copy of each history that is not abandoned. */
   readonly heads: readonly Copy[]
 }
 
-/** The stopped groups, beginning with the arbiters. */
+/**
+ * The stopped groups, beginning with the arbiters.
+ * @param givesUpSilent replicas that do not respond count as lost.
+ */
 export function stoppedGroups(
   nodes: readonly NodeHistories[],
-  table: RoutingTable | undefined
+  table: RoutingTable | undefined,
+  givesUpSilent = false
 ): StoppedGroup[] {
   if (table === undefined) return []
   const sets = table.sets.filter(({ state }) => state !== 'lost')
@@ -58,7 +63,8 @@ export function stoppedGroups(
       order !== undefined &&
       order.index > refoundedAt &&
       copies.some(({ node }) => node.bootId === order.bootId)
-    const cause = isChosen ? undefined : causeOf(copies, current, listed)
+    let cause = isChosen ? undefined : causeOf(copies, current, listed)
+    if (givesUpSilent && isUnreachable(copies, routers)) cause ??= 'unreachable'
     if (cause === undefined) return []
     const intact = current.filter(({ raft }) => !raft.damaged)
     const heads = intact.filter(copy => !intact.some(other => contains(other, copy)))
@@ -66,7 +72,8 @@ export function stoppedGroups(
   })
 }
 
-function copiesOf(nodes: readonly NodeHistories[], set: string): Copy[] {
+/** The replicas of a group that respond. @param set empty for the arbiters. */
+export function copiesOf(nodes: readonly NodeHistories[], set: string): Copy[] {
   return nodes.flatMap(node => {
     const roles =
       set === ''
@@ -112,6 +119,16 @@ function causeOf(
   if (furthest === undefined || furthest.raft.lastIndex === 0) return undefined
   const isLost = (id: number): boolean => lost.includes(id) || !listed.includes(id)
   return lacksMajority(furthest.raft, isLost) ? 'minority' : undefined
+}
+
+/** Whether the replicas that respond have no leader, and are too few to elect one. */
+function isUnreachable(copies: readonly Copy[], listed: readonly ReplicaEntry[]): boolean {
+  const sound = copies.filter(({ raft, lineage }) => !raft.damaged && !lineage.needsHealing)
+  // The caller may be the one who is cut off from the other replicas.
+  if (sound.some(({ raft }) => raft.leader !== 0 && raft.membership === 'voter')) return false
+  const [furthest] = sound.toSorted((a, b) => b.raft.commit - a.raft.commit)
+  if (!furthest?.raft.lastIndex) return 2 * sound.length <= listed.length
+  return lacksMajority(furthest.raft, id => sound.every(({ raft }) => raft.replica !== id))
 }
 
 function lacksMajority(raft: ReplicaStatus, isLost: (replica: number) => boolean): boolean {
@@ -160,6 +177,8 @@ export function nodesWith({ copies }: StoppedGroup, head: Copy): string {
 export function stoppedText(group: StoppedGroup): string {
   const { set, cause, copies, heads } = group
   const name = set === '' ? 'the arbiters have stopped' : `set ${set} is fenced`
+  if (cause === 'unreachable')
+    return `${set === '' ? 'the arbiter group' : `set ${set}`} has lost its majority`
   if (cause === 'minority') {
     const lost = copies.flatMap(({ node, lineage }) => (lineage.needsHealing ? node.nodeId : []))
     const best = heads[0] === undefined ? '' : `, and ${survivorText(heads[0], copies)}`

@@ -43,7 +43,7 @@ export function fencedGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter' | 
   return [arbiters, ...sets].flatMap(({ id, state, router, fence }) => {
     if (state === 'resuming') {
       const remedy =
-        'it needs a majority of its nodes and all other sets; to wait for it, run: ringset resume'
+        'it needs a majority of its nodes and all other sets; to wait for it, run: ringset recover'
       return { id, text: `set ${id} is resuming`, remedy }
     }
     const text = router.stopped?.text ?? (fence && state === 'fenced' && fenceText(id, fence))
@@ -51,8 +51,8 @@ export function fencedGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter' | 
     // The nodes' table may also be from arbiters that ran on older folders for a while.
     const remedy =
       id === '' && router.stopped?.cause === 'outdated'
-        ? 'if they have their newest folders, or those are lost, run: ringset resume'
-        : 'put the newest folders back if nobody has worked on the older ones, or run: ringset resume'
+        ? 'if they have their newest folders, or those are lost, run: ringset recover'
+        : 'put the newest folders back if nobody has worked on the older ones, or run: ringset recover'
     return { id, text, remedy }
   })
 }

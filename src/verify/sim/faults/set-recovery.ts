@@ -2,7 +2,7 @@ import type { World } from '../world.ts'
 import { atArbiter } from './slot-operations.ts'
 
 /**
- * Takes the next steps of `ringset set recover`: gives the set up, moves its slots to the other
+ * Takes the next steps of `ringset recover`: gives the set up, moves its slots to the other
  * sets, and removes it from the table. Call it until the set has left the table.
  */
 export function recoverSet(world: World, setId: string, survivorNodeId: string): void {

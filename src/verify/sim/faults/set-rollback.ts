@@ -2,11 +2,9 @@ import { Prng } from '@ringset/core/base/prng.ts'
 import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import { messagesOf } from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import type { SimProcess } from '../cluster/sim-process.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { freshState, rowsOf } from '../invariants/router-rows.ts'
-import { bodyOf } from '../message-body.ts'
 import { pick } from '../swarm.ts'
 import type { World } from '../world.ts'
 import { recoverSet } from './set-recovery.ts'
@@ -20,16 +18,13 @@ const lostMs = 2_000
 const downMs = 1_000
 /** Users write to the outdated set for this time. It is longer than the wait for witnesses. */
 const outdatedMs = 6_000
-/** This share of the devices is offline from the rollback of an isolated set to its recovery. */
-const absentShare = 0.3
 
 /**
- * An operator restores snapshots of the disks of all replicas of one set, and later recovers that
+ * An operator restores snapshots of the disks of all replicas of one set, and later retires that
  * set. The snapshots are taken during the faults, and restored after them, while users write.
  *
  * The checks: the set acknowledges no message if it can reach the other groups (`fence`), and the
- * recovery keeps each message that the snapshots or another set have (`copies`, `recovery`).
- * A device gets each message that the set has acknowledged in isolation, or a reset (`recovery`).
+ * recovery keeps each message that the snapshots or another set have (`copies`).
  */
 export class SetRollback {
   readonly setId: string
@@ -43,12 +38,6 @@ export class SetRollback {
   readonly #kept = new Map<string, number>()
   /** The sessions whose home was the set at its rollback. */
   readonly #homed = new Set<string>()
-  /** Session and number of the messages that the isolated set has acknowledged. */
-  readonly #diverged: { session: string; message: number }[] = []
-  /** Device and number of the messages that were received. */
-  readonly #received = new Set<string>()
-  /** The devices that have got the report of a rollback. */
-  readonly #reset = new Set<string>()
   #restoredAtMs = Number.POSITIVE_INFINITY
 
   /** Schedules the snapshots. @param faultMs the duration of the faults. */
@@ -70,30 +59,14 @@ export class SetRollback {
     return this.#homed.has(session) && msgid > (this.#kept.get(session) ?? 0) && msgid < eraMessages
   }
 
-  /**
-   * Checks an acknowledgement.
-   * @returns false if it is one of the isolated set, which may use a msgid for the second time.
-   */
+  /** Checks that the outdated set acknowledges nothing. */
   acknowledged(session: string, msgid: number, message: number): boolean {
-    const { kernel, sentMs, swarm } = this.#world
+    const { kernel, sentMs } = this.#world
     const isOutdated = kernel.nowMs() > this.#restoredAtMs && this.#homed.has(session)
     if (!isOutdated || msgid >= eraMessages) return true
-    if (swarm.rollback === 'isolated') {
-      this.#diverged.push({ session, message })
-      this.#world.marks.hit('outdated set acknowledged in isolation')
-      return false
-    }
     if (sentMs[message]! <= this.#restoredAtMs) return true
     const text = `the outdated set ${this.setId} has acknowledged message ${msgid} of ${session}`
     throw new SimFailure('fence', text)
-  }
-
-  received(device: string, message: number): void {
-    this.#received.add(`${device} ${message}`)
-  }
-
-  reset(device: string): void {
-    this.#reset.add(device)
   }
 
   /** Rolls the set back and recovers it. Call it after the end of the faults. */
@@ -116,13 +89,8 @@ export class SetRollback {
       this.#until('the cluster does not serve', isServing)
       this.#write(outdatedMs)
     }
-    // These devices never connect to the outdated set, which would refute their marks.
-    const isIsolated = world.swarm.rollback === 'isolated'
-    const absent = world.devices.filter(() => isIsolated && this.#random.float() < absentShare)
-    for (const device of absent) device.stop()
     this.#restore()
     this.#write(outdatedMs)
-    this.#isolate(false)
     this.#until(`${this.setId} is not fenced`, () => world.counts.has('set_fenced'), 'fence')
     world.marks.hit('outdated set fenced')
     this.#until(`${this.setId} has no leader`, () => this.#leader() !== undefined)
@@ -131,44 +99,9 @@ export class SetRollback {
       recoverSet(world, this.setId, nodeId)
       return this.#view().set(this.setId) === undefined
     })
-    for (const device of absent) device.start()
     // A session of which no copy was left has no messages that a device could wait for.
     for (const session of this.#homed) world.rewind(session, this.#kept.get(session) ?? 0)
     kernel.runUntil(kernel.nowMs() + lostMs)
-  }
-
-  /**
-   * Checks that each message that the isolated set has acknowledged is in the history of its
-   * session.
-   */
-  check(): void {
-    const view = this.#view()
-    for (const { session, message } of this.#diverged) {
-      const slot = view.slotOf(parseSession(session).routingKey)
-      const rows = rowsOf(this.#world.leadersOf(view.owner(slot)!.setId)[0]!.api)
-      const { latest } = freshState().sessions.get(rows, slot, session)
-      const all = [...messagesOf(rows, { slot, session }, 1, latest)]
-      const found = all.filter(({ body }) => body.equals(bodyOf(message).body))
-      if (found.some(({ msgid }) => msgid >= eraMessages)) {
-        this.#world.marks.hit('diverged message stored again')
-      }
-      if (found.length === 0) {
-        throw new SimFailure('recovery', `${session} lacks the acknowledged message ${message}`)
-      }
-      this.#checkDevices(session, message)
-    }
-  }
-
-  #checkDevices(session: string, message: number): void {
-    const members = this.#world.members(session)
-    for (const { uid, name } of this.#world.devices) {
-      if (!members.includes(uid) || this.#received.has(`${name} ${message}`)) continue
-      if (!this.#reset.has(name)) {
-        const text = `${name} has got neither message ${message} of ${session} nor a reset`
-        throw new SimFailure('recovery', text)
-      }
-      this.#world.marks.hit('reset instead of a diverged message')
-    }
   }
 
   #takeSnapshots(): void {
@@ -200,22 +133,8 @@ export class SetRollback {
     world.invariants.forget(this.setId)
     world.slotWatch.abandoned(this.setId)
     for (const restore of this.#restores) restore()
-    const isIsolated = world.swarm.rollback === 'isolated'
-    world.sendingOrder.hasForked = isIsolated
-    if (world.exporter !== undefined) world.exporter.hasForked = isIsolated
-    this.#isolate(isIsolated)
     for (const node of this.#nodes) node.start()
     world.marks.hit('set rolled back')
-  }
-
-  #isolate(isCut: boolean): void {
-    const { nodes, network } = this.#world
-    for (const own of this.#nodes) {
-      for (const other of nodes.filter(node => !this.#nodes.includes(node))) {
-        network.setCut(own, other, isCut)
-        network.setCut(other, own, isCut)
-      }
-    }
   }
 
   #noteCopies(setId: string): void {

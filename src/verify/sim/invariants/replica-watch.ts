@@ -77,7 +77,7 @@ export class ReplicaWatch {
     else if (event === 'set_fenced') this.#judgeFence(facts)
     else if (event === 'histories_diverged') this.#judgeFence(facts)
     else if (event === 'set_resumed') marks.hit('set resumed')
-    else if (event === 'session_diverged') marks.hit('diverged session replaced')
+    else if (event === 'session_diverged') marks.hit('conflicting copy dropped')
     else if (event === 'transfer_cut_off') marks.hit('gateway left as it was cut off')
     else if (event === 'transfer_instance_expired') marks.hit('transfer expired while it ran')
     else if (event === 'snapshot_receive_started') {

@@ -3,7 +3,6 @@ import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { ReplicaApi } from '@ringset/core/raft'
-import { canBeStoredAgain } from '@ringset/core/roles/router/state/commands/forked-messages.ts'
 import { isPresent } from '@ringset/core/roles/router/state/groups/member.ts'
 import { messagesOf } from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import { freshState, rowsOf } from '../invariants/router-rows.ts'
@@ -38,11 +37,6 @@ export function sessionAt(api: ReplicaApi, view: TableView, session: string) {
   }
 }
 
-/** Identifies a message whatever its msgid; undefined for one that a recovery need not keep. */
-export function contentKey(message: Message): string | undefined {
-  return canBeStoredAgain(message) ? sendingKey(message) : undefined
-}
-
 export const sendingKey = ({ from, deviceId, clientMsgId }: Message): string =>
   `${from}/${deviceId}/${clientMsgId}`
 
@@ -63,5 +57,6 @@ export function unequalCopy(world: World): string | undefined {
   return undefined
 }
 
-const shown = (message: Message): string =>
+/** Identifies a message and its place in its session. */
+export const shown = (message: Message): string =>
   `${message.msgid} (${isBreak(message) ? 'break' : sendingKey(message)})`

@@ -1,20 +1,24 @@
 import type { Prng } from '@ringset/core/base/prng.ts'
-import { eraMessages } from '@ringset/core/protocol/eras.ts'
+import { isBreak } from '@ringset/core/protocol/eras.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import { inRepairOrder } from '@ringset/core/protocol/table/lineage.ts'
 import { Arbiter } from '@ringset/core/roles/arbiter'
 import { Router } from '@ringset/core/roles/router'
+import { SessionComparison } from '@ringset/operations/recovery/dropped-messages.ts'
 import {
   arbiterOrderOf,
   type GroupPlan,
   planResume,
   resumeOrderOf
-} from '@ringset/operations/operators/resume-plan.ts'
+} from '@ringset/operations/recovery/resume-plan.ts'
 import { replicaStatus } from '@ringset/server/node/control/node-report.ts'
 import type { NodeHistories } from '@ringset/server/services/control/histories.ts'
 import { atArbiter } from '../faults/slot-operations.ts'
 import { pick } from '../swarm.ts'
 import { arbiterGroup } from '../topology.ts'
 import type { World } from '../world.ts'
-import { allSessions, contentKey, homeOf, newestView, sessionAt } from './history-check.ts'
+import { allSessions, homeOf, newestView, sessionAt, shown } from './history-check.ts'
 
 /** What the running nodes would report to `ringset status`. */
 export function reportsOf({ nodes }: World): NodeHistories[] {
@@ -43,7 +47,7 @@ export function reportsOf({ nodes }: World): NodeHistories[] {
     })
 }
 
-/** The plan of `ringset resume`. Each decision that it needs is made at random. */
+/** The plan of `ringset recover`. Each decision that it needs is made at random. */
 export function decidedPlan(world: World, random: Prng): GroupPlan[] {
   const reports = reportsOf(world)
   const table = newestView(world).table!
@@ -81,28 +85,42 @@ export function promoteArbiters(world: World): boolean {
 
 /**
  * Orders the sets of a plan to resume.
- * @returns for each session whose home is resumed, the messages that must be kept: those of the
- * chosen histories, and those of the sets that serve.
+ * @returns for each session whose home is resumed, the messages that must keep their msgids: those
+ * of the chosen history, and those of other sets that the operator's export omits.
  */
 export function resumeSets(world: World, plans: readonly GroupPlan[]): Map<string, string[]> {
   const view = newestView(world)
   atArbiter(world, ({ changes }) => changes.resume(resumeOrderOf(plans, view.table!), () => {}))
-  const sources = view.table!.sets.map(({ id }) => {
-    const { chosen } = plans.find(({ group }) => group.set === id) ?? {}
-    const replicas = chosen ? world.node(chosen.node.nodeId).replicas : world.leadersOf(id)
-    return replicas.find(({ group }) => group === id)!.api
+  const chosenOf = (set: string) => plans.find(({ group }) => group.set === set)?.chosen
+  const sources = inRepairOrder(view.table!, set => chosenOf(set) !== undefined).map(set => {
+    const chosen = chosenOf(set)
+    const replicas = chosen ? world.node(chosen.node.nodeId).replicas : world.leadersOf(set)
+    const { api } = replicas.find(({ group }) => group === set)!
+    return { set, fate: chosen ? 'chosen' : 'serving', api } as const
   })
+  // Unlike the real export, this one cannot read entries that are not applied.
+  const isExact = plans.every(({ chosen }) => chosen!.raft.applied === chosen!.raft.lastIndex)
   const kept = new Map<string, string[]>()
   for (const session of allSessions(world)) {
-    if (!plans.some(({ group }) => group.set === homeOf(view, session))) continue
-    const timelines = sources.map(api => sessionAt(api, view, session).messages)
-    // A copy that lacks a break may have messages which that break has given up.
-    const eras = timelines.map(messages => Math.floor((messages.at(-1)?.msgid ?? 0) / eraMessages))
-    const current = timelines.filter((_, at) => eras[at] === Math.max(...eras))
-    kept.set(
-      session,
-      current.flat().flatMap(message => contentKey(message) ?? [])
-    )
+    const slot = view.slotOf(parseSession(session).routingKey)
+    const home =
+      plans.find(it => it.returningSlots.includes(slot))?.group.set ?? homeOf(view, session)
+    if (chosenOf(home) === undefined) continue
+    const timelines = sources.map(({ api }) => sessionAt(api, view, session).messages)
+    const byMsgid = timelines.map(messages => new Map(messages.map(it => [it.msgid, it])))
+    const comparison = new SessionComparison(session, sources, home)
+    for (const msgid of new Set(
+      timelines
+        .flat()
+        .map(it => it.msgid)
+        .sort((a, b) => a - b)
+    )) {
+      comparison.add(byMsgid.map(messages => messages.get(msgid)))
+    }
+    const exported = new Set([...comparison.dropped()].map(({ message }) => shown(message)))
+    const others = isExact ? timelines.flat().filter(it => isContent(it) && !isBreak(it)) : []
+    const own = timelines[sources.findIndex(({ set }) => set === home)]!
+    kept.set(session, [...own.map(shown), ...others.map(shown).filter(it => !exported.has(it))])
   }
   return kept
 }

@@ -1,3 +1,4 @@
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
@@ -21,6 +22,7 @@ import {
   newestView,
   sendingKey,
   sessionAt,
+  shown,
   unequalCopy
 } from './history-check.ts'
 import { backUp, restore } from './sim-restore.ts'
@@ -45,14 +47,15 @@ type Snapshots = ReadonlyMap<SimProcess, () => void>
 
 /**
  * After the faults, an operator starts any nodes from any earlier disks, restores backups, and
- * applies the remedies of docs/operate/backup.md. These are the actions of test/models/lineage.pml.
+ * applies the remedies of docs/operate/recovery.md. These are the actions of test/models/lineage.pml.
  *
  * The usual checks assume one history, and end with the first rollback. These replace them:
  * - `lineage`: no replica loses a message without an operator's choice, and a stopped set
  *   acknowledges nothing.
  * - `fence`: no group is stopped after a restore, or after the remedy.
  * - `rows`, `copies`: when the cluster serves, replicas are equal, and copies equal their homes.
- * - `recovery`: a resumption keeps the messages of the chosen histories and of all other sets.
+ * - `recovery`: the chosen history keeps its msgids (I-1), and the messages of other sets are kept
+ *   or exported. A device that has received a dropped message gets a reset.
  * - `liveness`, `service`: the remedy leads to a cluster that serves.
  */
 export class TimeTravel implements Rollback {
@@ -61,6 +64,8 @@ export class TimeTravel implements Rollback {
   readonly #world: World
   readonly #random: Prng
   #snapshots: Snapshots[] = []
+  /** For each device, the messages that it has received since its last reset. */
+  readonly #received = new Map<string, { session: string; key: string }[]>()
   /** The sets that must acknowledge no message which was sent after `sinceMs`. */
   #stopped = { sets: [] as string[], sinceMs: 0 }
 
@@ -90,9 +95,13 @@ export class TimeTravel implements Rollback {
     return !this.hasHappened
   }
 
-  received(): void {}
+  received(device: string, session: string, message: Message): void {
+    getOrInsert(this.#received, device, () => []).push({ session, key: shown(message) })
+  }
 
-  reset(): void {}
+  reset(device: string): void {
+    this.#received.delete(device)
+  }
 
   /** Call it after the end of the faults. */
   run(): void {
@@ -101,7 +110,8 @@ export class TimeTravel implements Rollback {
     for (const { drive } of world.nodes) drive.mayStall = false
     for (const device of world.devices) device.sending = false
     this.#untilEqual()
-    for (let left = 1 + random.below(3); left > 0; left--) {
+    if (world.swarm.rollback === 'isolated') this.#forkSet()
+    for (let left = this.hasHappened ? 0 : 1 + random.below(3); left > 0; left--) {
       const backup = random.below(5) === 0 ? backUp(world, newestView(world).table!) : undefined
       this.#snapshots.push(this.#snapshot())
       if (random.below(3) === 0) moveSlots(world, random)
@@ -119,8 +129,58 @@ export class TimeTravel implements Rollback {
       world.received(session, this.#homeMessages(session).at(-1)?.msgid ?? 0)
     }
     this.#until('liveness', () => world.devices.map(it => unserved(world, it)).find(Boolean))
+    this.#until('recovery', () => this.#staleDevice())
     this.hasHappened = false
     checkService(world)
+  }
+
+  /** One set goes back and serves in isolation, while the other sets and their devices run on. */
+  #forkSet(): void {
+    const world = this.#world
+    const { topology, exporter } = world
+    const setId = homeOf(newestView(world), pick(this.#random, allSessions(world)))
+    const nodes = topology.replicasOf(setId).map(({ nodeId }) => world.node(nodeId))
+    const snapshot = this.#snapshot()
+    this.#write(contactMs)
+    this.hasHappened = true
+    world.invariants.allowForks()
+    if (exporter !== undefined) exporter.hasForked = true
+    const others = world.nodes.filter(node => !nodes.includes(node))
+    this.#restart(nodes, () => {
+      for (const node of nodes) snapshot.get(node)!()
+      this.#cut(nodes, others, true)
+    })
+    this.#write(2 * contactMs)
+    this.#cut(nodes, others, false)
+    world.marks.hit('outdated set served in isolation')
+    this.#settle()
+    this.#resume()
+  }
+
+  #cut(some: readonly SimProcess[], others: readonly SimProcess[], isCut: boolean): void {
+    const { network } = this.#world
+    for (const node of some) {
+      for (const other of others) {
+        network.setCut(node, other, isCut)
+        network.setCut(other, node, isCut)
+      }
+    }
+  }
+
+  /** Describes a device that holds a message which the cluster no longer has. */
+  #staleDevice(): string | undefined {
+    const homes = new Map<string, Set<string>>()
+    for (const [device, messages] of this.#received) {
+      for (const { session, key } of messages) {
+        const kept = getOrInsert(
+          homes,
+          session,
+          () => new Set(this.#homeMessages(session).map(shown))
+        )
+        if (!kept.has(key)) return `${device} holds ${key} of ${session}, and has got no reset`
+      }
+    }
+    return undefined
   }
 
   #restore(writeDisks: () => void): void {
@@ -128,6 +188,8 @@ export class TimeTravel implements Rollback {
     this.#restart(world.nodes, writeDisks)
     // Nodes of two clusters refuse each other.
     this.#snapshots = []
+    // Devices recognise a restore by the id of the cluster.
+    this.#received.clear()
     world.marks.hit('backup restored')
     this.#write(2_000)
     this.#until('liveness', () => {
@@ -179,19 +241,11 @@ export class TimeTravel implements Rollback {
 
   /** Starts nodes. @returns the messages that all replicas have before the first contact. */
   #startLate(late: readonly SimProcess[]): Set<string> {
-    const { kernel, network, nodes } = this.#world
-    const isolate = (isCut: boolean): void => {
-      for (const node of late) {
-        for (const other of nodes) {
-          network.setCut(node, other, isCut)
-          network.setCut(other, node, isCut)
-        }
-      }
-    }
-    isolate(true)
+    const { kernel, nodes } = this.#world
+    this.#cut(late, nodes, true)
     for (const node of late) if (!node.alive) node.start()
     kernel.runUntil(kernel.nowMs() + pollMs)
-    isolate(false)
+    this.#cut(late, nodes, false)
     return this.#messagesAt(nodes)
   }
 
@@ -218,7 +272,9 @@ export class TimeTravel implements Rollback {
       if (view.table!.resumptions?.some(resumed => resumed.setId === setId)) continue
       throw new SimFailure('lineage', `a replica has lost a message: ${entry}`)
     }
-    for (const { cause } of stopped) world.marks.hit(`group stopped: ${cause}`)
+    for (const { cause } of stopped) {
+      if (cause !== 'unreachable') world.marks.hit(`group stopped: ${cause}`)
+    }
     const refusing = stopped.filter(
       ({ cause, copies }) => cause !== 'outdated' || copies.some(it => it.router?.fence)
     )
@@ -227,7 +283,7 @@ export class TimeTravel implements Rollback {
     this.#stopped.sets = []
   }
 
-  /** Runs `ringset resume` until no group is stopped, while nodes crash. */
+  /** Runs `ringset recover` until no group is stopped, while nodes crash. */
   #resume(): void {
     const world = this.#world
     const kept = new Map<string, string[]>()
@@ -250,7 +306,7 @@ export class TimeTravel implements Rollback {
     this.#mustServe('after the remedy')
     this.#untilEqual()
     for (const [session, keys] of kept) {
-      const found = new Set(this.#homeMessages(session).map(sendingKey))
+      const found = new Set(this.#homeMessages(session).map(shown))
       const lost = keys.find(key => !found.has(key))
       if (lost !== undefined) throw new SimFailure('recovery', `${session} has lost ${lost}`)
     }

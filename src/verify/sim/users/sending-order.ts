@@ -14,8 +14,6 @@ interface Stored {
 export class SendingOrder {
   /** By sender, session and era; ascending. */
   readonly #stored = new Map<string, Stored[]>()
-  /** An outdated set has assigned msgids of the first era again, so they show no order. */
-  hasForked = false
 
   readonly #invariants: Invariants | undefined
 
@@ -25,7 +23,7 @@ export class SendingOrder {
 
   /** A message was acknowledged or received. */
   stored(sender: string, session: string, number: number, msgid: number): void {
-    if (this.#invariants?.mayFork || (this.hasForked && msgid < eraMessages)) return
+    if (this.#invariants?.mayFork) return
     // A message that was lost with its set may be stored again in the next era.
     const key = `${sender} ${session} ${Math.floor(msgid / eraMessages)}`
     const known = this.#stored.get(key) ?? []

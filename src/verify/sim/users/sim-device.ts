@@ -253,7 +253,6 @@ export class SimDevice implements ClientEnd {
   #judge(received: Packet): void {
     const { accessWatch } = this.#world
     if (received.kind === 'CONNECTED' && received.payload.isRolledBack) {
-      this.#world.rollback?.reset(this.name)
       if (this.#world.invariants.mayFork) this.#world.kernel.schedule(0, () => this.#reload())
       if (this.#world.rollback?.hasHappened) return
       throw new SimFailure('rollback', `${this.name} got the report of a rollback without one`)
@@ -267,6 +266,7 @@ export class SimDevice implements ClientEnd {
 
   /** After a reset, the application loads all conversations again. */
   #reload(): void {
+    this.#world.rollback?.reset?.(this.name)
     this.#cursors.clear()
     this.held.clear()
     this.#position = undefined
@@ -425,7 +425,7 @@ export class SimDevice implements ClientEnd {
       return 'done'
     }
     this.#judgeTime(session, message)
-    this.#world.rollback?.received(name, numberIn(body))
+    this.#world.rollback?.received?.(name, session, message)
     const identity = { msgid, clientMsgId: numberIn(body), sender, senderDevice }
     this.#world.sendingOrder.stored(`${sender}/${senderDevice}`, session, numberIn(body), msgid)
     const value = { uid, device: deviceId, session, ...identity, ...contentOf(type, body) }

@@ -147,7 +147,7 @@ export const operationErrors = {
   SET_LOST: refusal(
     161,
     'The set is lost. It accepts no slots or users; its data is read from one replica until the last slot has moved away.',
-    'Choose another set. To continue the recovery, run `ringset set recover` again with the same replica or without one.'
+    'Choose another set. To continue the recovery, run `ringset recover` again without `--from`.'
   ),
   SET_ALIVE: refusal(
     162,
@@ -157,7 +157,7 @@ export const operationErrors = {
   NO_SURVIVOR: temporaryRefusal(
     163,
     'No replica of the set that holds data responds.',
-    'Start a node whose data folder still exists. If no data folder exists, see docs/operate/troubleshooting.md.'
+    'Start a node whose data folder still exists. If no data folder exists, see docs/operate/recovery.md.'
   ),
   SURVIVOR_BEHIND: refusal(
     164,
@@ -167,7 +167,7 @@ export const operationErrors = {
   HISTORIES_DIVERGED: refusal(
     990,
     'Replicas of a group have different histories, because some were started from older folders.',
-    'Run `ringset resume` to see which node has what, and choose a history with `--from`.'
+    'Run `ringset recover` to see which node has what, and choose a history with `--from`.'
   ),
   PLAN_UNCONFIRMED: refusal(
     991,
@@ -177,7 +177,7 @@ export const operationErrors = {
   LOSS_NOT_ACCEPTED: refusal(
     165,
     'The command may lose acknowledged messages and needs explicit consent.',
-    'Read the output of the command, switch off the machines that it names as not responding, and rerun it with `--accept-loss`.'
+    'Read the output of the command, switch off the machines that it names as not responding, and rerun it with `--yes`.'
   ),
   HISTORY_INVALID: refusal(
     120,

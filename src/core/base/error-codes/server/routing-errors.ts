@@ -64,7 +64,7 @@ export const routingErrors = {
   EPOCH_CONFLICT: refusal(
     70,
     'The nodes have a routing table that the arbiter group did not issue.',
-    'If the arbiters have all their data, stop all nodes, delete `table.bin` in the folder of each node, and start the nodes. If they have lost data, run `ringset arbiter recover`.'
+    'If the arbiters have all their data, stop all nodes, delete `table.bin` in the folder of each node, and start the nodes. If they have lost data, run `ringset recover`.'
   ),
   UNKNOWN_SESSION: refusal(83, 'The session does not exist.', 'Check the id.'),
   NOT_CONTIGUOUS: temporaryRefusal(

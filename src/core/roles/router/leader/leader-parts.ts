@@ -1,6 +1,7 @@
 import { TickList } from '#base/collections/tick-list.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import type { RouterLimits } from '../limits.ts'
+import { CopyDropper } from '../moves/recovery/copy-dropper.ts'
 import { Relisting } from '../moves/recovery/relisting.ts'
 import { SetResumption } from '../moves/recovery/set-resumption.ts'
 import { SlotDivider } from '../moves/slot-divider.ts'
@@ -211,8 +212,15 @@ function createChannels(
 
 function createMoves(ports: MoverPorts, puller: GapPuller, arbiters: LeaderPorts['arbiters']) {
   const mover = new SlotMover(ports, puller, arbiters)
+  const dropper = new CopyDropper(ports)
   const resumption = new SetResumption(ports)
-  return { divider: new SlotDivider(ports), relisting: new Relisting(ports), resumption, mover }
+  return {
+    divider: new SlotDivider(ports),
+    relisting: new Relisting(ports),
+    resumption,
+    dropper,
+    mover
+  }
 }
 
 /** For each step of a turn or tick, the parts that have it. */

@@ -11,7 +11,8 @@
  * If the old set is *lost* (its majority is gone for good), there is one pass and no seal. The
  * source is its *survivor*, a single replica that may lack acknowledged messages. The copies that
  * other sets keep of the slot's sessions are therefore read first. Each session then gets a
- * *break*: it continues in a new *era* of much higher msgids, so that no msgid is used twice.
+ * *break*: it continues in a new *era* of much higher msgids, so that no msgid is used twice. A set
+ * whose survivor conflicts with those copies is never declared lost: it is resumed in place.
  *
  * Invariants:
  * - Imports are logged in the order in which they were read, at most `importsMax` at a time.
@@ -22,7 +23,6 @@
 import type { ByteWriter } from '#base/bytes.ts'
 import { assert } from '#base/errors.ts'
 import { encodeMessage } from '#protocol/content/stored-message.ts'
-import { eraMessages } from '#protocol/eras.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { SessionRange } from '#protocol/packets/layouts.ts'
 import { isGroup } from '#protocol/session.ts'
@@ -32,16 +32,12 @@ import { cursorOf } from '../leader/channels/base-pieces.ts'
 import type { Proposals } from '../leader/proposals.ts'
 import type { SessionRoutes } from '../leader/session-routes.ts'
 import type { SetCall } from '../leader/set-calls.ts'
-import { canBeStoredAgain, isDeparture } from '../state/commands/forked-messages.ts'
 import type { ArrivingSlot, MovedSession } from '../state/commands/slot-commands.ts'
 import { writeCommand } from '../state/commands.ts'
 import { decodeEra, encodeEra, eraKey } from '../state/eras.ts'
 import { firstAfter, isPiece } from '../state/retention/bases.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
-import { copyOf } from '../state/sessions/session-state.ts'
-import { messagesOf } from '../state/sessions/timelines.ts'
 import type { BackgroundWork } from './background-work.ts'
-import { ForkSearch } from './recovery/fork-search.ts'
 import { isDone } from './step-proposal.ts'
 
 type Answer = PayloadOf<'SLOT_READ_OK'>
@@ -52,13 +48,6 @@ interface Task {
   read: SetCall | undefined
   /** The next step of the task. It is retried until it succeeds. */
   step: () => void
-}
-
-/** The messages of a survivor whose msgids the other copies have used for other messages. */
-interface Fork {
-  readonly session: string
-  readonly first: number
-  readonly last: number
 }
 
 /** Encodes the command that changes the rows with these keys. */
@@ -128,7 +117,6 @@ export class SlotArrival {
   #journalAfter = ''
   /** The other sets whose copies are still to be read. Requests go to the first one. */
   #copySets: string[] = []
-  #forks: Fork[] = []
   #reading = false
   #pausedUntilMs = 0
 
@@ -198,7 +186,6 @@ export class SlotArrival {
     this.#era = 1
     this.#journalAfter = ''
     this.#copySets = []
-    this.#forks = []
     this.#plan()
   }
 
@@ -217,10 +204,7 @@ export class SlotArrival {
         const { slot } = this.#ports.routes.route(session)
         return { slot, session, latest: msgid, state, senders }
       })
-      const messages = (of: readonly MovedSession[]): void =>
-        this.#runStep(task, () => this.#copyMessages(task, of, answer.next))
-      if (this.#copySets.length > 0 || !this.lost) messages(sessions)
-      else this.#runStep(task, () => this.#findForks(task, sessions, messages))
+      this.#runStep(task, () => this.#copyMessages(task, sessions, answer.next))
     })
   }
 
@@ -233,92 +217,6 @@ export class SlotArrival {
     const sets = this.lost ? env.table().table!.sets.map(({ id }) => id) : []
     this.#copySets = sets.filter(id => id !== setId && id !== this.#source)
     this.#runStep(task, () => this.#copySessions(task, ''))
-  }
-
-  /**
-   * Compares a page of the survivor's sessions with the copies, once these are applied.
-   * @param done gets the sessions; those with a fork have the messages and the state of the copy.
-   */
-  #findForks(
-    task: Task,
-    sessions: readonly MovedSession[],
-    done: (sessions: readonly MovedSession[]) => void
-  ): void {
-    if (this.#imports > 0) return
-    const { machine, rows } = this.#ports.parts
-    const own = sessions.filter(({ slot }) => slot === this.head.slot)
-    const search = new ForkSearch(
-      rows,
-      own.map(moved => ({ ...moved, held: this.#heldOf(moved) }))
-    )
-    const withoutFork = (moved: MovedSession): MovedSession => {
-      const { slot, session } = moved
-      const first = search.forks.get(session)
-      if (first === undefined) return moved
-      this.#forks.push({ session, first, last: moved.latest })
-      const { latest, state } = machine.sessions.get(rows, slot, session)
-      return { ...moved, latest, state: copyOf(state) }
-    }
-    const compare = (): void => {
-      const ranges = search.wanted(rangesMax)
-      if (ranges.length === 0) done(sessions.map(withoutFork))
-      else {
-        this.#ask(task, 'messages', '', ranges, ({ messages }) => {
-          search.take(messages)
-          this.#runStep(task, compare)
-        })
-      }
-    }
-    this.#runStep(task, compare)
-  }
-
-  /**
-   * Appends the survivor's messages of the next fork after the session's break, with new msgids.
-   */
-  #nextFork(task: Task): void {
-    if (this.#imports > 0) return
-    const fork = this.#forks.shift()
-    if (fork === undefined) {
-      this.#endTask(task)
-      return
-    }
-    const { env, machine, rows } = this.#ports.parts
-    const row = machine.sessions.get(rows, this.head.slot, fork.session)
-    // A large group accepts no message until its member list has been written to its timeline again
-    // (see `Restatements`), which ends only after the move.
-    const isDropped = machine.groups.restatements.next(rows, row) !== undefined
-    env.log.warn(isDropped ? 'diverged_messages_dropped' : 'diverged_messages_kept', { ...fork })
-    // A previous leader may have stored some of them.
-    const stored = [...messagesOf(rows, row, this.#era * eraMessages, row.latest)]
-    const count = stored.filter(canBeStoredAgain).length
-    const from = isDropped ? fork.last + 1 : fork.first
-    this.#runStep(task, () => this.#storeFork(task, fork, from, count))
-  }
-
-  /**
-   * Stores the next page of a fork again.
-   * @param skipped this many of the next messages are stored already.
-   */
-  #storeFork(task: Task, fork: Fork, from: number, skipped: number): void {
-    const { session, first: forkMsgid, last: to } = fork
-    if (from > to) this.#runStep(task, () => this.#nextFork(task))
-    if (from > to || this.#imports > 0) return
-    this.#ask(task, 'messages', '', [{ session, from, to, staged: undefined }], answer => {
-      const found = answer.messages.map(({ message }) => message)
-      const kept = found.filter(canBeStoredAgain)
-      const missing = new Set(kept.slice(skipped))
-      // A departure that is stored already has no effect.
-      const messages = found
-        .filter(message => missing.has(message) || isDeparture(message))
-        .map(encodeMessage)
-      const name = 'appendFork'
-      const targetSets = targetSetsOf(this.#ports, session)
-      const command = { ...this.head, session, forkMsgid, targetSets, messages }
-      const next = (found.at(-1)?.msgid ?? to) + 1
-      const rest = (): void => this.#storeFork(task, fork, next, Math.max(0, skipped - kept.length))
-      const write = (writer: ByteWriter): void => writeCommand(writer, name, command)
-      this.#import(task, write, () => this.#runStep(task, rest))
-    })
   }
 
   /** Requests the missing messages of these sessions, page by page. */
@@ -469,7 +367,7 @@ export class SlotArrival {
       })
       writeCommand(writer, 'breakSessions', { ...this.head, era: this.#era, sessions })
     }
-    this.#change(task, 'session', write, () => this.#nextFork(task))
+    this.#change(task, 'session', write, () => this.#endTask(task))
   }
 
   /** Changes the slot's existing rows of one kind, a page at a time. */

@@ -11,7 +11,7 @@
  *
  * Recoveries use the same requests. The *survivor*, the one remaining replica of a lost set,
  * answers without being a leader. With `ofCopies`, a recovering set reads what this set stores of
- * the sessions of a slot.
+ * the sessions of a slot, and a resumed set makes it `drop` those that conflict with its own.
  *
  * Invariants:
  * - Only the set that the routing table names for the move or the resumption may read.
@@ -36,8 +36,8 @@ import { holdExpiry, readBase } from '../leader/channels/base-pieces.ts'
 import { type Fence, isAbandoned } from '../leader/fence/fence.ts'
 import { headerOf } from '../leader/replies.ts'
 import type { SharedPorts } from '../leader/shared-ports.ts'
-import { forkedLog } from '../state/branches.ts'
 import { isCommandError } from '../state/commands/command.ts'
+import { writeCommand } from '../state/commands.ts'
 import { listingRows, slotGroupRows } from '../state/groups/group-copies.ts'
 import { isPiece } from '../state/retention/bases.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
@@ -46,6 +46,7 @@ import { firstMessage } from '../state/sessions/timelines.ts'
 import { inheritedRows } from '../state/splits/apply-splits.ts'
 import { sessionsOfPage } from '../state/users/user-index.ts'
 import { type SlotContents, scanSlots } from './batches/slot-scan.ts'
+import { setsMovingCopies } from './recovery/session-repair.ts'
 import { proposeStep } from './step-proposal.ts'
 
 type SlotRead = Packet<'SLOT_READ'>
@@ -107,6 +108,7 @@ export class SlotSource {
       if (seal !== undefined && part !== 'seal') seal.readAtMs = nowMs
     }
     if (part === 'messages') this.#answer(from, request, this.#readMessages(from, request))
+    else if (part === 'drop') this.#drop(from, request)
     else if (part === 'seal') this.#seal(from, request)
     else if (this.#reading >= readsMax) this.#refuse(from, request, 'OVERLOADED')
     else if (part === 'sizes' || part === 'plain') this.#scan(from, request)
@@ -172,8 +174,14 @@ export class SlotSource {
     const [role, callerSet = ''] = from.split('/')
     const isResuming =
       role === 'router' && resumptionOf(view.table, callerSet)?.epoch === payload.epoch
+    if (part === 'drop') {
+      const [range] = payload.ranges
+      if (!payload.ofCopies || !range?.from) return 'BAD_PACKET'
+      const isHome = view.owner(this.#ports.routes.homeSlot(range.session))?.setId === callerSet
+      return isResuming && isHome ? this.#repairRefusal(callerSet, slot) : 'ROUTER_BEHIND'
+    }
     if (payload.ofCopies && part !== 'sessions' && part !== 'messages') return 'BAD_PACKET'
-    if (payload.ofCopies && isResuming) return this.#mergeRefusal(callerSet, slot)
+    if (payload.ofCopies && isResuming) return this.#repairRefusal(callerSet, slot)
     const move = view.move(slot)
     if (move === undefined || move.epoch < payload.epoch) {
       return epoch > view.epoch ? 'ROUTER_BEHIND' : 'MOVED'
@@ -196,13 +204,17 @@ export class SlotSource {
   }
 
   /**
-   * Like `#slotRefusal`, for a caller in `SessionMerge`. It reads this set's copies of its own
+   * Like `#slotRefusal`, for a caller in `SessionRepair`. It reads this set's copies of its own
    * sessions, and checks its copies of sessions whose home is here.
    */
-  #mergeRefusal(callerSet: string, slot: number): ErrorCode | undefined {
+  #repairRefusal(callerSet: string, slot: number): ErrorCode | undefined {
     const { parts, fence, survives } = this.#ports
     const { env, machine, rows } = parts
-    if (!survives() && isAbandoned(parts)) return 'NO_LEADER'
+    if (!survives()) {
+      // Only the leader has all conflicts. The caller must also not serve before a drop has ended.
+      if (isAbandoned(parts) || !parts.replica.leading()) return 'NO_LEADER'
+      if (machine.resumption.ofGroup(rows).dropping !== undefined) return 'OVERLOADED'
+    }
     if (env.table().owner(slot)?.setId === callerSet) return undefined
     // The caller drops what this answer lacks, so the sessions must be complete.
     const state = machine.ownership.state(rows, slot)
@@ -315,6 +327,29 @@ export class SlotSource {
     return { messages, bases }
   }
 
+  /** Begins to drop a copy. The caller retries until it is gone, and only then gets an answer. */
+  #drop(from: EndpointId, request: SlotRead): void {
+    const { parts, routes, proposals, survives } = this.#ports
+    const { env, machine, rows, setId } = parts
+    const { epoch, ranges } = request.payload
+    const { session, from: forkMsgid } = ranges[0]!
+    const slot = routes.homeSlot(session)
+    // If the caller's channel has begun again, the request is a late duplicate.
+    const isLate = machine.channels.inboxEpoch(rows, from.split('/')[1]!) === epoch
+    if (survives() || isLate || machine.sessions.get(rows, slot, session).latest === 0) {
+      this.#answer(from, request, {})
+      return
+    }
+    const writer = setsMovingCopies(env.table(), epoch).includes(setId)
+      ? undefined
+      : proposals.open()
+    if (writer !== undefined) {
+      writeCommand(writer, 'dropCopy', { slot, session, forkMsgid })
+      proposals.own(() => {})
+    }
+    this.#refuse(from, request, 'OVERLOADED')
+  }
+
   #seal(from: EndpointId, request: SlotRead): void {
     const header = {
       ...headerOf(request),
@@ -404,7 +439,6 @@ export class SlotSource {
     const prefix = slotPrefix(request.payload.slot)
     const { slot, after } = request.payload
     const rows: Answer['rows'] = move === 'copied' && after === '' ? this.#unloggedRows(slot) : []
-    const forked = move === 'copied' ? this.#forkedRow(slot) : undefined
     const ranges = this.#ports.parts.machine.catalog
       .namesOf(move)
       .filter(kind => kind !== slotGroupRows.name || !this.#mayBeUndivided())
@@ -413,32 +447,8 @@ export class SlotSource {
       take: (_, [key, value]) => {
         rows.push({ key, value })
       },
-      answer: next => {
-        if (forked === undefined) return { rows, next }
-        const others = rows.filter(({ key }) => key !== forked.key)
-        return { rows: next === '' ? [...others, forked] : others, next }
-      }
+      answer: next => ({ rows, next })
     })
-  }
-
-  /**
-   * The slot's `formerLogs` row, extended by the point at which this set's history forked.
-   * Undefined unless this is the survivor of a set that assigned msgids after a rollback. The row
-   * makes the new set report a rollback to each device that has seen either history.
-   */
-  #forkedRow(slot: number): Answer['rows'][number] | undefined {
-    const { env, machine, rows } = this.#ports.parts
-    const forkIndex = this.#ports.survives() ? machine.history.forkIndex(rows) : undefined
-    if (forkIndex === undefined) return undefined
-    const source = this.#loggedSlot(slot)
-    // The slot may have left the set and returned to it in the lost entries.
-    const epochs = [env.table().owner(slot)!.slotEpoch]
-    const state = machine.ownership.state(rows, source)
-    if (state === 'owned' || state === 'sealed') {
-      epochs.unshift(machine.ownership.slotEpoch(rows, source))
-    }
-    const logs = epochs.map(epoch => forkedLog(epoch, machine.branches.all(rows), forkIndex))
-    return machine.formerLogs.extendedRow(rows, { slot, source }, logs)
   }
 
   /**

@@ -1,8 +1,6 @@
 import { id48, list, struct, uint, type ValueOf } from '#base/fields.ts'
 import type { LogMark, Position } from '#protocol/packets/layouts.ts'
 import { branchesKept } from '#raft/lineage/lineage.ts'
-import { encodeRow } from '#raft/replica/row-format.ts'
-import { slotRowKey } from './rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
 import { GroupTable, type RowReader, SlotTable } from './rows/row-table.ts'
 
@@ -97,19 +95,6 @@ function withLog(logs: readonly FormerLog[], log: FormerLog): readonly FormerLog
 }
 
 /**
- * The former log of a set that has used msgids twice. It ends where the two histories part, and so
- * refutes the marks of both: a device that stayed connected has replaced its mark in the lost
- * history by one in the fork.
- * @param forkIndex see `SetHistory.forkIndex`.
- */
-export function forkedLog(slotEpoch: number, all: BranchList, forkIndex: number): FormerLog {
-  const common = all.filter(({ firstIndex }) => firstIndex < forkIndex)
-  // No mark names the branch 0. The empty entry of a term precedes the branch of that term.
-  const end = { id: 0, firstIndex: Math.max(0, forkIndex - 2) }
-  return { slotEpoch, sealIndex: Number.MAX_SAFE_INTEGER, branches: [...common, end] }
-}
-
-/**
  * Slot → the newest branches of the sets that it has left. They move with the slot, so that its new
  * set can check the mark of a device that was offline during the move.
  */
@@ -135,19 +120,6 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
     const row = this.ofSlot(rows, slot, `${slot}`)
     row.logs = withLog(row.logs, log)
     this.touch(row)
-  }
-
-  /**
-   * The stored row of a slot with further logs, for a survivor, which cannot change its rows.
-   * @param source the slot that has the row here: `slot`, or the one from which it was split.
-   */
-  extendedRow(
-    rows: RowReader,
-    { slot, source }: { readonly slot: number; readonly source: number },
-    added: readonly FormerLog[]
-  ): { key: string; value: Buffer } {
-    const logs = added.reduce(withLog, this.ofSlot(rows, source, `${source}`).logs)
-    return { key: slotRowKey(slot, format.name, `${slot}`), value: encodeRow(format, { logs }) }
   }
 
   /** Voids all marks from before this epoch of the slot. A log without branches stands for that. */

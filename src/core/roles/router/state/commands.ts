@@ -13,7 +13,9 @@ import { settingsCommands } from './commands/settings-commands.ts'
 import { slotCommands } from './commands/slot-commands.ts'
 import { userCommands } from './commands/user-commands.ts'
 import { erasureCommands } from './erasure/erasure-commands.ts'
+import { dropCommands } from './fence/drop-commands.ts'
 import { fenceCommands } from './fence/fence-commands.ts'
+import { legacyMergeCommands } from './fence/legacy-merge.ts'
 import { resumeCommands } from './fence/resume-commands.ts'
 import { journalCommands } from './journal/journal-commands.ts'
 import { setAsideCommands } from './journal/set-aside-commands.ts'
@@ -44,6 +46,8 @@ export const commands = {
   ...divisionCommands,
   ...fenceCommands,
   ...resumeCommands,
+  ...dropCommands,
+  ...legacyMergeCommands,
   ...recoveryCommands
 } satisfies Record<string, Handler>
 

@@ -10,6 +10,7 @@ import { UserSettings } from './conversations/user-settings.ts'
 import { CountersTable } from './counters.ts'
 import { Eras } from './eras.ts'
 import { Erasures } from './erasure/erasures.ts'
+import { DeviceResets } from './fence/device-resets.ts'
 import { ResumptionState } from './fence/resumption-state.ts'
 import { SetHistory } from './fence/set-history.ts'
 import { GroupCopies } from './groups/group-copies.ts'
@@ -94,6 +95,7 @@ export class RouterState {
   readonly changes: ChangeLog
   readonly branches: Branches
   readonly formerLogs: FormerLogs
+  readonly resets: DeviceResets
   readonly history: SetHistory
   readonly resumption: ResumptionState
   readonly dailyCounts: DailyCounts
@@ -139,6 +141,7 @@ export class RouterState {
     this.branches = new Branches(catalog)
     this.formerLogs = new FormerLogs(catalog)
     this.history = new SetHistory(catalog)
+    this.resets = new DeviceResets(catalog)
     this.resumption = new ResumptionState(catalog)
     this.transfers = new Transfers(catalog)
     this.presence = new Presence(catalog, this.transfers, (slot, uid) =>

@@ -195,6 +195,10 @@ export class OutgoingChannel {
     const { slot, session, msgid } = this.#item(position)
     if (introductionOf(session) !== undefined) return { session, message: emptyState }
     const message = outboxMessage(rows, machine.sessions.get(rows, slot, session), msgid)
+    // The session has moved to a set that was resumed since, and this copy was dropped.
+    if (message === undefined && this.#parts.env.table().table?.resumptions) {
+      return { session, message: emptyState }
+    }
     assert(message !== undefined, 'an outbox item names a kept message', { session, msgid })
     assert(machine.channels.outbox(rows, this.targetSet).last >= position, 'items exist')
     return { session, message }

@@ -636,7 +636,8 @@ export class Requests {
     replies.ok(caller, request, 'REGISTER_OK', {
       newerConnSeq,
       position,
-      isRolledBack: isRolledBack(parts, request.slot, highWaterMark, position) || undefined,
+      isRolledBack:
+        isRolledBack(parts, { slot: request.slot, uid }, highWaterMark, position) || undefined,
       guest: access.guestStatus(parts.rows, request.slot, uid, parts.env.wallMs())
     })
   }

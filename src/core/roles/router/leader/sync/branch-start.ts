@@ -68,12 +68,13 @@ export class BranchStart {
 
 /**
  * Whether a device has been further in the log of its set than the set itself, or in a branch that
- * the set lacks. Call it while the registration of the device is applied.
+ * the set lacks, or may have messages of a dropped copy.
+ * Call it while the registration of the device is applied.
  * @param position of that registration.
  */
 export function isRolledBack(
-  { machine, rows }: RouterParts,
-  slot: number,
+  { env, machine, rows }: RouterParts,
+  { slot, uid }: { readonly slot: number; readonly uid: string },
   highWaterMark: Position | undefined,
   position: Position
 ): boolean {
@@ -82,6 +83,10 @@ export function isRolledBack(
   // The epoch of a slot only rises, so a device that knows a higher one has seen a history that
   // this set has lost.
   if (slotEpoch > position.slotEpoch) return true
+  // Most clusters have never been recovered, and are spared this read.
+  const mayHaveResets = env.table().table?.recovery !== undefined
+  if (mayHaveResets && machine.resets.isDue(rows, { slot, uid }, highWaterMark, position))
+    return true
   const isOwn = machine.branches.contains(rows, { branch, index }, position.index)
   if (slotEpoch === position.slotEpoch) return !isOwn
   if (machine.formerLogs.wasResumedAfter(rows, slot, slotEpoch)) return true

@@ -4,7 +4,7 @@
  *
  * 1. The chosen replica refounds the group. Its first command closes the set, and begins a new era.
  * 2. The other replicas get a snapshot, and then their votes.
- * 3. The leader makes the sessions agree with those of the other sets: see `SessionMerge`.
+ * 3. The leader makes the sessions agree with those of the other sets: see `SessionRepair`.
  * 4. It opens the set. As after any recovery, the slots are then settled and relisted.
  *
  * Each step follows from the log and may be repeated, so any later leader can continue.
@@ -17,7 +17,7 @@ import { isBehind } from '../../leader/admission.ts'
 import type { SharedPorts } from '../../leader/shared-ports.ts'
 import { beginEntry, finishEntry, writeCommand } from '../../state/commands.ts'
 import type { Steps } from '../steps.ts'
-import { SessionMerge } from './session-merge.ts'
+import { SessionRepair } from './session-repair.ts'
 
 /** The pause before a failed step is retried. */
 const retryMs = 50
@@ -26,7 +26,7 @@ export class SetResumption {
   readonly #ports: SharedPorts
   /** The table has changed since this replica has last looked for an order in it. */
   #hasNewTable = true
-  #merge: Steps | undefined
+  #repair: Steps | undefined
   #paused: { readonly untilMs: number; readonly resume: () => void } | undefined
 
   constructor(ports: SharedPorts) {
@@ -34,7 +34,7 @@ export class SetResumption {
   }
 
   onLeadership(): void {
-    this.#merge = undefined
+    this.#repair = undefined
     this.#paused = undefined
   }
 
@@ -42,7 +42,7 @@ export class SetResumption {
     this.#hasNewTable = true
   }
 
-  /** A merge knows the former slots of sessions, so it begins again. */
+  /** A repair knows the former slots of sessions, so it begins again. */
   onSplit(): void {
     this.onLeadership()
   }
@@ -76,14 +76,14 @@ export class SetResumption {
       this.#paused = undefined
       paused.resume()
     }
-    if (this.#merge !== undefined || isBehind(this.#ports.parts) || !this.#restoreVoters()) return
-    const merge = new SessionMerge(this.#ports, resume => {
+    if (this.#repair !== undefined || isBehind(this.#ports.parts) || !this.#restoreVoters()) return
+    const repair = new SessionRepair(this.#ports, resume => {
       this.#paused = { untilMs: this.#ports.parts.env.nowMs() + retryMs, resume }
     }).run()
     const resume = (): void => {
-      if (merge === this.#merge) merge.next().value?.(resume)
+      if (repair === this.#repair) repair.next().value?.(resume)
     }
-    this.#merge = merge
+    this.#repair = repair
     resume()
   }
 

@@ -1,25 +1,16 @@
 import { list, struct, uint } from '#base/fields.ts'
 import { decodeMessage } from '#protocol/content/stored-message.ts'
 import { isNext } from '#protocol/eras.ts'
-import { name, session } from '#protocol/packets/layouts.ts'
+import { session } from '#protocol/packets/layouts.ts'
 import { isGroup } from '#protocol/session.ts'
 import { releaseFiles } from '../records/message-files.ts'
 import { timelineRow } from '../sessions/timelines.ts'
 import { applyMessage } from './apply-message.ts'
 import { command, sizedMessage } from './command.ts'
-import { carryOver, storeAgain } from './forked-messages.ts'
 import { arrivalCommand, arriving, importGroupMessage } from './slot-commands.ts'
 
-const forkLayout = struct({
-  ...arriving,
-  session,
-  forkMsgid: uint(),
-  targetSets: list(name),
-  messages: list(sizedMessage)
-})
-
 /**
- * The commands that merge other sets' copies into a slot of a lost set, whose surviving replica may
+ * The commands that read other sets' copies into a slot of a lost set, whose surviving replica may
  * lack acknowledged messages. See `SlotArrival`.
  */
 export const recoveryCommands = {
@@ -39,26 +30,6 @@ export const recoveryCommands = {
         // A resumed set has the records of its files already. In a recovery they arrive later.
         if (state.resumption.ofGroup(entry.rows).isRunning) releaseFiles(state, entry, row, message)
       }
-    }
-  }),
-
-  /** Like `appendFork`, before its feature level: it stores only content, and adjusts nothing. */
-  appendDiverged: arrivalCommand({
-    number: 225,
-    layout: forkLayout,
-    apply(state, { slot, session, messages, ...fork }, entry) {
-      const row = state.sessions.get(entry.rows, slot, session)
-      for (const message of messages) storeAgain(state, entry, row, decodeMessage(message), fork)
-    }
-  }),
-
-  /** Appends messages whose msgids another history has used too, after their session's break. */
-  appendFork: arrivalCommand({
-    number: 238,
-    layout: forkLayout,
-    apply(state, { slot, session, messages, ...fork }, entry) {
-      const row = state.sessions.get(entry.rows, slot, session)
-      for (const message of messages) carryOver(state, entry, row, decodeMessage(message), fork)
     }
   }),
 

@@ -219,6 +219,8 @@ function takeStep(
 ): boolean {
   const { ownership, gaps, branches, formerLogs, divisions } = state
   if (step === 'seal' && divisions.holds(rows, slot)) return false
+  const isDropping = state.resumption.ofGroup(rows).dropping !== undefined
+  if (isDropping && (step === 'seal' || step === 'import' || step === 'rescue')) return false
   if (!ownership.step(rows, space.slotCount, slot, step, move, epoch)) return false
   if (step === 'leave' || step === 'drop') divisions.forget(rows, slot)
   // The gaps of the slot's sessions are closed: a lost set may have announced messages that were

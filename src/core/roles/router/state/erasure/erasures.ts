@@ -1,7 +1,9 @@
 import { list, struct, u16, uint, type ValueOf } from '#base/fields.ts'
 import { uid } from '#protocol/packets/layouts.ts'
+import { decodeRow } from '#raft/replica/row-format.ts'
 import type { UserRef } from '../conversations/user-settings.ts'
 import type { Ownership } from '../ownership.ts'
+import type { SlotRowName } from '../rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
@@ -24,6 +26,16 @@ const postponed = struct({ uid, slots: list(u16()) })
 type Postponed = ValueOf<typeof postponed>
 const postponedList = list(postponed)
 
+const running = { name: 'erasures', version: 1, codec: erasureList } as const
+const finished = { name: 'erased-user', version: 1, codec: struct({ atMs: uint() }) } as const
+
+/** The users whom a stored row of any kind records as erased, each with the end of the erasure. */
+export function erasuresIn({ kind, id }: SlotRowName, row: Buffer) {
+  if (kind === finished.name) return [{ uid: id, untilMs: decodeRow(finished, row).atMs }]
+  const unfinished = kind === running.name ? decodeRow(running, row) : []
+  return unfinished.map(({ uid }) => ({ uid, untilMs: Number.POSITIVE_INFINITY }))
+}
+
 /** The erasures that are unfinished, and when each erased user's last one has ended. */
 export class Erasures {
   readonly #running: SlotTable<Row & { erasures: Erasure[] }>
@@ -34,8 +46,7 @@ export class Erasures {
   constructor(catalog: RowCatalog, ownership: Ownership) {
     this.#ownership = ownership
     this.#running = new SlotTable<Row & { erasures: Erasure[] }>(catalog, {
-      name: 'erasures',
-      version: 1,
+      ...running,
       move: 'copied',
       of: 'slot',
       inheritedId: String,
@@ -56,12 +67,11 @@ export class Erasures {
       write: ({ users }, writer) => users.length > 0 && postponedList.write(writer, users)
     })
     this.#finished = new SlotTable<Row & { atMs: number }>(catalog, {
-      name: 'erased-user',
-      version: 1,
+      ...finished,
       move: 'copied',
       of: rowOwners.name,
       blank: key => ({ key, dirty: false, atMs: 0 }),
-      ...storedAs(struct({ atMs: uint() }))
+      ...storedAs(finished.codec)
     })
   }
 

@@ -8,8 +8,8 @@ import { GroupTable } from '../rows/row-table.ts'
  * The last resumption of this set, according to its log. All numbers are 0 if it has had none.
  * - `index`, `epoch`: see `Resumption`.
  * - `isRunning`: the set is still comparing its sessions with those of the other sets.
- * - `dropping`: the session whose messages from `next` to `last` are being deleted. Those from
- *   `forkMsgid` on are set aside.
+ * - `dropping`: the copy whose messages from `next` to `last` are being deleted, because it
+ *   conflicts with its home from `forkMsgid` on. A set that was never resumed may have one too.
  */
 const fields = struct({
   index: uint(),
@@ -20,14 +20,14 @@ const fields = struct({
   )
 })
 
-/** A message whose msgid another history has used too. It waits to be stored after the break. */
+/** A message whose msgid another history has used too. Only legacy-merge.ts has such rows. */
 export const setAsideRows = {
   name: 'diverged',
   version: 1,
   codec: struct({ slot: u16(), session, forkMsgid: uint(), message })
 } as const
 
-export const setAsidePrefix = `${groupPrefix}/${setAsideRows.name}`
+const setAsidePrefix = `${groupPrefix}/${setAsideRows.name}`
 
 /** The keys of one session sort by msgid. The time tells the messages of two histories apart. */
 export function setAsideKey(session: string, { msgid, atMs }: Message): string {

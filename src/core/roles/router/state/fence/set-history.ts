@@ -180,15 +180,6 @@ export class SetHistory {
     this.#own.touch(row)
   }
 
-  /**
-   * The first index of the branch in which a fenced set may have begun to use msgids again.
-   * Undefined if the set is not fenced, or has assigned no msgid since it went back.
-   */
-  forkIndex(rows: RowReader): number | undefined {
-    const { fence, suspectStart } = this.#own.ofGroup(rows)
-    return fence !== undefined && suspectStart.hasAssigned ? suspectStart.index : undefined
-  }
-
   /** The branch that marks and events name; undefined before the first witnessed one. */
   branch(rows: RowReader): number | undefined {
     return this.#own.ofGroup(rows).branch || undefined

@@ -1,5 +1,6 @@
 import { list, u16 } from '#base/fields.ts'
 import { escapeUid, unescapeUid } from '#protocol/session.ts'
+import { slotFamily } from '#protocol/table/slot-of.ts'
 import { storedRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { Ownership } from '../ownership.ts'
@@ -87,6 +88,13 @@ export class GroupCopies {
   /** Whether a slot that is here, or is arriving, needs the copy. */
   isNeeded(rows: RowReader, group: GroupRef): boolean {
     return this.#copy(rows, group).slots.some(slot => this.#isHere(rows, slot))
+  }
+
+  /** The slots in this set that may have listings of the group. */
+  slotsOf(rows: RowReader, group: GroupRef): number[] {
+    const space = this.#state.ownership.space(rows)
+    const slots = this.#copy(rows, group).slots.flatMap(slot => slotFamily(slot, space))
+    return [...new Set(slots)].filter(slot => this.#isHere(rows, slot))
   }
 
   /** Records that a slot needs the copy. @returns false if that was known. */

@@ -44,6 +44,19 @@ export function advanceCursor(rows: Rows, row: SessionRow, position: number, msg
   }
 }
 
+/**
+ * The cursors of a member, moved back to `msgid` if they are beyond it. After a long way back,
+ * `seen` is too high until the member reads on.
+ */
+export function rewoundCursor(rows: Rows, row: SessionRow, position: number, msgid: number) {
+  const { readTo, seen, deliveredTo } = row.state.members[position]!
+  return {
+    readTo: Math.min(readTo, msgid),
+    seen: Math.max(seen - countPeer(rows, row, position, msgid, readTo).count, 0),
+    deliveredTo: Math.min(deliveredTo, msgid)
+  }
+}
+
 /** Counts the peer's content messages after `from`, up to `to` or to the limit. */
 function countPeer(
   rows: Rows,

@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { resumptionOf } from '@ringset/core/protocol/table/lineage.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ReplicaEntry, RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { refoundingIndex } from '@ringset/core/raft'
 import type { ResumeOrder } from '@ringset/core/roles/arbiter'
 import {
@@ -14,13 +14,15 @@ import {
   stoppedGroups
 } from '@ringset/server/services/control/histories.ts'
 
-/** What `ringset resume` does with a stopped group. */
+/** What `ringset recover` does with a stopped group. */
 export interface GroupPlan {
   readonly group: StoppedGroup
   /** The copy whose history continues; undefined if the operator must choose one. */
   readonly chosen: Copy | undefined
   /** The nodes of the replicas that do not respond. */
   readonly silent: readonly string[]
+  /** Silent replicas that leave the set, because it would have no majority with them. */
+  readonly removed: readonly number[]
   /** The chosen history lacks at least this many messages that the set has acknowledged. */
   readonly lackingMessages: number
   /** Slots of the set whose data no chosen history has. */
@@ -32,29 +34,36 @@ export interface GroupPlan {
 }
 
 /**
+ * The nodes that the operator has named for a group, and those named for all groups. Throws
+ * NODE_UNKNOWN.
+ * @param from nodes whose histories continue. `SET=NODE` and `arbiters=NODE` choose for one group.
+ */
+export function namedNodes(nodes: readonly NodeHistories[], from: readonly string[], set: string) {
+  const named = from.map(choice => {
+    const [id, group] = choice.split('=').reverse()
+    const node = nodes.find(({ nodeId }) => nodeId === id)
+    if (node === undefined) throw new RingsetError('NODE_UNKNOWN', `no node ${id} responds`)
+    return { node, group }
+  })
+  return [set || 'arbiters', undefined].map(group =>
+    named.flatMap(it => (it.group === group ? it.node : []))
+  )
+}
+
+/**
  * Chooses a history for each stopped group, and finds what it lacks. Throws NODE_UNKNOWN.
- * @param from nodes whose histories continue. A node also stands for the others of its machine.
- * `SET=NODE` and `arbiters=NODE` choose for one group.
+ * @param from see `namedNodes`. A node also stands for the others of its machine.
  */
 export function planResume(
   nodes: readonly NodeHistories[],
   table: RoutingTable,
-  from: readonly string[] = []
+  from: readonly string[] = [],
+  groups: readonly StoppedGroup[] = stoppedGroups(nodes, table)
 ): GroupPlan[] {
-  const named = from.map(choice => {
-    const [id, set] = choice.split('=').reverse()
-    const node = nodes.find(({ nodeId }) => nodeId === id)
-    if (node === undefined) throw new RingsetError('NODE_UNKNOWN', `no node ${id} responds`)
-    return { node, set }
+  const decided = groups.map(group => {
+    const [forGroup, forAll] = namedNodes(nodes, from, group.set).map(named => headOn(group, named))
+    return forGroup ?? forAll ?? only(completeHeads(group))
   })
-  const namedFor = (set: string | undefined) => named.flatMap(it => (it.set === set ? it.node : []))
-  const groups = stoppedGroups(nodes, table)
-  const decided = groups.map(
-    group =>
-      headOn(group, namedFor(group.set || 'arbiters')) ??
-      headOn(group, namedFor(undefined)) ??
-      only(completeHeads(group))
-  )
   // Where it costs no message, the other groups follow the machines of these choices.
   const followed = decided.flatMap((copy, at) =>
     copy && groups[at]!.heads.length > 1 ? copy.node : []
@@ -66,10 +75,12 @@ export function planResume(
   return groups.map((group, at) => {
     const { set, copies } = group
     const copy = chosen[at]
-    const replicas = table.sets.find(({ id }) => id === set)?.routers ?? table.arbiters
-    const silent = replicas.flatMap(({ replicaId, nodeId }) =>
-      copies.some(({ raft }) => raft.replica === replicaId) ? [] : nodeId
-    )
+    const routers = table.sets.find(({ id }) => id === set)?.routers
+    const isSilent = ({ replicaId }: ReplicaEntry) =>
+      copies.every(it => it.raft.replica !== replicaId)
+    const silent = (routers ?? table.arbiters).filter(isSilent)
+    const voters = routers?.filter(({ role }) => role === 'voter') ?? []
+    const lacksMajority = set !== '' && 2 * voters.filter(isSilent).length >= voters.length
     const missingSlots = slots.filter(slot => owners[slot] === set && !holders.has(slot))
     const returningSlots = slots.filter(
       slot => owners[slot] !== set && holders.get(slot)?.set === set
@@ -84,7 +95,8 @@ export function planResume(
     return {
       group,
       chosen: copy,
-      silent,
+      silent: silent.map(({ nodeId }) => nodeId),
+      removed: lacksMajority ? silent.map(({ replicaId }) => replicaId) : [],
       lackingMessages,
       missingSlots,
       returningSlots,

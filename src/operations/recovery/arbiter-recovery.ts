@@ -7,8 +7,8 @@ import type {
   NodeStatus,
   ReplicaStatus
 } from '@ringset/server/services/control/control-source.ts'
-import { arbiterGroup, type OperatedCluster, ReplicaOperator } from './replica-operator.ts'
-import { isSound, mustHaveOneHistory, votersAmong } from './set-recovery.ts'
+import { arbiterGroup, type OperatedCluster, ReplicaOperator } from '#operators/replica-operator.ts'
+import { isSound, mustHaveOneHistory, votersAmong } from '#operators/set-recovery.ts'
 
 /** An arbiter, and what a recovery does with it. */
 export interface ArbiterFate {
@@ -35,14 +35,6 @@ export interface ArbiterRecoveryPlan {
   readonly term: number
   /** The highest index in their logs. */
   readonly lastIndex: number
-}
-
-export interface ArbiterRecoveryReport {
-  /** Epoch of the first table of the recovered group. */
-  readonly epoch: number
-  readonly voters: readonly number[]
-  /** Kept arbiters that did not catch up in time. */
-  readonly learners: readonly number[]
 }
 
 interface RecoveredCluster extends OperatedCluster {
@@ -106,30 +98,28 @@ export function planArbiterRecovery(sample: ClusterSample, nodeId?: string): Arb
 /** Executes a plan, and gives the kept arbiters their votes. Throws the errors of the arbiter. */
 export async function recoverArbiters(
   cluster: RecoveredCluster,
-  { arbiters, table, term, lastIndex }: Omit<ArbiterRecoveryPlan, 'source' | 'silent'>
-): Promise<ArbiterRecoveryReport> {
+  { arbiters, table, term, lastIndex }: ArbiterRecoveryPlan
+): Promise<void> {
   const first = arbiters.find(({ fate }) => fate === 'continues')!
   const kept = arbiters.flatMap(({ fate, replica }) => (fate === 'kept' ? replica : []))
   const order = { table: JSON.stringify(table), kept, term, lastIndex }
-  const { epoch } = await cluster.node(first.node).calls.recoverArbiters(order)
+  await cluster.node(first.node).calls.recoverArbiters(order)
+  await promoteArbiters(cluster, kept)
+}
+
+/** Gives these arbiters their votes when they have caught up. Throws the last refusal. */
+export async function promoteArbiters(
+  cluster: OperatedCluster,
+  replicas: readonly number[]
+): Promise<void> {
   const operator = new ReplicaOperator(cluster)
-  const voters = [first.replica]
-  const look = async (isLast: boolean) => {
-    for (const replica of kept.filter(one => !voters.includes(one))) {
-      await operator.promote(arbiterGroup, replica, true).then(
-        () => voters.push(replica),
-        error => {
-          if (!(error instanceof RingsetError)) throw error
-        }
-      )
-    }
-    const learners = kept.filter(one => !voters.includes(one))
-    if (learners.length === 0 || isLast) {
-      return { epoch, voters: voters.sort((a, b) => a - b), learners }
-    }
-    return undefined
+  for (const replica of replicas) {
+    const attempt = (isLast: boolean) =>
+      operator.promote(arbiterGroup, replica, true).catch(error => {
+        if (isLast || !(error instanceof RingsetError)) throw error
+      })
+    await waitUntil(attempt, { timeoutMs: catchUpMs, intervalMs: pollMs })
   }
-  return (await waitUntil(look, { timeoutMs: catchUpMs, intervalMs: pollMs }))!
 }
 
 function mustBeOneCluster(answered: readonly NodeStatus[], table: RoutingTable): void {

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { cpSync, rmSync } from 'node:fs'
+import { cpSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
@@ -8,6 +8,7 @@ import { isLongRun } from '../../support/sample.ts'
 import { builtProgram, TestCluster } from '../../support/test-cluster.ts'
 
 const timeout = 60_000
+const recovered = { isOk: true, text: expect.stringContaining('Recovered.') }
 
 function ringset({ directory }: TestCluster, ...words: string[]) {
   return new Promise<{ isOk: boolean; text: string }>(resolve => {
@@ -71,30 +72,18 @@ it('two of three machines go back in time, halt, and resume with one history', a
     isOk: false,
     text: expect.stringMatching(report)
   })
-  expect((await ringset(test, 'resume', '--accept-loss')).text).toContain('HISTORIES_DIVERGED')
-  expect((await ringset(test, 'resume', '--from', 'm3', '--yes')).text).toMatch(
-    /lacks at least 3 acknowledged messages.*LOSS_NOT_ACCEPTED/
+  expect((await ringset(test, 'recover', '--yes')).text).toContain('HISTORIES_DIVERGED')
+  expect((await ringset(test, 'recover', '--from', 'm3')).text).toMatch(
+    /drops 3 conflicting messages.*LOSS_NOT_ACCEPTED/
   )
-  const copyAll = (copies: string) => {
-    for (const id of [...older, 'm3']) {
-      test.cluster.pauseNode(id)
-      cpSync(nodeFolder(id), join(copies, id), { recursive: true })
-      test.cluster.resumeNode(id)
-    }
-    return copies
-  }
-  const copies = copyAll(join(test.directory, 'copies'))
   const pids = test.pids()
-  expect(await ringset(test, 'resume', '--from', 'm3', '--accept-loss')).toMatchObject({
-    isOk: true
-  })
+  const file = join(test.directory, 'dropped.jsonl')
+  expect(await ringset(test, 'recover', '--from', 'm3', '--export', file, '--yes')).toEqual(
+    recovered
+  )
   expect(test.pids()).toEqual(pids)
-  // Now each of the two histories has a ban that the cluster lacks.
-  await api.unbanUser({ uid: bannedOnNewest, exact: true })
-  const { text } = await ringset(test, 'open', '--newer', copies, '--yes')
-  expect(text).toContain('another history')
-  expect(text).not.toContain('unbanned')
-  expect(text).toContain(`ban: ${[bannedOnNewest, bannedOnOlder].sort().join(', ')}`)
+  expect(readFileSync(file, 'utf8').match(/older \d/g)).toEqual(['older 1', 'older 2', 'older 3'])
+  expect((await ringset(test, 'recover', '--yes')).text).toContain('Nothing to recover')
   await expect.poll(() => resets, { timeout }).toBe(1)
 
   // The other two have the chosen history on their disks, and their votes.
@@ -113,9 +102,41 @@ it('two of three machines go back in time, halt, and resume with one history', a
   await api.banUser({ uid: bob, exact: true })
   await test.startAll()
   await expect.poll(async () => (await roles()).has('leader'), { timeout }).toBe(false)
-  const later = copyAll(join(test.directory, 'later'))
-  expect(await ringset(test, 'resume', '--from', 'm3', '--accept-loss')).toMatchObject({
-    isOk: true
-  })
-  expect((await ringset(test, 'open', '--newer', later, '--yes')).text).toContain(`ban: ${bob}`)
+  expect(await ringset(test, 'recover', '--from', 'm3', '--yes')).toEqual(recovered)
+}, 180_000)
+
+it('one of three machines continues alone, although the first run is killed', async () => {
+  const test = await TestCluster.startOnThree()
+  onTestFinished(() => test.close())
+  const [ann = '', bob = ''] = await test.usersOf('s1', 2)
+  await test.logicClient().append({ uid: ann, to: bob, body: 'before' })
+  const survivor = await test.leader('s1')
+  for (const id of ['m1', 'm2', 'm3']) if (id !== survivor) await test.cluster.killNode(id)
+  const first = execFile(process.execPath, [
+    builtProgram,
+    'recover',
+    '--yes',
+    '--data',
+    test.directory
+  ])
+  onTestFinished(() => void first.kill())
+  await expect
+    .poll(async () => (await test.newestTable()).closure, { timeout, interval: 10 })
+    .toBeDefined()
+  first.kill('SIGKILL')
+
+  expect(await ringset(test, 'recover', '--yes')).toEqual(recovered)
+  const { arbiters, sets, closure } = await test.newestTable()
+  const replicas = [...arbiters, ...sets.flatMap(({ routers }) => routers)]
+  expect([new Set(replicas.map(it => it.nodeId)), closure]).toEqual([
+    new Set([survivor]),
+    undefined
+  ])
+  const client = test.logicClient({ deadlineMs: timeout })
+  await client.append({ uid: ann, to: bob, body: 'after' })
+  const { messages } = await client.history(ann, p2pSession(ann, bob), 1, 10)
+  expect(messages.flatMap(({ from, body }) => (from ? String(body) : []))).toEqual([
+    'before',
+    'after'
+  ])
 }, 180_000)

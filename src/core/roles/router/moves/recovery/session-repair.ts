@@ -4,36 +4,33 @@
  * members. After a rollback, a copy may have messages that the home has lost, or other messages
  * under the same msgids. Before the set serves again, its leader:
  *
- * 1. extends the sessions whose home is here from all copies. In a conflict the copy wins, because
- *    its set may have served all along, and the home's messages are set aside;
- * 2. adds a *break* to each session, a jump to much higher msgids, and appends the messages that
- *    were set aside;
+ * 1. compares the sessions whose home is here with all copies. A copy that continues the chosen
+ *    history extends the home. A copy that conflicts with it is dropped by its set;
+ * 2. adds a *break* to each session, a jump to much higher msgids;
  * 3. drops those of its own copies that their homes contradict.
  *
  * Invariants:
- * - Afterwards a msgid names the same message in a session's home and its copies (I-2 in
- *   docs/architecture.md).
+ * - Every message of the chosen history keeps its msgid (I-1 in docs/architecture.md).
+ * - Afterwards a msgid names the same message in a session's home and its copies (I-2).
  * - No copy is dropped before its home has read it: a home that is being resumed too answers step 3
- *   only after its own merge.
+ *   only after its own step 2.
  */
 
 import { encodeMessage } from '#protocol/content/stored-message.ts'
-import { eraMessages, isBreak, lastBefore, nextEra } from '#protocol/eras.ts'
+import { differ, eraMessages, isBreak, lastBefore } from '#protocol/eras.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
-import { resumptionOf } from '#protocol/table/lineage.ts'
+import { inRepairOrder, resumptionOf } from '#protocol/table/lineage.ts'
 import { ownersOf } from '#protocol/table/runs.ts'
-import { decodeRow } from '#raft/replica/row-format.ts'
+import type { TableView } from '#protocol/table/table-view.ts'
 import { cursorOf } from '../../leader/channels/base-pieces.ts'
 import type { SharedPorts } from '../../leader/shared-ports.ts'
-import { differ } from '../../state/commands/forked-messages.ts'
 import type { CommandName, CommandOf } from '../../state/commands.ts'
-import { setAsidePrefix, setAsideRows } from '../../state/fence/resumption-state.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
-import { readMessage, type SessionRef } from '../../state/sessions/timelines.ts'
+import { messagesOf, readMessage, type SessionRef } from '../../state/sessions/timelines.ts'
 import { targetSetsOf } from '../slot-arrival.ts'
 import { type PrefixPage, propose, readPage, type Steps, slotsWithRows } from '../steps.ts'
 
-type Question = Partial<Pick<PayloadOf<'SLOT_READ'>, 'after' | 'ranges'>>
+type Question = Partial<Pick<PayloadOf<'SLOT_READ'>, 'part' | 'after' | 'ranges'>>
 type Answer = PayloadOf<'SLOT_READ_OK'>
 
 /** The sessions of a slot in another set; without `setId`, in the present owner of the slot. */
@@ -50,14 +47,25 @@ interface Place {
 
 const rangesMax = 200
 
-/** One attempt at the merge, written as a generator: see `Steps`. A new leader starts over. */
-export class SessionMerge {
+/**
+ * The sets between which a slot is moving, and with it the copies of its users. Moves that wait for
+ * a set of the resumption with this epoch do not count.
+ */
+export function setsMovingCopies(view: TableView, epoch: number): string[] {
+  return view.table!.moves.flatMap(({ slot, to }) => {
+    const sets = [view.owner(slot)!.setId, to]
+    return sets.some(id => resumptionOf(view.table, id)?.epoch === epoch) ? [] : sets
+  })
+}
+
+/** One attempt at the repair, written as a generator: see `Steps`. A new leader starts over. */
+export class SessionRepair {
   readonly #ports: SharedPorts
   readonly #pause: (resume: () => void) => void
   /** The epoch of the resumption. The slots arrive as if in a move of this epoch. */
   readonly #move: number
 
-  /** Prepares a merge. @param pause a step that waits before a retry. */
+  /** Prepares a repair. @param pause a step that waits before a retry. */
   constructor(ports: SharedPorts, pause: (resume: () => void) => void) {
     this.#ports = ports
     this.#pause = pause
@@ -78,7 +86,7 @@ export class SessionMerge {
         return this.#commit('importRows', { slot, move, rows: deleted })
       })
     }
-    for (const slot of slots) yield* this.#mergeSlot(slot)
+    yield* this.#repairHomes(slots)
     yield* this.#eachPage(slots, 'session', (slot, ids) => {
       const sessions = ids.map(id => ({ session: id, targetSets: targetSetsOf(this.#ports, id) }))
       return this.#commit('breakSessions', {
@@ -88,69 +96,66 @@ export class SessionMerge {
         sessions
       })
     })
-    yield* this.#appendSetAside()
     yield* this.#commit('slotSteps', { step: 'imported', slots, move, epoch: 0 })
     const owners = ownersOf(env.table().table!.runs)
     const foreign = owners.flatMap((owner, slot) => (owner === setId ? [] : slot))
     yield* this.#eachPage(foreign, 'session', (slot, ids) => this.#checkCopies(slot, ids))
+    yield* this.#completeDrop()
     yield* this.#commit('resumed', {})
     env.log.warn('set_resumed', { setId })
   }
 
-  *#mergeSlot(slot: number): Steps {
+  /** A move between two other sets can hide a copy from a pass, so the pass is then repeated. */
+  *#repairHomes(slots: readonly number[]): Steps {
+    const { env, setId: own } = this.#ports.parts
+    for (;;) {
+      const table = env.table().table!
+      const sets = inRepairOrder(table, id => resumptionOf(table, id)?.epoch === this.#move)
+      for (const slot of slots) {
+        for (const setId of sets) if (setId !== own) yield* this.#compareCopies({ setId, slot })
+      }
+      while (setsMovingCopies(env.table(), this.#move).length > 0) yield this.#pause
+      if (env.table().table!.runs.every(({ slotEpoch }) => slotEpoch <= table.epoch)) return
+    }
+  }
+
+  *#compareCopies(source: Source): Steps {
     const { machine, rows } = this.#ports.parts
-    const era = machine.eras.get(rows, slot)
-    for (const setId of this.#otherSets()) {
-      let after = ''
-      do {
-        const page = yield* this.#ask({ setId, slot }, { after })
-        // A copy from an earlier era has nothing that could follow the messages here.
-        const copies = (page?.sessions ?? []).filter(({ session, msgid }) => {
-          const latest = this.#latest({ slot, session })
-          return msgid > 0 && latest < era * eraMessages && latest < nextEra(msgid)
-        })
-        yield* this.#mergeCopies({ setId, slot }, copies)
-        after = page?.next ?? ''
-      } while (after !== '')
-    }
-  }
-
-  /** The other sets in merge order. The last copy wins, so resumed sets come first. */
-  #otherSets(): string[] {
-    const { env, setId } = this.#ports.parts
-    const table = env.table().table!
-    const resumedAt = (id: string): number => resumptionOf(table, id)?.epoch ?? 0
-    const ids = table.sets.map(({ id }) => id).filter(id => id !== setId)
-    return ids.sort((a, b) => resumedAt(b) - resumedAt(a))
-  }
-
-  *#mergeCopies(source: Source, copies: Answer['sessions']): Steps {
     const { slot } = source
-    const newestCommon = copies.map(({ session, msgid }) => {
-      return { session, msgid: Math.min(msgid, this.#latest({ slot, session })) }
-    })
-    const diverged = yield* this.#diverged(source, newestCommon)
-    for (const place of diverged) {
-      const { session } = place
-      yield* this.#drop({ slot, session }, yield* this.#forkMsgid(source, place))
-    }
-    yield* this.#importMessages(source, copies)
-    // Take the read cursors of a diverged session from the copy: ours counted other messages.
-    const sessions = copies
-      .filter(copy => diverged.some(({ session }) => session === copy.session))
-      .map(({ session, state }) => ({ slot, session, state, latest: 0, senders: Buffer.alloc(0) }))
-    if (sessions.length > 0)
-      yield* this.#commit('importSessions', { slot, move: this.#move, sessions })
+    const breakMsgid = machine.eras.get(rows, slot) * eraMessages
+    let after = ''
+    do {
+      const page = yield* this.#ask(source, { part: 'sessions', after })
+      // A previous leader may have completed a session, and added its break.
+      const copies = (page?.sessions ?? []).filter(
+        ({ session }) => this.#latest({ slot, session }) < breakMsgid
+      )
+      const newestCommon = copies.map(({ session, msgid }) => {
+        return { session, msgid: Math.min(msgid, this.#latest({ slot, session })) }
+      })
+      const diverged = yield* this.#diverged(source, newestCommon)
+      for (const place of diverged) {
+        const from = yield* this.#forkMsgid(source, place)
+        const ranges = [{ session: place.session, from, to: from, staged: undefined }]
+        yield* this.#ask(source, { part: 'drop', ranges })
+      }
+      const matching = copies.filter((_, at) => !diverged.includes(newestCommon[at]!))
+      yield* this.#importMessages(source, matching)
+      after = page?.next ?? ''
+    } while (after !== '')
   }
 
   /**
-   * Those of these messages in whose place the source has another one, or none. Two timelines that
+   * The places at which this set and the source do not have the same message. Two timelines that
    * agree on a message agree on all earlier ones. A message that has expired counts as equal.
    */
   *#diverged(source: Source, places: readonly Place[]): Steps<Place[]> {
-    const { rows } = this.#ports.parts
+    const { machine, rows } = this.#ports.parts
     const ownAt = ({ session, msgid }: Place) => readMessage(rows, { ...source, session }, msgid)
-    const diverged: Place[] = []
+    const isKept = ({ session, msgid }: Place): boolean =>
+      msgid > 0 && msgid >= machine.sessions.get(rows, source.slot, session).first
+    // A break of this set has skipped these msgids.
+    const diverged = places.filter(place => isKept(place) && ownAt(place) === undefined)
     for (let open = places.filter(ownAt); open.length > 0; ) {
       const ranges = open.slice(0, rangesMax).map(({ session, msgid }) => {
         return { session, from: msgid, to: msgid, staged: undefined }
@@ -164,7 +169,9 @@ export class SessionMerge {
         const theirs = found.get(place.session)
         if (expired.has(place.session)) return false
         if (theirs === undefined && at > 0) return true
-        if (theirs === undefined || differ(ownAt(place)!, theirs)) diverged.push(place)
+        // The home may have made this set drop its copy in the meantime.
+        const own = ownAt(place)
+        if (own && (theirs === undefined || differ(own, theirs))) diverged.push(place)
         return false
       })
     }
@@ -173,12 +180,16 @@ export class SessionMerge {
 
   /** Goes back from a diverged message to the first one. */
   *#forkMsgid(source: Source, { session, msgid }: Place): Steps<number> {
-    for (let first = msgid; ; ) {
-      const own = readMessage(this.#ports.parts.rows, { ...source, session }, first)!
-      const previous = isBreak(own) ? lastBefore(own) : first - 1
-      if ((yield* this.#diverged(source, [{ session, msgid: previous }])).length === 0) return first
-      first = previous
-    }
+    const { env, rows } = this.#ports.parts
+    const at = { slot: source.slot, session }
+    let common = msgid
+    do {
+      const [own] = messagesOf(rows, at, common, this.#latest(at))
+      common =
+        own !== undefined && isBreak(own) ? Math.min(lastBefore(own), common - 1) : common - 1
+    } while ((yield* this.#diverged(source, [{ session, msgid: common }])).length > 0)
+    env.log.warn('session_diverged', { ...source, session, msgid: common + 1 })
+    return common + 1
   }
 
   /** Extends the sessions up to these messages of the source. */
@@ -210,39 +221,19 @@ export class SessionMerge {
     }
   }
 
-  *#appendSetAside(): Steps {
-    for (;;) {
-      const { rows } = yield* readPage(this.#ports, `${setAsidePrefix}/`)
-      if (rows.length === 0) return
-      const items = rows.map(([key, row]) => {
-        return { key, targetSets: targetSetsOf(this.#ports, decodeRow(setAsideRows, row).session) }
-      })
-      yield* this.#commit('appendSetAside', { items })
-    }
-  }
-
   /** Drops the copies that their home contradicts. They are pulled again when the set serves. */
   *#checkCopies(slot: number, sessions: readonly string[]): Steps {
     const newest = sessions.map(session => ({ session, msgid: this.#latest({ slot, session }) }))
-    for (const { session, msgid } of yield* this.#diverged({ slot }, newest)) {
-      yield* this.#drop({ slot, session }, msgid)
+    for (const place of yield* this.#diverged({ slot }, newest)) {
+      const forkMsgid = yield* this.#forkMsgid({ slot }, place)
+      yield* this.#commit('dropCopy', { slot, session: place.session, forkMsgid })
     }
   }
 
-  *#drop(at: SessionRef, forkMsgid: number): Steps {
-    this.#ports.parts.env.log.warn('session_diverged', { ...at, msgid: forkMsgid })
-    yield* this.#commit('dropDiverged', {
-      ...at,
-      forkMsgid,
-      limit: this.#ports.limits.pageMessages
-    })
-    yield* this.#completeDrop()
-  }
-
+  /** Waits for `CopyDropper`. */
   *#completeDrop(): Steps {
     const { machine, rows } = this.#ports.parts
-    const limit = this.#ports.limits.pageMessages
-    while (machine.resumption.ofGroup(rows).dropping) yield* this.#commit('dropMessages', { limit })
+    while (machine.resumption.ofGroup(rows).dropping) yield this.#pause
   }
 
   #latest({ slot, session }: SessionRef): number {
@@ -275,12 +266,14 @@ export class SessionMerge {
   }
 
   /**
-   * Requests messages, or else a page of sessions, until the source answers.
+   * Sends a request until the source answers.
    * @returns undefined if the set has been removed, or the owner is lost.
    */
-  *#ask({ slot, setId }: Source, { after = '', ranges = [] }: Question): Steps<Answer | undefined> {
+  *#ask(
+    { slot, setId }: Source,
+    { part = 'messages', after = '', ranges = [] }: Question
+  ): Steps<Answer | undefined> {
     const { env, calls } = this.#ports.parts
-    const part = ranges.length > 0 ? 'messages' : 'sessions'
     const request = { slot, epoch: this.#move, part, after, ranges, ofCopies: true } as const
     for (;;) {
       const set = env.table().set(setId ?? env.table().owner(slot)!.setId)

@@ -1,0 +1,157 @@
+import { counted } from '@ringset/core/base/counted.ts'
+import { tableLines } from '@ringset/operations/cli/terminal.ts'
+import { isBeyond, type RecoveryPlan } from '@ringset/operations/operators/set-recovery.ts'
+import { slotsText } from '@ringset/operations/operators/slot-list.ts'
+import type { ArbiterRecoveryPlan } from '@ringset/operations/recovery/arbiter-recovery.ts'
+import { isDamaged } from '@ringset/operations/recovery/diagnosis.ts'
+import type { RepairPlan } from '@ringset/operations/recovery/recovery.ts'
+import type { GroupPlan } from '@ringset/operations/recovery/resume-plan.ts'
+import { type Copy, messagesOf, stoppedText } from '@ringset/server/services/control/histories.ts'
+
+/** The plan of `ringset recover` for `--json`. */
+export function planReport(plan: RepairPlan, exportFile: string | undefined, replay?: object) {
+  const { arbiters, resumed, retired, dropped } = plan
+  return {
+    arbiters: arbiters && { source: arbiters.source, replicas: arbiters.arbiters },
+    resumed: resumed.map(summaryOf),
+    retired,
+    droppedMessages: dropped.length,
+    exportedMessages: dropped.filter(({ mayExport }) => mayExport).length,
+    exportFile,
+    replay
+  }
+}
+
+/** The plan of `ringset recover` as text. */
+export function planLines(plan: RepairPlan, exportFile: string | undefined): string[] {
+  const { arbiters, resumed, retired, undecided } = plan
+  if (!isDamaged(plan)) return ['No group needs a repair.', '']
+  const lines = [
+    ...(arbiters ? arbiterLines(arbiters) : []),
+    ...resumed.flatMap(one => resumedLines(one, undecided.length === 0)),
+    ...retired.flatMap(retiredLines)
+  ]
+  const hasSets = retired.length > 0 || resumed.some(({ group }) => group.set !== '')
+  if (undecided.length > 0 || !hasSets) return lines
+  const { droppedMessages, exportedMessages } = planReport(plan, exportFile)
+  return [
+    ...lines,
+    `The repair drops ${counted(droppedMessages, 'conflicting message')}.`,
+    ...bullets(
+      exportedMessages > 0 && `It first exports ${exportedMessages} to ${exportFile}`,
+      exportedMessages < droppedMessages &&
+        'Recalled, erased and disappearing messages are not exported.',
+      'Conversations continue after a break, and affected devices load them again.',
+      'Scheduled messages wait until their authors confirm them.'
+    )
+  ]
+}
+
+function bullets(...texts: (string | false)[]): string[] {
+  return [...texts.flatMap(text => (text ? `- ${text}` : [])), '']
+}
+
+function summaryOf({ group, chosen, ...loss }: GroupPlan) {
+  const copies = group.copies.map(copy => ({
+    replica: copy.raft.replica,
+    node: copy.node.nodeId,
+    lastIndex: copy.raft.lastIndex,
+    messages: messagesOf(copy),
+    state: copy === chosen ? 'continues' : stateOf(copy)
+  }))
+  const { set, cause } = group
+  return { set, cause, copies, chosen: chosen?.node.nodeId ?? null, ...loss }
+}
+
+function stateOf({ raft, lineage, router }: Copy): string {
+  if (raft.damaged) return 'damaged'
+  if (router?.fence !== undefined) return 'fenced'
+  if (lineage.rivals.length > 0) return 'halted'
+  return lineage.needsHealing ? 'has lost data' : ''
+}
+
+function resumedLines(plan: GroupPlan, isDecided: boolean): string[] {
+  const isSet = plan.group.set !== ''
+  const rows = summaryOf(plan).copies.map(({ replica, node, lastIndex, messages, state }) => {
+    return [replica, node, lastIndex, isSet ? messages : '', state]
+  })
+  return [
+    stoppedText(plan.group),
+    ...tableLines(['replica', 'node', 'last entry', isSet ? 'messages' : '', ''], rows),
+    ...(isDecided ? lossLines(plan) : [''])
+  ]
+}
+
+function lossLines(plan: GroupPlan): string[] {
+  const { group, silent, removed, lackingMessages, missingSlots, returningSlots } = plan
+  if (plan.isComplete) return bullets('The chosen replica has all that other nodes know of.')
+  return bullets(
+    lackingMessages > 0 &&
+      `The chosen history lacks at least ${counted(lackingMessages, 'acknowledged message')}. They are kept only where a copy in another set continues it.`,
+    group.set === ''
+      ? 'Changes of settings, keys and routing that the chosen history lacks are lost.'
+      : 'Changes that the chosen history lacks are lost, such as new accounts and attachments.',
+    missingText(missingSlots),
+    returningSlots.length > 0 && `These slots return to the set: ${slotsText(returningSlots)}.`,
+    removed.length > 0
+      ? `${removalText(silent)} Add new replicas afterwards.`
+      : silent.length > 0 &&
+          `These nodes do not respond, and may have more data: ${silent.join(', ')}. It is not exported, and is replaced when they start.`
+  )
+}
+
+function retiredLines({ set, lost, survivor, others, moves, missingSlots }: RecoveryPlan) {
+  const rows = [survivor, ...others].map(({ replica, node, lastIndex, state }) => {
+    return [replica, node, state === 'unreachable' ? '' : lastIndex, state]
+  })
+  const targets = [...new Set(moves.map(({ to }) => to))].join(', ')
+  const silent = others.flatMap(({ state, node }) => (state === 'unreachable' ? node : []))
+  const newer = others.find(other => other.state === 'damaged' && isBeyond(other, survivor))
+  return [
+    lost ? `set ${set} is being retired` : `set ${set} has lost its majority`,
+    ...tableLines(['replica', 'node', 'last entry', ''], rows),
+    ...bullets(
+      moves.length > 0 &&
+        `The data on ${survivor.node} moves to ${targets} (${counted(moves.length, 'slot')}).`,
+      'The set is removed permanently, and its name cannot be reused.',
+      survivor.lastIndex === 0
+        ? 'All its data is lost, except for the copies of conversations in other sets.'
+        : `Messages and other changes that neither ${survivor.node} nor another set has are lost.`,
+      survivor.state === 'damaged' && `${survivor.node} is damaged: some of its data is missing.`,
+      !lost &&
+        newer !== undefined &&
+        `${newer.node} is damaged, but has newer entries. To read it instead, add --from ${set}=${newer.node}.`,
+      missingText(missingSlots),
+      silent.length > 0 && removalText(silent)
+    )
+  ]
+}
+
+function arbiterLines({ source, arbiters, silent, table }: ArbiterRecoveryPlan): string[] {
+  const rows = arbiters.map(({ replica, node, epoch, fate }) => {
+    return [replica, node, epoch ?? 'unreachable', fate]
+  })
+  const removed = arbiters.flatMap(({ node, fate }) => (fate === 'removed' ? node : []))
+  return [
+    'the arbiters have lost their majority',
+    ...tableLines(['arbiter', 'node', 'epoch', ''], rows),
+    ...bullets(
+      `Changes of settings, keys and routing after epoch ${table.epoch} are lost.`,
+      silent.length > 0 && `These nodes may have a newer routing table: ${silent.join(', ')}.`,
+      source === 'sets' &&
+        'The names of removed sets and the numbers of removed replicas are forgotten: do not reuse them.',
+      removed.length > 0 && `${removalText(removed)} Add new arbiters afterwards.`
+    )
+  ]
+}
+
+function removalText(nodes: readonly string[]): string {
+  return `The replicas on ${nodes.join(', ')} do not respond, and are removed permanently. If they still have their data, start them instead: then nothing is lost. Otherwise switch their machines off first.`
+}
+
+function missingText(slots: readonly number[]): string | false {
+  return (
+    slots.length > 0 &&
+    `The data lacks ${counted(slots.length, 'slot')}: ${slotsText(slots)}. Everything of their users and groups is lost, except for copies in other sets. To keep it, restore a backup instead.`
+  )
+}

@@ -1,0 +1,143 @@
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { askYesOrNo, isInteractive } from '@ringset/operations/cli/confirm.ts'
+import { withCluster, withPace } from '@ringset/operations/cli/options.ts'
+import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
+import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
+import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { retireSet } from '@ringset/operations/launch/set-change.ts'
+import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
+import {
+  type Choices,
+  groupName,
+  isDamaged,
+  survivorsOf
+} from '@ringset/operations/recovery/diagnosis.ts'
+import { exportDropped } from '@ringset/operations/recovery/dropped-messages.ts'
+import { Recovery, type RepairPlan } from '@ringset/operations/recovery/recovery.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { Command } from 'commander'
+import { withSetTarget } from '../../set-target.ts'
+import { planLines, planReport } from './recover-plan.ts'
+import { planReplay, type Replay, type ReplayOptions, withReplayOptions } from './replay.ts'
+
+interface RecoverOptions extends ReplayOptions, Choices, MovePace {
+  readonly export?: string
+}
+
+/** The repair of one group can reveal that another one is stale, but not without end. */
+const plansMax = 5
+
+export function configureRecover(command: Command): void {
+  const list = (text: string): string[] => text.split(',')
+  command
+    .option(
+      '--from <nodes>',
+      'nodes whose history continues, with commas; SET=NODE or arbiters=NODE for one group (default: the history that has all messages)',
+      list
+    )
+    .option('--only <groups>', 'repair only these sets, or `arbiters`, with commas', list)
+    .option(
+      '--export <file>',
+      'new file for the dropped messages (default: dropped-messages-TIME.jsonl in --data)'
+    )
+    .option('--yes', 'accept the plan and its data loss without a question')
+  withPace(withReplayOptions(command))
+  withCluster(command, 'ringset recover', 'ringset recover --from m3 --yes')
+  command.action(async (options: RecoverOptions) => {
+    const line = new ProgressLine('Ctrl-C stops; the same command continues later')
+    const retired = await withControl(options, control => recover(control, options, line)).finally(
+      () => line.end()
+    )
+    for (const set of retired) await stopNodes(set, options)
+  })
+}
+
+/** @returns the sets that have left the cluster. */
+async function recover(
+  control: ClusterControl,
+  options: RecoverOptions,
+  line: ProgressLine
+): Promise<string[]> {
+  await sampleOf(control)
+  const recovery = new Recovery(control, options, {
+    ...options,
+    onWait: text => line.show(text),
+    onMoves: ({ moved, total }) => line.show(`${moved} of ${total} slots have moved`)
+  })
+  const plans: ReturnType<typeof planReport>[] = []
+  const retired = new Set<string>()
+  while (plans.length < plansMax) {
+    const plan = await recovery.plan()
+    line.end()
+    const isNeeded = isDamaged(plan) || plan.table.closure || options.newer || plans.length > 0
+    const replay =
+      isNeeded && plan.undecided.length === 0
+        ? await planReplay({ control, survivors: survivorsOf(plan) }, [], options)
+        : undefined
+    const file = plan.dropped.some(it => it.mayExport) ? exportFile(options) : undefined
+    if (isNeeded) {
+      plans.push(planReport(plan, file, replay?.report))
+      await confirm(plan, file, replay, options).catch(error => {
+        if (options.json) printJson({ plans, isRecovered: false })
+        throw error
+      })
+    }
+    if (file !== undefined) exportDropped(file, plan.dropped)
+    const isRepaired = await recovery.repair(plan)
+    line.end()
+    for (const { set } of plan.retired) retired.add(set)
+    if (!isRepaired) {
+      note('The state of the cluster has changed, so it needs a new plan.')
+      continue
+    }
+    await replay?.run(control)
+    if (options.json) printJson({ plans, isRecovered: plans.length > 0 })
+    else print(`${isNeeded ? 'Recovered' : 'Nothing to recover'}. Next: ringset doctor`)
+    const { table } = await control.sample()
+    return [...retired].filter(set => table?.sets.every(({ id }) => id !== set))
+  }
+  const text = 'groups keep stopping: check `ringset status`, and run `ringset recover` again'
+  throw new RingsetError('SET_UNAVAILABLE', text)
+}
+
+/** Shows the plan. Throws HISTORIES_DIVERGED or LOSS_NOT_ACCEPTED unless it is accepted. */
+async function confirm(
+  plan: RepairPlan,
+  file: string | undefined,
+  replay: Replay | undefined,
+  options: RecoverOptions
+): Promise<void> {
+  if (!options.json)
+    for (const text of [...planLines(plan, file), ...(replay?.lines ?? [])]) print(text)
+  if (replay === undefined) {
+    const text = `choose a history of ${plan.undecided.map(groupName).join(', ')} with --from`
+    throw new RingsetError('HISTORIES_DIVERGED', text)
+  }
+  if (!options.yes && !(isInteractive(options) && (await askYesOrNo('Recover the cluster?')))) {
+    throw new RingsetError('LOSS_NOT_ACCEPTED', 'this plan was not executed: confirm it with --yes')
+  }
+  await replay.confirm()
+}
+
+/** An earlier export is never overwritten, because its messages may exist nowhere else. */
+function exportFile(options: RecoverOptions): string {
+  const time = new Date().toISOString().replace(/[-:.]/g, '')
+  if (options.export === undefined) {
+    return resolve(existsSync(options.data) ? options.data : '.', `dropped-messages-${time}.jsonl`)
+  }
+  return resolve(existsSync(options.export) ? `${options.export}.${time}` : options.export)
+}
+
+/** Stops the nodes of a retired set if `ringset up` has started them. */
+async function stopNodes(set: string, options: RecoverOptions): Promise<void> {
+  if (options.connect !== undefined || existsSync(dataFolder(options.data).connectFile)) {
+    note(`set ${set} is retired: remove its nodes with \`ringset set remove ${set}\``)
+    return
+  }
+  const { stopped, shared } = await withSetTarget(options, ({ local }) => retireSet(local!, set))
+  if (stopped.length > 0) note(`never start ${stopped.map(({ id }) => id).join(', ')} again`)
+  if (shared.length > 0) note(`restart ${shared.join(', ')}: they still have roles of set ${set}`)
+}

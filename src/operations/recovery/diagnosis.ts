@@ -1,0 +1,127 @@
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
+import { stoppedGroups } from '@ringset/server/services/control/histories.ts'
+import { SetOperator } from '#operators/set-operator.ts'
+import type { RecoveryPlan } from '#operators/set-recovery.ts'
+import { type ArbiterRecoveryPlan, planArbiterRecovery } from './arbiter-recovery.ts'
+import { type GroupPlan, namedNodes, planResume } from './resume-plan.ts'
+
+/** The operator's choices. */
+export interface Choices {
+  /** The nodes whose histories continue: see `namedNodes`. */
+  readonly from?: readonly string[] | undefined
+  /** Repairs only these groups: set ids, and `arbiters`. */
+  readonly only?: readonly string[] | undefined
+}
+
+/** The damaged groups of a cluster, each with its repair. */
+export interface Diagnosis {
+  readonly sample: ClusterSample
+  readonly table: RoutingTable
+  /** Set if the arbiters have one history, but have lost their majority. */
+  readonly arbiters: ArbiterRecoveryPlan | undefined
+  /** The groups that continue in place, beginning with the arbiters. */
+  readonly resumed: readonly GroupPlan[]
+  /** The sets whose slots move to other sets. */
+  readonly retired: readonly RecoveryPlan[]
+}
+
+/** A group that can elect a leader has done so within this time. */
+export const settleMs = 5_000
+
+/** The name of a group in messages. @param set empty for the arbiters. */
+export const groupName = (set: string): string => (set === '' ? 'the arbiters' : `set ${set}`)
+
+/** Samples the cluster when each group has a leader and a majority, or has stopped. */
+export async function settledSample(control: ClusterControl): Promise<ClusterSample> {
+  const look = async (isLast: boolean) => {
+    const sample = await control.sample({ isFresh: true, isBrief: true })
+    const status = clusterStatus(sample)
+    const sets = listedSets(status).filter(({ state }) => state !== 'lost')
+    const isSettled = [status.arbiter, ...sets.map(({ router }) => router)].every(view => {
+      const silent = view.replicas.filter(({ role }) => role === 'unreachable')
+      return 2 * silent.length < view.replicas.length && (view.leader !== null || view.stopped)
+    })
+    return isLast || isSettled ? sample : undefined
+  }
+  return (await waitUntil(look, { timeoutMs: settleMs, intervalMs: 200 }))!
+}
+
+/**
+ * Finds the damaged groups, and chooses their repairs. A set without a majority is retired if a
+ * healthy set can take its slots, because they are then replicated again at once. Otherwise it
+ * continues in place, like a set that has gone back in time.
+ *
+ * Throws NO_TABLE, SET_UNKNOWN, NO_SURVIVOR, and the errors of the three planners.
+ * @param mayRetire false if a survivor is known to conflict with other sets.
+ */
+export async function diagnose(
+  control: ClusterControl,
+  sample: ClusterSample,
+  { from = [], only }: Choices,
+  mayRetire = true
+): Promise<Diagnosis> {
+  const { table } = sample
+  if (table === undefined) throw new RingsetError('NO_TABLE', 'no node that responds has a table')
+  const reports = sample.nodes.flatMap(({ status }) => status ?? [])
+  const isSelected = (set: string): boolean => only?.includes(set || 'arbiters') ?? true
+  const groups = stoppedGroups(reports, table, true).filter(({ set }) => isSelected(set))
+  const named = (set: string) => namedNodes(reports, from, set).flat()
+  const namedReplica = (set: string): number | undefined =>
+    named(set)
+      .flatMap(({ routers }) => routers)
+      .find(router => router.set === set)?.raft?.replica
+  const operator = new SetOperator(control, 0)
+  const planRetiring = (ids: readonly string[]) =>
+    Promise.all(ids.map(id => operator.planRecovery(id, namedReplica(id))))
+
+  const sets = groups.filter(({ set }) => set !== '')
+  const haveOneHistory = sets.every(
+    ({ cause, copies }) => cause === 'unreachable' && !copies.some(it => it.router?.fence)
+  )
+  const unretirable = ignoring('LAST_SET', 'SET_PINNED')
+  const newlyRetired =
+    mayRetire && haveOneHistory
+      ? await planRetiring(sets.map(({ set }) => set)).catch(unretirable)
+      : undefined
+  // A retirement that has begun must be completed, if necessary after the repair of its targets.
+  const lost = table.sets.flatMap(({ id, state }) => (state === 'lost' && isSelected(id) ? id : []))
+  const unfinished = await planRetiring(lost).catch(sets.length > 0 ? unretirable : undefined)
+  const lostArbiters = groups.find(({ set, cause }) => set === '' && cause === 'unreachable')
+  const inPlace = groups.filter(it => (it.set === '' ? it !== lostArbiters : !newlyRetired))
+  for (const { set, heads } of inPlace) {
+    if (heads.some(({ raft }) => raft.lastIndex > 0 || raft.replica === namedReplica(set))) continue
+    const text = `no replica of ${groupName(set)} responds with intact data. To continue without its data, start one of its nodes with an empty data directory, and name it with --from`
+    throw new RingsetError('NO_SURVIVOR', text, { set })
+  }
+  const arbiterNode = named('').find(({ arbiters }) => arbiters.length > 0)?.nodeId
+  return {
+    sample,
+    table,
+    arbiters: lostArbiters && planArbiterRecovery(sample, arbiterNode),
+    resumed: planResume(reports, table, from, inPlace),
+    retired: [...(unfinished ?? []), ...(newlyRetired ?? [])]
+  }
+}
+
+/** For each damaged group whose history is chosen, the node that continues. '' is the arbiters. */
+export function survivorsOf({ arbiters, resumed, retired }: Diagnosis): Map<string, string> {
+  const survivors = new Map<string, string>()
+  for (const { fate, node } of arbiters?.arbiters ?? []) {
+    if (fate === 'continues') survivors.set('', node)
+  }
+  for (const { group, chosen } of resumed) if (chosen) survivors.set(group.set, chosen.node.nodeId)
+  for (const { set, survivor } of retired) survivors.set(set, survivor.node)
+  return survivors
+}
+
+/** Whether any group needs a repair. */
+export function isDamaged({ arbiters, resumed, retired }: Diagnosis): boolean {
+  return arbiters !== undefined || resumed.length + retired.length > 0
+}

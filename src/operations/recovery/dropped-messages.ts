@@ -1,0 +1,238 @@
+/*
+ * Finds the messages that a repair deletes, so that the operator can count and export them first.
+ * These are the messages of abandoned replicas, and of those copies in other sets that conflict
+ * with the chosen history. It predicts what the routers' `SessionRepair` will do.
+ *
+ * The rows of all sources are read side by side, in key order. Only the messages in which a source
+ * differs from the chosen history are held in memory.
+ */
+
+import { writeFileSync } from 'node:fs'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { decodeBody } from '@ringset/core/protocol/content/content.ts'
+import { differ, isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent, messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import { inRepairOrder } from '@ringset/core/protocol/table/lineage.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
+import { erasuresIn } from '@ringset/core/roles/router/state/erasure/erasures.ts'
+import { slotRowName } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+import { messageIn } from '@ringset/core/roles/router/state/sessions/timelines.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { contains, copiesOf } from '@ringset/server/services/control/histories.ts'
+import { readChunk } from '@ringset/server/storage'
+import { close, download } from '#backup/cut.ts'
+import { type Diagnosis, survivorsOf } from './diagnosis.ts'
+
+/** A content message or an edit that the repaired cluster will not have. */
+export interface DroppedMessage {
+  readonly session: string
+  readonly message: Message
+  /** False if any history has recalled or erased it, or if it has a timer. */
+  readonly mayExport: boolean
+}
+
+/** One replica of a set. */
+export interface Source {
+  readonly set: string
+  /** `serving`: its set needs no repair. */
+  readonly fate: 'serving' | 'chosen' | 'abandoned'
+  /** In key order. */
+  readonly rows: AsyncIterable<readonly [string, Buffer]>
+}
+
+/** Reads all histories of a cluster. Throws REPLICA_DOWN, BACKUP_INTERRUPTED. */
+export async function findDropped(
+  control: ClusterControl,
+  diagnosis: Diagnosis,
+  onProgress: (text: string) => void = () => {}
+): Promise<DroppedMessage[]> {
+  const { table, sample, resumed, retired } = diagnosis
+  const isCompared = ({ lost, survivor }: (typeof retired)[number]) =>
+    !lost && survivor.state !== 'damaged'
+  if (!resumed.some(({ group }) => group.set !== '') && !retired.some(isCompared)) return []
+  const survivors = survivorsOf(diagnosis)
+  const reports = sample.nodes.flatMap(({ status }) => status ?? [])
+  let readBytes = 0
+  async function* rowsOf(node: string, set: string) {
+    const { calls } = control.node(node)
+    const snapshot = { set, calls, ...(await calls.openSnapshot({ set, isLocal: true })) }
+    try {
+      const { signal } = new AbortController()
+      for await (const chunk of download(snapshot, undefined, signal, () => {})) {
+        readBytes += chunk.length
+        onProgress(`comparing the histories: ${Math.round(readBytes / 1e6)} MB`)
+        yield* readChunk(chunk)
+      }
+    } finally {
+      await close([snapshot])
+    }
+  }
+  const sources = inRepairOrder(table, id => survivors.has(id)).flatMap((set): Source[] => {
+    const copies = copiesOf(reports, set).sort((a, b) => b.raft.applied - a.raft.applied)
+    if (copies.length === 0) {
+      const text = `no replica of set ${set} responds, and the repair needs its copies of conversations`
+      throw new RingsetError('REPLICA_DOWN', text, { set })
+    }
+    const chosen = copies.find(({ node }) => node.nodeId === survivors.get(set))
+    if (!chosen) return [{ set, fate: 'serving', rows: rowsOf(copies[0]!.node.nodeId, set) }]
+    const intact = copies.filter(({ raft }) => !raft.damaged)
+    return intact
+      .filter(copy => copy === chosen || !intact.some(other => contains(other, copy)))
+      .map(copy => {
+        const fate = copy === chosen ? 'chosen' : 'abandoned'
+        return { set, fate, rows: rowsOf(copy.node.nodeId, set) }
+      })
+  })
+  const owners = ownersOf(table.runs)
+  for (const { group, returningSlots } of resumed) {
+    for (const slot of returningSlots) owners[slot] = group.set
+  }
+  return compare(sources, session => owners[slotOfKey(parseSession(session).routingKey, table)]!)
+}
+
+/**
+ * Compares each session of the sources with its home.
+ * @param sources in the order in which their copies may extend a home.
+ * @param homeOf the set that will be the home of a session.
+ */
+export async function compare(
+  sources: readonly Source[],
+  homeOf: (session: string) => string
+): Promise<DroppedMessage[]> {
+  const erasedUntilMs = new Map<string, number>()
+  const dropped: DroppedMessage[] = []
+  let current: SessionComparison | undefined
+  for await (const { key, values } of sideBySide(sources)) {
+    const name = slotRowName(key)
+    if (name.kind !== 'timeline') {
+      for (const { uid, untilMs } of values.flatMap(row => (row ? erasuresIn(name, row) : []))) {
+        erasedUntilMs.set(uid, Math.max(untilMs, erasedUntilMs.get(uid) ?? 0))
+      }
+      continue
+    }
+    const session = name.id.slice(0, name.id.lastIndexOf('/'))
+    if (current?.session !== session) {
+      for (const one of current?.dropped() ?? []) dropped.push(one)
+      current = new SessionComparison(session, sources, homeOf(session))
+    }
+    // A row is a view of a whole chunk, which a kept message must not hold in memory.
+    current.add(values.map(row => row && messageIn(Buffer.from(row))))
+  }
+  return [...dropped, ...(current?.dropped() ?? [])].map(one => {
+    const isErased = one.message.atMs <= (erasedUntilMs.get(one.message.from) ?? -1)
+    return isErased ? { ...one, mayExport: false } : one
+  })
+}
+
+/** Yields each key of the sources once, with the row of each source that has it. */
+async function* sideBySide(sources: readonly Source[]) {
+  const readers = sources.map(({ rows }) => rows[Symbol.asyncIterator]())
+  const next = async (at: number) => {
+    const { done, value: row } = await readers[at]!.next()
+    return done ? undefined : { key: Buffer.from(row[0]), value: row[1] }
+  }
+  try {
+    const heads = await Promise.all(readers.map((_, at) => next(at)))
+    for (;;) {
+      const [key] = heads.flatMap(head => (head ? [head.key] : [])).sort(Buffer.compare)
+      if (key === undefined) return
+      const values = heads.map(head => (head?.key.equals(key) ? head.value : undefined))
+      yield { key: key.toString(), values }
+      for (const [at, value] of values.entries()) if (value) heads[at] = await next(at)
+    }
+  } finally {
+    await Promise.allSettled(readers.map(reader => reader.return?.()))
+  }
+}
+
+/** Identifies a message among all histories of its session, even after a recall. */
+const identityOf = ({ msgid, atMs }: Message): string => `${msgid}/${atMs}`
+
+/** Compares the timelines that the sources have of one session. */
+export class SessionComparison {
+  readonly session: string
+  readonly #sources: readonly Omit<Source, 'rows'>[]
+  /** The position of the home in `#sources`. */
+  readonly #home: number
+  #latest = 0
+  /** For each source, its messages after the last one that it shares with the home. */
+  readonly #suffixes: Message[][]
+  /** The messages whose content must not be exported, by identity, and by msgid for their edits. */
+  readonly #withheld = new Set<string | number>()
+
+  constructor(session: string, sources: readonly Omit<Source, 'rows'>[], homeSet: string) {
+    this.session = session
+    this.#sources = sources
+    this.#home = sources.findIndex(({ set, fate }) => set === homeSet && fate !== 'abandoned')
+    this.#suffixes = sources.map(() => [])
+  }
+
+  /** Takes what each source has at the next msgid. */
+  add(messages: readonly (Message | undefined)[]): void {
+    const own = messages[this.#home]
+    // Messages before the first one of the home have expired.
+    if (own !== undefined && this.#latest === 0) for (const all of this.#suffixes) all.length = 0
+    this.#latest = own?.msgid ?? this.#latest
+    for (const [at, message] of messages.entries()) {
+      if (message === undefined) continue
+      const { body, header, msgid } = message
+      if (header?.kind === messageKinds.recall) this.#withheld.add(header.target)
+      else if (body.length === 0 || header?.lifetimeMs) {
+        this.#withheld.add(identityOf(message)).add(msgid)
+      }
+      if (own === undefined || differ(own, message)) this.#suffixes[at]!.push(message)
+      else this.#suffixes[at]!.length = 0
+    }
+  }
+
+  *dropped(): Generator<DroppedMessage> {
+    const isHomeServing = this.#sources[this.#home]?.fate === 'serving'
+    const seen = new Set((isHomeServing ? [] : this.#extension()).map(identityOf))
+    for (const [at, { fate }] of this.#sources.entries()) {
+      // Such a copy may have been read a moment later than its home.
+      if (isHomeServing && fate === 'serving') continue
+      for (const message of this.#suffixes[at]!) {
+        const identity = identityOf(message)
+        const edited = message.header?.kind === messageKinds.edit ? message.header.target : 0
+        if (seen.has(identity) || isBreak(message) || !(isContent(message) || edited)) continue
+        seen.add(identity)
+        const mayExport = !this.#withheld.has(identity) && !this.#withheld.has(edited)
+        yield { session: this.session, message, mayExport }
+      }
+    }
+  }
+
+  /** The messages with which the copies of other sets extend the home. */
+  #extension(): readonly Message[] {
+    let longest: readonly Message[] = []
+    for (const [at, suffix] of this.#suffixes.entries()) {
+      if (this.#sources[at]!.fate === 'abandoned' || suffix.length <= longest.length) continue
+      const first = suffix[0]!
+      const follows = (isBreak(first) ? lastBefore(first) : first.msgid - 1) >= this.#latest
+      if (follows && longest.every((message, i) => !differ(message, suffix[i]!))) longest = suffix
+    }
+    return longest
+  }
+}
+
+/** Writes the exportable messages as JSON Lines to a new file that only its owner can read. */
+export function exportDropped(file: string, dropped: readonly DroppedMessage[]): void {
+  const lines = dropped.flatMap(({ session, message, mayExport }) => {
+    if (!mayExport) return []
+    const { msgid, from, atMs, header, body } = message
+    const { type, content } = decodeBody(message)
+    const editOf = isContent(message) ? undefined : header!.target
+    const facts = { session, msgid, from, at: new Date(atMs), editOf, type, text: content.text }
+    const bodyBase64 = type === 'text' ? undefined : body.toString('base64')
+    return [Buffer.from(`${JSON.stringify({ ...facts, bodyBase64 })}\n`)]
+  })
+  try {
+    writeFileSync(file, Buffer.concat(lines), { flag: 'wx', mode: 0o600, flush: true })
+  } catch (error) {
+    const text = `no message was dropped, because the export failed (${(error as Error).message}): name another file with --export`
+    throw new RingsetError('USAGE', text, {}, error)
+  }
+}

@@ -1,0 +1,226 @@
+/*
+ * Repairs a cluster whose groups have diverged, gone back in time or lost their majority. This is
+ * `ringset recover` without its last step, the replay of revocations.
+ *
+ * `plan` changes nothing. `repair` first continues the arbiters, because the decisions about sets
+ * are entries in the routing table, and then the sets.
+ *
+ * Invariants:
+ * - Only the plan that the operator has seen is executed. If the cluster changes, `repair` stops.
+ * - Data that may lack revocations is closed to users before it is served.
+ * - All progress is stored in the cluster, so after an interruption a new plan continues the work.
+ */
+
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { ArbiterCalls } from '@ringset/server/services/control/arbiter-calls.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
+import { nodesWith } from '@ringset/server/services/control/histories.ts'
+import { SetOperator, type SetWork } from '#operators/set-operator.ts'
+import type { RecoveryPlan } from '#operators/set-recovery.ts'
+import { promoteArbiters, recoverArbiters } from './arbiter-recovery.ts'
+import {
+  type Choices,
+  type Diagnosis,
+  diagnose,
+  groupName,
+  isDamaged,
+  settledSample,
+  survivorsOf
+} from './diagnosis.ts'
+import { type DroppedMessage, findDropped } from './dropped-messages.ts'
+import { arbiterOrderOf, resumeOrderOf } from './resume-plan.ts'
+
+/** The repairs of a cluster, and what they cost. */
+export interface RepairPlan extends Diagnosis {
+  /** The groups for which the operator must still choose a history. */
+  readonly undecided: readonly string[]
+  /** The messages that the repair deletes. Empty while a group is undecided. */
+  readonly dropped: readonly DroppedMessage[]
+}
+
+const pollMs = 200
+/** The timeout for finding a leader during a repair. A slow machine must not interrupt it. */
+const leaderTimeoutMs = 30_000
+
+/** Plans and executes the repair of one cluster. */
+export class Recovery {
+  readonly #control: ClusterControl
+  readonly #choices: Choices
+  readonly #work: SetWork
+  readonly #arbiters: ArbiterCalls<ReturnType<ClusterControl['node']>>
+
+  /** @param work the pace of slot moves, and the callbacks for progress. */
+  constructor(control: ClusterControl, choices: Choices = {}, work: SetWork = {}) {
+    this.#control = control
+    this.#choices = choices
+    this.#work = work
+    this.#arbiters = new ArbiterCalls(control, leaderTimeoutMs)
+  }
+
+  /**
+   * Diagnoses the cluster. If only an earlier repair is still running, it waits for that one.
+   * Throws FEATURE_DISABLED, SET_UNKNOWN, NO_LEADER, and the errors of `diagnose` and
+   * `findDropped`.
+   */
+  async plan(): Promise<RepairPlan> {
+    let found = await this.#diagnose()
+    const known = ['arbiters', ...found.table.sets.map(({ id }) => id)]
+    const unknown = this.#choices.only?.find(name => !known.includes(name))
+    if (unknown !== undefined) throw new RingsetError('SET_UNKNOWN', `there is no set ${unknown}`)
+    const { sets } = clusterStatus(found.sample)
+    if (!isDamaged(found) && sets.some(({ state }) => state === 'resuming')) {
+      await this.#untilServing([])
+      found = await this.#diagnose()
+    }
+    if (!isDamaged(found)) this.#mustHaveLeaders(found)
+    else if (!hasLevel(found.table, featureLevels.chosenHistory)) {
+      const text =
+        'the upgrade is not finalized: run `ringset upgrade --rollback`, and repair the cluster with the previous version'
+      throw new RingsetError('FEATURE_DISABLED', text)
+    }
+    const undecided = found.resumed.flatMap(({ group, chosen }) => (chosen ? [] : group.set))
+    if (undecided.length > 0) return { ...found, undecided, dropped: [] }
+    const dropped = await findDropped(this.#control, found, this.#work.onWait)
+    // Only a set that continues in place can make other sets drop their copies.
+    if (dropped.length > 0)
+      found = await diagnose(this.#control, found.sample, this.#choices, false)
+    return { ...found, undecided, dropped }
+  }
+
+  /**
+   * Executes a plan without undecided groups. The caller must have exported its dropped messages.
+   * @returns false if the cluster has changed, so that it needs a further plan.
+   */
+  async repair(plan: RepairPlan): Promise<boolean> {
+    const mayRetire = plan.dropped.length === 0
+    const sample = await this.#control.sample({ isFresh: true, isBrief: true })
+    let present = await diagnose(this.#control, sample, this.#choices, mayRetire)
+    const survivor = survivorsOf(plan).get('')
+    if (decisionsOf(present) !== decisionsOf(plan) || survivorsOf(present).get('') !== survivor) {
+      return false
+    }
+    await this.#repairArbiters(present)
+    // The chosen arbiter may have another routing table than the one on which the plan was based.
+    if (survivor !== undefined) present = await this.#diagnose(mayRetire)
+    if (decisionsOf(present) !== decisionsOf(plan)) return false
+    for (const retired of present.retired) await this.#retire(retired)
+    await this.#untilServing(await this.#resumeSets(present))
+    return !isDamaged(await this.#diagnose())
+  }
+
+  async #diagnose(mayRetire = true): Promise<Diagnosis> {
+    return diagnose(this.#control, await settledSample(this.#control), this.#choices, mayRetire)
+  }
+
+  #mustHaveLeaders({ sample }: Diagnosis): void {
+    const status = clusterStatus(sample)
+    for (const { id, router } of [{ id: '', router: status.arbiter }, ...listedSets(status)]) {
+      if (router.leader !== null || this.#choices.only?.includes(id || 'arbiters') === false)
+        continue
+      const text = `no leader of ${groupName(id)} responds, but its majority is not known to be lost: check the network with \`ringset doctor\``
+      throw new RingsetError('NO_LEADER', text)
+    }
+  }
+
+  async #repairArbiters({ arbiters, resumed, table, sample }: Diagnosis): Promise<void> {
+    const stopped = resumed.find(({ group }) => group.set === '')
+    if (arbiters !== undefined) await recoverArbiters(this.#control, arbiters)
+    else if (stopped !== undefined) {
+      const { kept, ...order } = arbiterOrderOf(stopped, table)
+      // The abandoned table may have revoked API keys, or signed all users out.
+      const closed = !stopped.isComplete &&
+        stopped.group.heads.length > 1 && { closure: { epoch: table.epoch } }
+      const { calls } = this.#control.node(stopped.chosen!.node.nodeId)
+      await calls.recoverArbiters({
+        ...order,
+        kept,
+        table: JSON.stringify({ ...table, ...closed })
+      })
+      const running = stopped.group.copies.map(({ raft }) => raft.replica)
+      await promoteArbiters(
+        this.#control,
+        kept.filter(id => running.includes(id))
+      )
+    } else {
+      // An earlier run may have been interrupted before the other arbiters had their votes back.
+      const all = sample.nodes.flatMap(({ status }) => status?.arbiters[0]?.raft ?? [])
+      const leader = all.find(({ role }) => role === 'leader')
+      if (!leader?.lineage?.refoundedAt || leader.voters.length > 2) return
+      const learners = all.filter(({ replica }) => leader.learners.includes(replica))
+      await promoteArbiters(
+        this.#control,
+        learners.map(({ replica }) => replica)
+      )
+    }
+  }
+
+  async #retire(plan: RecoveryPlan): Promise<void> {
+    const operator = new SetOperator(this.#control, leaderTimeoutMs)
+    const { moved, total } = await operator.recover(plan, this.#work)
+    if (moved < total) {
+      const text = `only ${moved} of the ${total} slots of set ${plan.set} have moved: check \`ringset status\`, and run \`ringset recover\` again`
+      throw new RingsetError('SET_UNAVAILABLE', text, { set: plan.set })
+    }
+    await operator.drainGateways(plan.set, this.#work)
+    await operator.remove(plan.set, this.#work)
+  }
+
+  /** Puts the chosen histories into the routing table. @returns the ids of their sets. */
+  async #resumeSets({ resumed, table }: Diagnosis): Promise<string[]> {
+    const plans = resumed.filter(({ group }) => group.set !== '')
+    const ids = plans.map(({ group }) => group.set)
+    if (ids.length === 0) return ids
+    // All the sets are closed, because slots can pass between them.
+    if (plans.some(({ isComplete }) => !isComplete)) {
+      await this.#arbiters.ask(({ calls }) => calls.changeAccess({ change: 'close', sets: ids }))
+    }
+    for (const { group, removed } of plans) {
+      for (const replica of removed) {
+        const place = { set: group.set, replica, role: 'none', node: '', address: '' }
+        await this.#arbiters.ask(({ calls }) => calls.placeReplica(place))
+      }
+    }
+    const sets = resumeOrderOf(plans, table)
+    const { epoch } = await this.#arbiters.ask(({ calls }) => calls.resumeSets({ sets }))
+    await this.#arbiters.table(epoch)
+    return ids
+  }
+
+  /**
+   * Waits until these sets and all others that are resuming serve, or until a set stops. There is
+   * no timeout, because the time grows with the data.
+   */
+  async #untilServing(setIds: readonly string[]): Promise<void> {
+    let stoppedPolls = 0
+    const look = async (): Promise<true | undefined> => {
+      const status = clusterStatus(await this.#control.sample({ isFresh: true, isBrief: true }))
+      const sets = listedSets(status)
+      // The nodes answer at slightly different times, so one sample can show a passing state.
+      stoppedPolls = sets.some(({ router }) => router.stopped) ? stoppedPolls + 1 : 0
+      if (stoppedPolls * pollMs > 1_000) return true
+      const open = sets.filter(({ id, state }) =>
+        setIds.includes(id) ? state !== 'active' && state !== 'draining' : state === 'resuming'
+      )
+      if (open.length === 0) return stoppedPolls === 0 || undefined
+      const down = status.nodes.flatMap(({ id, state }) => (state === 'running' ? [] : id))
+      const hint = down.length === 0 ? '' : `; these nodes do not respond: ${down.join(', ')}`
+      this.#work.onWait?.(`waiting for ${open.map(({ id }) => `set ${id}`).join(', ')}${hint}`)
+      return undefined
+    }
+    await waitUntil(look, { intervalMs: pollMs })
+  }
+}
+
+/** What the operator has agreed to for the sets, in a form that can be compared. */
+function decisionsOf({ resumed, retired }: Diagnosis): string {
+  const sets = resumed.filter(({ group }) => group.set !== '')
+  return JSON.stringify([
+    sets.map(({ group, chosen, silent, missingSlots }) => {
+      return [group.set, chosen && nodesWith(group, chosen), silent, missingSlots]
+    }),
+    retired.map(({ set, survivor }) => [set, survivor.replica])
+  ])
+}

@@ -1,0 +1,67 @@
+import { entryKinds, type GroupStore, type Rows, type SnapshotSource } from '@ringset/core/raft'
+import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
+import { ChunkWriter, readChunk } from '#storage/rows/snapshot-chunk.ts'
+
+const pageBytes = 512 * 1024
+const ignore = (): void => {}
+
+/**
+ * The rows of a router as they would be after its whole log. A replica without a leader may not
+ * know that its last entries were committed, although users have got acknowledgements for them.
+ * @param source must have been opened in this turn, so that `store` still has the same rows.
+ */
+export function withWholeLog(source: SnapshotSource, store: GroupStore): SnapshotSource {
+  const changed = applyTail(store, source.meta.index + 1)
+  const added = [...changed].flatMap(([key, value]) =>
+    value ? { key: Buffer.from(key), value } : []
+  )
+  added.sort((a, b) => b.key.compare(a.key))
+  const overlay = (data: Buffer, isLast: boolean): Buffer => {
+    const chunk = new ChunkWriter(data.length)
+    const addBefore = (end: Buffer | undefined): void => {
+      while (added.length > 0 && (end === undefined || added.at(-1)!.key.compare(end) < 0)) {
+        const { key, value } = added.pop()!
+        chunk.add(key, value)
+      }
+    }
+    for (const [text, value] of readChunk(data)) {
+      const key = Buffer.from(text)
+      addBefore(key)
+      if (!changed.has(text)) chunk.add(key, value)
+    }
+    if (isLast) addBefore(undefined)
+    return chunk.finish()
+  }
+  return {
+    meta: source.meta,
+    next: (maxBytes, done) =>
+      source.next(maxBytes, read => done({ ...read, data: overlay(read.data, read.last) })),
+    close: () => source.close()
+  }
+}
+
+/** The rows that the entries from `first` on would change; undefined for a deleted one. */
+function applyTail(store: GroupStore, first: number): Map<string, Buffer | undefined> {
+  const changed = new Map<string, Buffer | undefined>()
+  const rows: Rows = {
+    get: key => (changed.has(key) ? changed.get(key) : store.getState(key)),
+    put: (key, value) => changed.set(key, Buffer.isBuffer(value) ? value : value.encode()),
+    add: (key, value) => changed.set(key, value),
+    delete: key => changed.set(key, undefined)
+  }
+  const machine = new RouterMachine({
+    appended: ignore,
+    changed: ignore,
+    queued: ignore,
+    registered: ignore,
+    ended: ignore,
+    unregistered: ignore
+  })
+  for (let index = first; index <= store.lastIndex(); ) {
+    for (const { kind, data } of store.entries(index, store.lastIndex() + 1, pageBytes)) {
+      if (kind === entryKinds.normal) machine.apply(index, data, rows)
+      index++
+    }
+  }
+  return changed
+}
