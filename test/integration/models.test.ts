@@ -112,6 +112,7 @@ describe('the model of the lineage', { timeout }, () => {
     'ENTRIES=4',
     `${witnesses} ROLLBACKS=3`,
     `${witnesses} COMMANDS=2`,
+    `${witnesses} COMMANDS=2 COPIES`,
     'ROUTERS=1 ARBITERS=3 ENTRIES=4',
     'ARBITERS=3 ENTRIES=3'
   ]
@@ -131,6 +132,8 @@ describe('the model of the lineage', { timeout }, () => {
     'ENTRIES=3 PERMANENT_HALT',
     'ENTRIES=3 ABANDONED_REPLICA_HALTS',
     `${witnesses} NO_FENCE`,
+    `${witnesses} COPIES MERGE`,
+    `${witnesses} COPIES CONFLICT_KEPT`,
     `${witnesses} MARK_WHILE_IDLE`,
     `${witnesses} LIFT_ANY_FENCE`,
     `${witnesses} ABANDONED_MARK_FENCES`,

@@ -11,15 +11,17 @@
  * 1. When diverged replicas meet, both keep their logs, and neither commits anything. A set does
  *    not acknowledge once a witness has shown it a message that it lacks.
  * 2. A set with the newest data does not stay fenced, if nothing was written in another history.
- * 3. The faults may stop in any state. `ringset resume`, with any choice, then leads to a cluster
+ * 3. The faults may stop in any state. `ringset recover`, with any choice, then leads to a cluster
  *    that serves, and a replica with an abandoned history does not stop it again.
  * 4. Without a rollback, no group stops, also not after a restore.
+ * 5. With COPIES, the second set has a copy of the messages. A recovery keeps the chosen history,
+ *    and never merges it with another one. When the set serves, it has all that the copy has.
  *
  * TERMS_ONLY, MARK_BEFORE_ANSWER and PERMANENT_FENCE are the rules of version 2.2.0. The other
  * macros under `#ifdef` are planted errors.
  *
- * Not modelled: uncommitted entries, vouching (which only prevents some forks), slots, the merge of
- * sessions, and a refounding that does not know of an earlier one. The simulation has these.
+ * Not modelled: uncommitted entries, vouching (which only prevents some forks), slots,
+ * devices, and a refounding that does not know of an earlier one. The simulation has these.
  */
 
 #ifndef ROUTERS
@@ -64,6 +66,8 @@ int ofSet, messages, fences, doubts, lifts, refoundings, restores, takeovers;
 /* The second set, and its marks as the last entry of each. */
 bool hasOther;
 int otherMarks;
+/* The messages in its copy, and for each refounding those that it has taken from the copy. */
+int copy, extensionOf[24];
 
 /* The memory of the set's leader. `answered` has a bit for each witness without a lacking mark. */
 bool needsElection, hasAssigned;
@@ -249,10 +253,53 @@ inline restartSet() {
   answered = 0
 }
 
-/* `ringset resume` and `ringset arbiter recover`: the replica `p` refounds its group. */
+/* `known`: the messages that the replica `p` serves. */
+inline readTimeline(p) {
+  known = logs[p] & messages;
+  for (i : 0 .. count - 1) { known = ((logs[p] & BIT(i)) -> known | extensionOf[i] : known) }
+  skip
+}
+
+/* The channel to the second set. The routing table stops a history without the last refounding. */
+#define IS_CURRENT (FOUNDING(logs[a]) >= (refoundings & ofSet & ~logs[a]))
+inline feedCopy() {
+  skip;
+#ifdef COPIES
+  d_step {
+    readMarks(2);
+    ok = (answered & 2) && HAS(known, logs[a]) && !IS_FENCED(logs[a]) && IS_CURRENT;
+    readTimeline(a);
+    copy = (ok -> copy | known : copy)
+  }
+#endif
+}
+
+/* The copy extends the chosen history of `p`, or is dropped if they conflict (`SessionRepair`). */
+inline repairCopy(p) {
+  readTimeline(p);
+  if
+  :: HAS(copy, known) -> extensionOf[count] = copy & ~known
+  :: !HAS(copy, known) && !HAS(known, copy) ->
+#if defined(MERGE)
+    extensionOf[count] = copy & ~known
+#elif defined(CONFLICT_KEPT)
+    skip
+#else
+    copy = 0
+#endif
+  :: else
+  fi;
+  assert(extensionOf[count] == 0 || (known | extensionOf[count]) == copy)
+}
+
+/* `ringset recover`: the replica `p` refounds its group. */
 inline refound(p, q) {
   skip;
   d_step {
+    if
+    :: p < ARB -> repairCopy(p)
+    :: else
+    fi;
     commitAs(refoundings, p, q);
     rivals[p] = 0; rivals[q] = 0; hasMet[p] = 0; hasMet[q] = 0;
     answered = 0
@@ -284,7 +331,7 @@ inline settle() {
 
 #define AGREE(g) (!DIVERGED(g, g + 1) && !DIVERGED(g, g + 2) && !DIVERGED(g + 1, g + 2))
 
-/* Properties 2 to 4. */
+/* Properties 2 to 5. */
 inline endFaults() {
   settle();
   assert(ok || rollbacks > 0);
@@ -313,7 +360,8 @@ inline endFaults() {
   :: else
   fi;
   settle();
-  assert(ok)
+  assert(ok);
+  d_step { readTimeline(a); assert(HAS(known, copy)) }
 }
 
 inline rollBack(g) {
@@ -370,7 +418,7 @@ active proctype cluster() {
         commitAs(messages, a, b);
         hasAssigned = true;
         wroteAfterRollback = rollbacks > 0
-      :: ok && hasOther -> ask(2, true)
+      :: ok && hasOther -> ask(2, true); feedCopy()
       :: ok ->
         anyMajority(ARB, x, y);
         replicate(x, y);
@@ -386,12 +434,12 @@ active proctype cluster() {
       if
       :: ok && ARBITERS > 1 -> commit(x, y)
       /* `set add` and `set remove`. A new set knows nothing. */
-      :: ok && MAY_COMMAND -> commands++; hasOther = !hasOther; otherMarks = 0; answered = answered & 1
+      :: ok && MAY_COMMAND -> commands++; hasOther = !hasOther; otherMarks = 0; copy = 0; answered = answered & 1
       /* `takeover` */
       :: ok && IS_TRIAL(logs[x]) -> commitAs(takeovers, x, y)
-      /* `resume` while the faults go on. `set recover` does the same under the other set's name. */
+      /* `recover` while the faults go on. A retired set does the same under another set's name. */
       :: ok && MAY_COMMAND && rollbacks > 0 -> commands++; anyMajority(SET, a, b); refound(a, b)
-      /* `arbiter recover` */
+      /* `recover`, for arbiters without a majority */
       :: MAY_COMMAND -> commands++; refound(x, y)
       /* `restore`. The set's snapshot may be older than the marks in that of the arbiters. */
       :: ok && MAY_COMMAND ->
@@ -403,6 +451,7 @@ active proctype cluster() {
             restoreGroup(SET, known);
             restoreGroup(ARB, logs[x]);
             messages = messages & known;
+            copy = 0;
             restartSet()
           }
         :: else

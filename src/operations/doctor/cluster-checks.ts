@@ -210,7 +210,7 @@ function leaders(sample: ClusterSample): Finding[] {
 function lostSets(sample: ClusterSample): Finding[] {
   return clusterStatus(sample).sets.flatMap(({ id, state, slots, router }) => {
     if (state !== 'lost') return []
-    const again = `ringset recover`
+    const again = 'ringset recover'
     const silent = router.replicas.find(({ role }) => role === 'unreachable')
     if (silent !== undefined && slots > 0) {
       const text = `set ${id} is lost, and node ${silent.node}, which holds the data of its last ${slots} slots, does not respond`

@@ -27,18 +27,18 @@ it('a set that keeps serving drops the copies that conflict with the chosen hist
   await api.createGroup({ group: extended, owner: ann, members: [bystander] })
   await say('common')
   await expect.poll(() => conversationsOf(bob), patience).toEqual(unread(1))
-  const beforeFork = await site.snapshotAll()
 
-  // Set s1 must leave no mark in the chosen history, or it would be fenced too.
+  // Set s1 is down, so it never sees the history that will be chosen.
   const alone = test.logicClient({ deadlineMs: patience.timeout })
   await alone.append({ uid: ann, to: ann, body: 'connects' })
   const [first] = test.routerNodes('s1')
   await test.cluster.killNode(first!)
+  const beforeFork = site.snapshotSet()
   for (const session of sessions) await alone.append({ uid: ann, session, body: 'chosen' })
   await alone.close()
-  const chosen = site.snapshotSet()
+  const chosen = await site.rollSetBack(beforeFork)
   await test.cluster.startNode(first!)
-  await site.snapshotAll(beforeFork)
+  await expect.poll(async () => (await site.cli.run('status')).code, patience).toBe(0)
 
   await api.addGroupMembers({ group, uids: [cid] })
   const withdrawn = await api.sendMessage({ from: ann, group, text: 'withdrawn' })

@@ -141,7 +141,12 @@ export class TimeTravel implements Rollback {
     const setId = homeOf(newestView(world), pick(this.#random, allSessions(world)))
     const nodes = topology.replicasOf(setId).map(({ nodeId }) => world.node(nodeId))
     const snapshot = this.#snapshot()
-    this.#write(contactMs)
+    // A conflict needs a session to which both histories have written.
+    const writeWidely = (): void => {
+      for (const device of world.devices) if (device.state === 'connected') device.sendSome(8)
+      this.#write(contactMs)
+    }
+    writeWidely()
     this.hasHappened = true
     world.invariants.allowForks()
     if (exporter !== undefined) exporter.hasForked = true
@@ -150,10 +155,12 @@ export class TimeTravel implements Rollback {
       for (const node of nodes) snapshot.get(node)!()
       this.#cut(nodes, others, true)
     })
-    this.#write(2 * contactMs)
+    world.kernel.runUntil(world.kernel.nowMs() + 2 * contactMs)
+    writeWidely()
     this.#cut(nodes, others, false)
     world.marks.hit('outdated set served in isolation')
     this.#settle()
+    if (this.#random.below(2) === 0) moveSlots(world, this.#random)
     this.#resume()
   }
 
