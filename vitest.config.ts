@@ -55,6 +55,7 @@ const slowIntegration = [
   'data-life',
   'files',
   'load-balancers',
+  'lost-server',
   'retention',
   'three-machines'
 ].map(name => `test/integration/${name}.test.ts`)

@@ -53,3 +53,9 @@ it('files in SeaweedFS are read and written without any one machine', { timeout 
 it('a filer that has missed the start of another one gets its files', { timeout }, async () => {
   expect((await run('filers', []))('restarts.txt')).toContain('a.example.com:7063')
 })
+
+it('a restore replaces the keys and lost machines, in spite of an interruption', {
+  timeout
+}, async () => {
+  expect((await run('break-in', ['d', 'e']))('restored.txt')).not.toContain('after the backup')
+})

@@ -190,7 +190,10 @@ async function complete(
       replay.run(control, stopped)
     )
   } catch (error) {
-    if (!json && isBegun()) note('The restore is unfinished. Run the same command to continue.')
+    if (!json && isBegun())
+      note(
+        `The restore is unfinished. To continue, rerun it${options.again ? ' without --again' : ''}.`
+      )
     throw error
   }
   if (json) {

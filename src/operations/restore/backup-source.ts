@@ -52,7 +52,9 @@ export async function obtainLaterBackups(
   warnings: string[]
 ): Promise<string[]> {
   const warn = (what: string) => (error: unknown) =>
-    void warnings.push(`The revocations in ${what} cannot be read: ${reasonOf(error)}`)
+    void warnings.push(
+      `The later revocations and secrets in ${what} cannot be read: ${reasonOf(error)}`
+    )
   const opened = await source.open(work).catch(warn('the repository'))
   const all = await opened?.repository.backups().catch(warn('the repository'))
   const folders = new Map<string, string>()

@@ -1,9 +1,10 @@
 import { existsSync, mkdtempSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { dataFolder, installed } from '@ringset/server/config/data-folder.ts'
 import { readDeployment } from '#deploy/deploy.ts'
-import { hostsOf, pathsOf } from '#deploy/deploy-folder.ts'
+import { hostsOf, pathsOf, readSetup } from '#deploy/deploy-folder.ts'
 import { quoted } from '#deploy/templates.ts'
 import { awaitNodes, installAll, prepareInstall } from '#machines/install.ts'
 import { send, withTar } from '#machines/shell.ts'
@@ -28,6 +29,11 @@ const swapScript = (replacedName: string): string => `cd ${installed.data}
   done
   rm -rf ${uploaded}; sync -f .`
 
+/** A surviving SeaweedFS would still list the files whose only copies were on lost machines. */
+const emptyStoreScript = (replacedName: string): string => `cd /var/lib/ringset-store || exit 0
+  kept=${installed.data}/${replacedName}/store; mkdir -p $kept
+  find . -mindepth 1 -maxdepth 1 -exec mv --backup=numbered -t $kept {} +`
+
 /** On a new machine, the nodes' user may have another uid than the repository's owner. */
 const repositoryScript = (path: string): string => `cd ${quoted(path)} 2>/dev/null || exit 0
   ls backups/*/index >/dev/null 2>&1 || exit 0
@@ -39,7 +45,8 @@ const repositoryScript = (path: string): string => `cd ${quoted(path)} 2>/dev/nu
 
 /** The machines of a deployment. `draft` holds the deployment as it will be after the restore. */
 export function deployedTarget(site: Site, draft: string, request: RestoreRequest): RestoreTarget {
-  const { config } = readDeployment(draft)
+  const { config, setup } = readDeployment(draft)
+  const isStoreMoved = !isDeepStrictEqual(setup.seaweedfs, readSetup(originalOf(draft)).seaweedfs)
   const hosts = hostsOf(config)
   const onAll = async (script: string): Promise<string[]> => {
     const outputs: string[] = []
@@ -53,8 +60,9 @@ export function deployedTarget(site: Site, draft: string, request: RestoreReques
     list: async () => (await onAll(`ls ${installed.data} || true`)).join('').split('\n'),
     async read(name) {
       const copy = mkdtempSync(join(dirname(draft), `${name || 'present'}-`))
+      // Exit code 1 means that a node has changed a file. The data is read again after the stop.
       const script = `{ cd ${installed.data}/${name} && ls -d nodes/*/db nodes/*/table.bin; } 2>/dev/null |
-        { cd ${installed.data}/${name} 2>/dev/null || true; tar -c -T -; }`
+        { cd ${installed.data}/${name} 2>/dev/null || true; tar -c -T - || [ $? = 1 ]; }`
       for (const host of hosts) {
         site.onProgress(`reading ${name || 'the present data'} on ${host}`)
         await withTar(['-x', '-o', '-f', '-', '-C', copy], ({ stdin }) =>
@@ -77,10 +85,13 @@ export function deployedTarget(site: Site, draft: string, request: RestoreReques
     async stop() {
       await onAll(stopScript('ringset(-node-[^ ]+)?'))
       // SeaweedFS cannot change its CA in a rolling restart, so it is installed as if it were new.
-      if (request.isBreakIn)
+      if (request.isBreakIn || isStoreMoved)
         await onAll(`${stopScript('ringset-store-[a-z]+')}; rm -rf ${installed.store}`)
     },
-    swap: async replacedName => void (await onAll(swapScript(replacedName))),
+    async swap(replacedName) {
+      await onAll(swapScript(replacedName))
+      if (isStoreMoved) await onAll(emptyStoreScript(replacedName))
+    },
     async start() {
       const { to } = config.backup
       if (!request.isTrial && to?.startsWith('/')) await onAll(repositoryScript(to))
@@ -90,7 +101,9 @@ export function deployedTarget(site: Site, draft: string, request: RestoreReques
     connect() {
       const isKnown = existsSync(pathsOf(site.directory).revisions)
       const directory = isKnown ? site.directory : originalOf(draft)
-      return controlFor(readDeployment(directory).config, dataFolder(directory).credentialFile)
+      const former = readDeployment(directory).config
+      const nodes = former.nodes.filter(({ host }) => hosts.includes(host))
+      return controlFor({ ...former, nodes }, dataFolder(directory).credentialFile)
     }
   }
 }
@@ -110,9 +123,17 @@ async function check(site: Site, draft: string, request: RestoreRequest): Promis
   if (request.isTrial) return
   // A machine that is left behind would keep serving users, and its revocations would be lost.
   const hosts = hostsOf(readDeployment(draft).config)
-  const left = await withNodes({ directory: originalOf(draft) }, hosts, control => control.sample())
-  const running = left.nodes.find(({ status }) => status !== undefined)
+  const running = await withNodes({ directory: originalOf(draft) }, hosts, (control, { nodes }) => {
+    const left = nodes.filter(({ host }) => !hosts.includes(host))
+    const asked = left.map(({ id, host }) =>
+      control
+        .node(id)
+        .status(true)
+        .then(() => host)
+    )
+    return Promise.any(asked).catch(() => undefined)
+  })
   if (running === undefined) return
-  const text = `the former cluster still runs at ${running.controlAddress}: stop it, and name a copy of its ${installed.data} with --newer. To test the backup, add --trial`
+  const text = `the former cluster still runs on ${running}: stop it, and name a copy of its ${installed.data} with --newer. To test the backup, add --trial`
   throw new RingsetError('USAGE', text)
 }

@@ -27,6 +27,7 @@ import { addRecoveryKey, type RecoveryBundle, readBundle } from '#deploy/recover
 import { differences } from '#deploy/revisions.ts'
 import { storeKeyName } from '#deploy/seaweedfs.ts'
 import { addStore } from '#deploy/store-choice.ts'
+import { readJournal } from './journal.ts'
 
 /** What the operator has asked for. */
 export interface RestoreRequest {
@@ -102,14 +103,16 @@ function chooseBundle(
   if (secretsDirectory !== undefined) readCredential(dataFolder(secretsDirectory).secretFile)
   const kept = secretsDirectory === undefined ? stored : readBundle(secretsDirectory)
   const own = readBundle(directory)
-  if (own.revisions !== '' && (configFile !== undefined || (isTrial && hosts))) {
+  const isNew = (host: string) => !hostsOf(readDeployment(directory).config).includes(host)
+  if (own.revisions !== '' && (configFile !== undefined || (isTrial && hosts?.some(isNew)))) {
     const text = `${directory} has a deployment: name a new folder for the other cluster with --data`
     throw new RingsetError('USAGE', text)
   }
   const base = own.sources.secret === undefined && kept ? kept : own
   const sources = { ...base.sources }
   const firstRevision = (bundle?: RecoveryBundle) => bundle?.revisions.split('\n')[0]
-  const isSpare = firstRevision(kept) !== firstRevision(own)
+  // Another deployment adopts the original's secret only once, because it may rotate it later.
+  const isSpare = firstRevision(kept) !== firstRevision(own) && !readJournal(directory)
   if (kept?.sources.secret && (secretsDirectory !== undefined || isSpare))
     sources.secret = kept.sources.secret
   if (configFile !== undefined) loadConfig(configFile)
@@ -150,6 +153,8 @@ async function moveHosts(
   for (const { id } of config.nodes.filter(({ host }) => moves.has(host)))
     rmSync(dataFolder(draft).issuedFile('node', id), { force: true })
   for (const [from, to] of moves) steps.push(`move the nodes of ${from} to ${to}`)
+  if (setup.seaweedfs?.some(host => moves.has(host)))
+    steps.push('start SeaweedFS empty, and keep what remains of it with the former data')
   warnings.push(`${hostOfUrl(publicUrl)} must resolve to ${after.join(', ')}.`)
   const known = ['127.0.0.1', ...addProxies, ...removeProxies]
   const others = config.cluster.proxies.filter(address => !known.includes(address))
@@ -159,7 +164,7 @@ async function moveHosts(
     warnings.push('Afterwards, update each relay with `ringset relay init`.')
 }
 
-/** Replaces every key that ringset has generated. Later steps create those that are deleted here. */
+/** Replaces every key that ringset has generated. Later steps create the ones deleted here. */
 async function replaceKeys(directory: string, draft: string, notes: PlanNotes): Promise<void> {
   const generated = ['secret', 'credential', 'pki', 'store', 'public/acme-key.pem']
   for (const name of [...generated, `secrets/${storeKeyName}`])

@@ -65,8 +65,10 @@ export async function planRestore(run: RestoreRun): Promise<Restore> {
   const command = commandOf(request)
   const last = run.startsOver ? undefined : readJournal(site.directory)
   if (last !== undefined && last.step !== 'done') {
-    if (last.command === command) return { journal: last, target: targetOf(draftOf(site, last)) }
-    const text = `\`ringset restore ${last.command}\` is unfinished: rerun it, or add --again to abandon it`
+    const draft = draftOf(site, last)
+    if (!existsSync(draft)) throw new RingsetError('USAGE', `${draft} is missing: add --again`)
+    if (last.command === command) return { journal: last, target: targetOf(draft) }
+    const text = `\`ringset restore ${last.command}\` is unfinished: rerun it, or add --again to start over`
     throw new RingsetError('USAGE', text)
   }
   const { journal, restored } = await stage(run, command, async (draft, plan) => {
@@ -80,7 +82,11 @@ export async function planRestore(run: RestoreRun): Promise<Restore> {
   })
   const target = targetOf(draftOf(site, journal))
   await target.check()
-  const present = await presentTable(target)
+  const present = await presentTable(target).catch(error => {
+    // An unreadable disk is a reason to restore, but a trial must know what it replaces.
+    if (request.isTrial) throw error
+    return undefined
+  })
   const isRepeated =
     last?.command === command &&
     last.choices === run.choices &&
@@ -190,7 +196,7 @@ export async function withSurvivors<T>(
   const control = journal.step === 'staged' ? target.connect() : undefined
   try {
     if (control !== undefined && (await servingTable(control))) found.push(control)
-    else if (journal.step === 'staged' && entries.has('nodes')) names.push('')
+    else if (journal.step === 'staged') names.push('')
     for (const name of names) {
       const warn = (error: Error) => void site.onWarning(`${name || 'nodes'}: ${error.message}`)
       found.push(...((await formerData(target, name).catch(warn)) ?? []))
@@ -202,6 +208,7 @@ export async function withSurvivors<T>(
 }
 
 async function formerData(target: RestoreTarget, name: string): Promise<string[]> {
+  if (!(await target.list()).includes(name || 'nodes')) return []
   return [await target.read(name)].filter(path => existsSync(dataFolder(path).nodesFolder))
 }
 
@@ -213,7 +220,7 @@ async function servingTable(control: ClusterControl): Promise<RoutingTable | und
   return groups.every(({ leader }) => leader !== null) ? sample.table : undefined
 }
 
-/** Replaces the former data, unless that is done. Returns the file of a new recovery key, if any. */
+/** Replaces the former data, unless that is done. Returns the file of a new recovery key. */
 export async function installRestore(
   site: Site,
   { journal, target }: Required<Restore>

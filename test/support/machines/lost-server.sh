@@ -32,12 +32,13 @@ on b ip address add 192.0.2.7/32 dev eth0
 resolve b 192.0.2.7
 # The nodes' user gets another uid than on the lost server.
 on b useradd --system other
-# `script` provides the terminal on which the operator answers the one question.
+# `script` provides the terminal on which the operator answers the one question. It stays open,
+# because the services of our systemctl would end with it.
 mkfifo answers
-on b "script -qefc 'sh -e ../runbook.sh' ../terminal.txt" <>answers &
+on b "script -qefc 'sh -e ../runbook.sh && touch ../finished && read line' ../terminal.txt" <>answers &
 until grep -qs 'Proceed?' terminal.txt; do kill -0 $!; sleep 0.2; done
 echo y >answers
-wait $!
+until [[ -e finished ]]; do kill -0 $!; sleep 0.2; done
 [[ $(texts) == note-kept ]]
 on b ringset message download 1 --as ann --with ann -o saved
 cmp attachment b/saved/attachment

@@ -21,7 +21,7 @@ interface FetchOptions {
  * @param wanted a name, or `latest` for the newest one that began before `untilMs`.
  */
 export async function findBackup(
-  repository: Repository,
+  repository: Pick<Repository, 'backups'>,
   wanted: string,
   untilMs = Infinity
 ): Promise<StoredBackup> {
