@@ -25,8 +25,9 @@ export function planReport(plan: RepairPlan, exportFile: string | undefined, rep
 /** The plan of `ringset recover` as text. */
 export function planLines(plan: RepairPlan, exportFile: string | undefined): string[] {
   const { arbiters, resumed, retired, undecided } = plan
-  if (!isDamaged(plan)) return ['No group needs a repair.', '']
   const lines = [
+    ...(isDamaged(plan) ? [] : ['No group is damaged.']),
+    ...plan.learners.map(id => `Arbiter ${id} becomes a voter.`),
     ...(arbiters ? arbiterLines(arbiters) : []),
     ...resumed.flatMap(one => resumedLines(one, undecided.length === 0)),
     ...retired.flatMap(retiredLines)

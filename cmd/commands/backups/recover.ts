@@ -16,6 +16,7 @@ import {
 } from '@ringset/operations/recovery/diagnosis.ts'
 import { exportDropped } from '@ringset/operations/recovery/dropped-messages.ts'
 import { Recovery, type RepairPlan } from '@ringset/operations/recovery/recovery.ts'
+import { readJournal } from '@ringset/operations/restore/journal.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { Command } from 'commander'
@@ -47,6 +48,9 @@ export function configureRecover(command: Command): void {
   withPace(withReplayOptions(command))
   withCluster(command, 'ringset recover', 'ringset recover --from m3 --yes')
   command.action(async (options: RecoverOptions) => {
+    if (readJournal(options.data)?.step === 'installed') {
+      throw new RingsetError('USAGE', 'a restore is unfinished: run `ringset restore` again')
+    }
     const line = new ProgressLine('Ctrl-C stops; the same command continues later')
     const retired = await withControl(options, control => recover(control, options, line)).finally(
       () => line.end()
@@ -72,7 +76,8 @@ async function recover(
   while (plans.length < plansMax) {
     const plan = await recovery.plan()
     line.end()
-    const isNeeded = isDamaged(plan) || plan.table.closure || options.newer || plans.length > 0
+    const isUnfinished = plan.table.closure !== undefined || plan.learners.length + plans.length > 0
+    const isNeeded = isDamaged(plan) || isUnfinished || options.newer !== undefined
     const replay =
       isNeeded && plan.undecided.length === 0
         ? await planReplay({ control, survivors: survivorsOf(plan) }, [], options)

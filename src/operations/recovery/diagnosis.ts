@@ -26,6 +26,8 @@ export interface Diagnosis {
   readonly table: RoutingTable
   /** Set if the arbiters have one history, but have lost their majority. */
   readonly arbiters: ArbiterRecoveryPlan | undefined
+  /** Running arbiters that have not got their votes back since an earlier repair. */
+  readonly learners: readonly number[]
   /** The groups that continue in place, beginning with the arbiters. */
   readonly resumed: readonly GroupPlan[]
   /** The sets whose slots move to other sets. */
@@ -58,7 +60,7 @@ export async function settledSample(control: ClusterControl): Promise<ClusterSam
  * healthy set can take its slots, because they are then replicated again at once. Otherwise it
  * continues in place, like a set that has gone back in time.
  *
- * Throws NO_TABLE, SET_UNKNOWN, NO_SURVIVOR, and the errors of the three planners.
+ * Throws NO_TABLE, NO_SURVIVOR, and the errors of the three planners.
  * @param mayRetire false if a survivor is known to conflict with other sets.
  */
 export async function diagnose(
@@ -105,9 +107,17 @@ export async function diagnose(
     sample,
     table,
     arbiters: lostArbiters && planArbiterRecovery(sample, arbiterNode),
+    learners: isSelected('') ? unpromotedArbiters(sample) : [],
     resumed: planResume(reports, table, from, inPlace),
     retired: [...(unfinished ?? []), ...(newlyRetired ?? [])]
   }
+}
+
+function unpromotedArbiters({ nodes }: ClusterSample): number[] {
+  const all = nodes.flatMap(({ status }) => status?.arbiters[0]?.raft ?? [])
+  const leader = all.find(({ role }) => role === 'leader')
+  if (!leader?.lineage?.refoundedAt) return []
+  return leader.learners.filter(id => all.some(({ replica }) => replica === id))
 }
 
 /** For each damaged group whose history is chosen, the node that continues. '' is the arbiters. */

@@ -68,7 +68,9 @@ export class Recovery {
   async plan(): Promise<RepairPlan> {
     let found = await this.#diagnose()
     const known = ['arbiters', ...found.table.sets.map(({ id }) => id)]
-    const unknown = this.#choices.only?.find(name => !known.includes(name))
+    const { from = [], only = [] } = this.#choices
+    const named = [...only, ...from.flatMap(choice => choice.split('=').slice(0, -1))]
+    const unknown = named.find(name => !known.includes(name))
     if (unknown !== undefined) throw new RingsetError('SET_UNKNOWN', `there is no set ${unknown}`)
     const { sets } = clusterStatus(found.sample)
     if (!isDamaged(found) && sets.some(({ state }) => state === 'resuming')) {
@@ -102,7 +104,8 @@ export class Recovery {
     if (decisionsOf(present) !== decisionsOf(plan) || survivorsOf(present).get('') !== survivor) {
       return false
     }
-    await this.#repairArbiters(present)
+    if (survivor === undefined) await promoteArbiters(this.#control, plan.learners)
+    else await this.#repairArbiters(present)
     // The chosen arbiter may have another routing table than the one on which the plan was based.
     if (survivor !== undefined) present = await this.#diagnose(mayRetire)
     if (decisionsOf(present) !== decisionsOf(plan)) return false
@@ -125,7 +128,7 @@ export class Recovery {
     }
   }
 
-  async #repairArbiters({ arbiters, resumed, table, sample }: Diagnosis): Promise<void> {
+  async #repairArbiters({ arbiters, resumed, table }: Diagnosis): Promise<void> {
     const stopped = resumed.find(({ group }) => group.set === '')
     if (arbiters !== undefined) await recoverArbiters(this.#control, arbiters)
     else if (stopped !== undefined) {
@@ -143,16 +146,6 @@ export class Recovery {
       await promoteArbiters(
         this.#control,
         kept.filter(id => running.includes(id))
-      )
-    } else {
-      // An earlier run may have been interrupted before the other arbiters had their votes back.
-      const all = sample.nodes.flatMap(({ status }) => status?.arbiters[0]?.raft ?? [])
-      const leader = all.find(({ role }) => role === 'leader')
-      if (!leader?.lineage?.refoundedAt || leader.voters.length > 2) return
-      const learners = all.filter(({ replica }) => leader.learners.includes(replica))
-      await promoteArbiters(
-        this.#control,
-        learners.map(({ replica }) => replica)
       )
     }
   }

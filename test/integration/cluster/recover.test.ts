@@ -31,12 +31,20 @@ it('two of three machines go back in time, halt, and resume with one history', a
   }
   const { nodeFolder } = dataFolder(test.directory)
   const older = ['m1', 'm2']
+  const createKey = async (name: string) =>
+    expect(await ringset(test, 'key', 'create', name, '--scope', 'all')).toMatchObject({
+      isOk: true
+    })
   await say('common')
+  await api.createGroup({ group: 'old', owner: ann })
   await api.kickUser({ uid: staysBanned, exact: true })
   await test.killAll()
   for (const id of older) cpSync(nodeFolder(id), join(test.directory, id), { recursive: true })
   await test.startAll()
   for (const uid of [bannedOnNewest, staysBanned]) await api.banUser({ uid, exact: true })
+  await createKey('chosen')
+  await api.addGroupMembers({ group: 'old', uids: [bob] })
+  await api.createGroup({ group: 'new', owner: ann, members: [bob] })
   await say('newest 1', 'newest 2')
   const routers = async () => (await test.status()).sets[0]!.router.replicas
   await expect
@@ -52,6 +60,7 @@ it('two of three machines go back in time, halt, and resume with one history', a
   }
   await goBack()
   await say('older 1', 'older 2', 'older 3')
+  await createKey('abandoned')
   await api.banUser({ uid: bannedOnOlder, exact: true })
   const device = test.client(bob, { token: () => test.token(bob) })
   let resets = 0
@@ -84,6 +93,8 @@ it('two of three machines go back in time, halt, and resume with one history', a
   expect(test.pids()).toEqual(pids)
   expect(readFileSync(file, 'utf8').match(/older \d/g)).toEqual(['older 1', 'older 2', 'older 3'])
   expect((await ringset(test, 'recover', '--yes')).text).toContain('Nothing to recover')
+  expect((await test.newestTable()).apiKeys?.map(({ name }) => name)).toEqual(['chosen'])
+  for (const group of ['old', 'new']) await api.sendMessage({ from: bob, group, text: 'still in' })
   await expect.poll(() => resets, { timeout }).toBe(1)
 
   // The other two have the chosen history on their disks, and their votes.

@@ -47,7 +47,7 @@ type Snapshots = ReadonlyMap<SimProcess, () => void>
 
 /**
  * After the faults, an operator starts any nodes from any earlier disks, restores backups, and
- * applies the remedies of docs/operate/recovery.md. These are the actions of test/models/lineage.pml.
+ * applies the remedies of docs/operate/recovery.md, as in test/models/lineage.pml.
  *
  * The usual checks assume one history, and end with the first rollback. These replace them:
  * - `lineage`: no replica loses a message without an operator's choice, and a stopped set
