@@ -19,9 +19,6 @@ copy() {
 
 # note_files FOLDER... Adds the files that this run installs to those of earlier runs.
 note_files() {
-  # Version 2.0.0 has kept no list, but its copy of the deployment names the operator's secrets.
-  [ -f "$target/installed-files" ] || [ ! -f "$target/sources.json" ] ||
-    grep -o '"secrets/[^"]*"' "$target/sources.json" | tr -d '"' >"$target/installed-files"
   for folder; do [ ! -d "$folder" ] || find "$folder" -type f; done >>"$target/installed-files"
 }
 

@@ -28,8 +28,7 @@ it('the level rises with the last upgraded node, which then cannot be downgraded
     { id: 'n2', peerPort: c, controlPort: d, roles: [{ role: 'logic', id: 'l1', set }] }
   ]
   const settings = { cluster: { name: 'levels' }, log: { level: 'error' }, sets: [{ id: set }] }
-  // Version 2.2 would finalize by itself with this field.
-  const config = parseConfig({ ...settings, nodes, arbiter: { finalizesUpgrades: true } })
+  const config = parseConfig({ ...settings, nodes })
   const running: RunningNode[] = []
   const run = async (nodeId: string, knownLevel: number): Promise<RunningNode> => {
     running.push(

@@ -28,7 +28,7 @@ import { MapRows } from '../support/map-rows.ts'
 import { sampleTable } from '../support/sample-table.ts'
 
 const table = { ...sampleTable(1), epoch: 1, level: oldestLevel - 1 }
-const upgraded = '2.2.0-from-1.1.0'
+const upgraded = '3.0.0-from-1.1.0'
 const tooOld = expect.objectContaining({ code: 'FORMAT_TOO_OLD' })
 
 const contentOf = (directory: string): string[] =>
@@ -75,7 +75,7 @@ async function recordedNode(version: string) {
 it.each(['signCache', 'markRestored'] as const)(
   'a node refuses an older folder, and leaves it unchanged: %s',
   async prepare => {
-    const node = await recordedNode('1.1.0')
+    const node = await recordedNode('2.2.0')
     node[prepare](oldestLevel - 1)
     const before = contentOf(node.dataDirectory)
     await expect(node.run()).rejects.toEqual(tooOld)
@@ -84,7 +84,7 @@ it.each(['signCache', 'markRestored'] as const)(
 )
 
 it('a node without a cache stops at the first older table, and does not cache it', async () => {
-  const { cacheFile, run } = await recordedNode('1.1.0')
+  const { cacheFile, run } = await recordedNode('2.2.0')
   rmSync(cacheFile)
   const node = await run()
   await expect(node.stopped).rejects.toEqual(tooOld)
@@ -148,7 +148,7 @@ it('a backup below the oldest level is refused', async () => {
   }
   writer.finish({
     format: backupFormat,
-    version: '2.1.1',
+    version: '2.2.0',
     cluster: 'old',
     clusterId: table.clusterId,
     atMs: 1,

@@ -59,14 +59,8 @@ import { addAccounts, addFactors, personalize, removeUsers } from './write-peopl
  * any other.
  */
 const unrecorded = [
-  'command appendSetAside',
-  'command dropDiverged',
-  'command dropMessages',
-  'command endEarlierSignIns',
-  'command liftFence',
-  'command restartInbox',
-  'command resume',
-  'command resumed',
+  'command dropCopy',
+  'command resetMembers',
   'diverged',
   'era',
   'inbox-epoch',

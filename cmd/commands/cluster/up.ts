@@ -25,9 +25,8 @@ import { startCluster } from '@ringset/operations/launch/launch.ts'
 import { unlistedSets } from '@ringset/operations/launch/readiness.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { readYaml } from '@ringset/server/config/checked-yaml.ts'
-import { checkConfigText, loadConfig } from '@ringset/server/config/config.ts'
+import { checkConfigText } from '@ringset/server/config/config.ts'
 import { dataFolder, defaultDataDirectory } from '@ringset/server/config/data-folder.ts'
-import { withWebNodes } from '@ringset/server/config/edit-config.ts'
 import { clientAddresses } from '@ringset/server/config/node-ports.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import {
@@ -74,8 +73,6 @@ async function up(options: UpOptions): Promise<void> {
   noteWarnings(config, checkConfigText(readYaml(config)).warnings)
   const cluster = await startCluster({
     config,
-    // Until 2.0.0, the arbiters of the default cluster also served the chat page and the API.
-    edit: text => (options.config ? text : withWebNodes(text, loadConfig(defaultConfig()))),
     dataDirectory: options.data,
     signal: signals.stop,
     hurry: signals.hurry,

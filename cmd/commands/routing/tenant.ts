@@ -135,13 +135,9 @@ function tenantPlanLines(plan: TenantPlan): string[] {
     ...effectLines(plan),
     ...(reindexes && !plan.names ? ['an earlier command has not finished the handles'] : []),
     ...placed,
-    ...(orders.at(-1)!.type === 'addTenant' ? ['no slot moves'] : planLines(moves)),
-    ...(moves.length > 0 && orders[0]!.type !== 'removeTenant' ? [oldClients] : [])
+    ...(orders.at(-1)!.type === 'addTenant' ? ['no slot moves'] : planLines(moves))
   ]
 }
-
-const oldClients =
-  'logic clients before 2.1.0 are refused for names of an added tenant that have moved; upgrade them first'
 
 /** What changes for the users who join or leave the tenant. */
 function effectLines(plan: TenantPlan): string[] {

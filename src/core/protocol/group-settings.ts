@@ -63,7 +63,7 @@ export const slowModeSeconds: Readonly<Record<GroupSettings['slowMode'], number>
   '1h': 3_600
 }
 
-/** What the SDK does not need: the line in `--help`, and the level of a choice that 2.2.0 lacks. */
+/** What the SDK does not need: the line in `--help`, and the level of a choice that 3.0.0 lacks. */
 export const groupChoiceFacts: Record<GroupChoice, { level?: number; help: string }> = {
   joining: { help: 'joins without invitation' },
   history: { help: 'what new members may read' },

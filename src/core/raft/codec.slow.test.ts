@@ -151,7 +151,7 @@ function decodesOrRefuses(bytes: Buffer): boolean {
   }
 }
 
-/** The branch of the sender, and the flag of its lineage. Version 2.2.0 sends neither. */
+/** The branch of the sender, and the flag of its lineage. */
 const trailerBytes = 7
 
 describe('Raft codec', () => {
@@ -161,14 +161,6 @@ describe('Raft codec', () => {
         expect(decodeRaftMessage(encodeRaftMessage(sent))).toEqual(sent)
       }),
       { numRuns: 5_000 }
-    )
-  })
-
-  it('reads a message of version 2.2.0', () => {
-    fc.assert(
-      fc.property(message, sent => {
-        expect(decodeRaftMessage(encodeRaftMessage(sent).subarray(0, -trailerBytes))).toEqual(sent)
-      })
     )
   })
 
@@ -183,9 +175,7 @@ describe('Raft codec', () => {
     fc.assert(
       fc.property(message, fc.nat(), fc.nat(255), (sent, at, byte) => {
         const bytes = encodeRaftMessage(sent)
-        expect(() =>
-          decodeRaftMessage(bytes.subarray(0, at % (bytes.length - trailerBytes)))
-        ).toThrow(RingsetError)
+        expect(() => decodeRaftMessage(bytes.subarray(0, at % bytes.length))).toThrow(RingsetError)
         const damaged = Buffer.from(bytes)
         damaged[at % bytes.length] = byte
         return decodesOrRefuses(damaged)

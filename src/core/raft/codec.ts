@@ -147,9 +147,8 @@ export function decodeRaftMessage(input: Buffer): RaftMessage {
   return withLineage(message, reader)
 }
 
-/** Reads the fields that end every message. Version 2.2.0 does not send them. */
+/** Reads the fields that end every message. */
 function withLineage<T extends RaftMessage>(message: T, reader: ByteReader): T {
-  if (reader.remaining === 0) return message
   const branch = reader.u48()
   if (branch !== 0) message.branch = branch
   if (reader.u8() !== 0) message.lineage = lineageField.read(reader)

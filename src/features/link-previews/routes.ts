@@ -42,7 +42,7 @@ export function addPreviewRoutes({ routes, callers }: EntryContext, previews: Li
       method: 'POST',
       path: '/link-preview',
       access: 'guest',
-      summary: 'For clients of 1.1.0, which ask before they send. It fetches nothing',
+      summary: 'For the deprecated `previewLink` of the SDK. It fetches nothing',
       body: z.object({ url: z.string().max(2_000) }),
       answer: z.object({})
     },

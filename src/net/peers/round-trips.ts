@@ -5,7 +5,7 @@ const samplesMax = 10
 const probeEveryMs = { far: 1_000, near: 15_000 }
 const nearMs = 25
 
-/** Measures the round trip to one process with numbered pings. Version 1.1.0 gives no sample. */
+/** Measures the round trip to one process with numbered pings. */
 export class RoundTrips {
   /** 0 while it is unknown. */
   estimateMs = 0

@@ -39,7 +39,7 @@ const groupSchema = z.object({
 const filesSchema = z.object({
   count,
   sizeBytes: count,
-  /** Always 0. Version 1.1.0 requires the field. */
+  /** Always 0. Version 3.0.0 requires the field. */
   missing: count,
   /** Absent because the cluster deleted them during the backup. */
   deleted: count.default(0),

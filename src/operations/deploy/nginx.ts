@@ -101,7 +101,7 @@ export function monitorUrl({ monitorHost, monitorPort }: NodeConfig): string | u
 /** The URLs at which drains.sh asks for the drained nodes. */
 function monitorUrls(nodes: readonly NodeConfig[]): string[] {
   const urls = nodes.flatMap(node => monitorUrl(node) ?? [])
-  return urls.slice(0, monitorsMax).map(url => `${url}/drained?features`)
+  return urls.slice(0, monitorsMax).map(url => `${url}/drained`)
 }
 
 function nginxFile(

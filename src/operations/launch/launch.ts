@@ -25,8 +25,6 @@ import { refuseUsedPorts } from './used-ports.ts'
 export interface StartOptions extends WaitOptions, SpawnOptions {
   /** A file, or the configuration itself. It is copied into the data folder. */
   readonly config: string | ClusterConfigInput
-  /** Changes the text of the configuration before it is copied. */
-  readonly edit?: (text: string) => string
   readonly dataDirectory?: string
   /** Called when the processes are started, before the wait for readiness. */
   readonly onStarted?: (cluster: RunningCluster) => void
@@ -42,8 +40,7 @@ export interface StartOptions extends WaitOptions, SpawnOptions {
 export async function startCluster(options: StartOptions): Promise<RunningCluster> {
   const folder = dataFolder(options.dataDirectory ?? defaultDataDirectory)
   refuseDeployment(folder)
-  const { edit = same => same } = options
-  const text = edit(configText(options.config))
+  const text = configText(options.config)
   mkdirSync(folder.root, { recursive: true, mode: 0o700 })
   const { cluster, failure } = await withLaunchLock(folder, async () => {
     refuseIfRunning(folder)

@@ -40,7 +40,7 @@ export function installedSources(surveys: readonly Survey[]): Former | undefined
     .filter(({ config }) => config !== '')
     .sort((a, b) => b.revisions.length - a.revisions.length)
   if (newest === undefined) return undefined
-  // Version 1.1.0 has left only the configuration.
+  // If the copy of the deployment is missing or damaged, only the configuration is known.
   const sources = parseSources(newest.sources) ?? {
     'cluster.yaml': Buffer.from(newest.config).toString('base64')
   }

@@ -81,7 +81,7 @@ export async function pullDeployment(
 async function readCopies({ shell, onWarning }: Access, host: string): Promise<Copy[]> {
   const first = copyOf(await survey(shell, host))
   if (first === undefined) {
-    const text = `${host} has no copy of a deployment, or a damaged one; \`ringset deploy install\` of version 1.1.0 left none`
+    const text = `${host} has no copy of a deployment, or a damaged one`
     throw new RingsetError('USAGE', text)
   }
   const copies = [first]

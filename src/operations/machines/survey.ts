@@ -105,7 +105,7 @@ export function conflictOf(directory: string, found: Survey): string | undefined
     ? hostsOf(present).filter(name => !hostsOf(config, setup).includes(name))
     : []
   if (lacking.length > 0) return `${older}, which also has ${lacking.join(', ')}`
-  // Version 1.1.0 has left no revisions, so only the machines and the store can be compared.
+  // Without revisions, only the machines and the store can be compared.
   const storeOf = ({ files }: ClusterConfig) => files.s3.url ?? files.folder
   if (revisions !== '' || (present && storeOf(present) !== storeOf(config))) return older
   return undefined

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { checkConfigText } from './config.ts'
-import { withoutNode, withoutSet, withSet, withWebNodes } from './edit-config.ts'
+import { withoutSet, withSet } from './edit-config.ts'
 
 const local = readFileSync(new URL('../../../cluster-configs/local.yaml', import.meta.url), 'utf8')
 
@@ -64,30 +64,5 @@ describe('a configuration that is edited', () => {
 
   it('keeps its last set', () => {
     expect(() => withoutSet(withoutSet(local, 's1'), 's2')).toThrow('sets')
-  })
-})
-
-describe('the default configuration of 2.0.0', () => {
-  const model = checkConfigText(local).config!
-  const webRoles = local.match(/^ +- \{ role: (entry|api),.*\n/gm)!
-  const former = withoutNode(withoutNode(local, 'web1'), 'web2')
-    .replace(/.*arbiter, replica: 1 \}\n/, line => line + webRoles[0] + webRoles[1])
-    .replace(/.*arbiter, replica: 2 \}\n/, line => line + webRoles[2])
-
-  it('gets the nodes for the chat page and the API once, and keeps an added set', () => {
-    const moved = withWebNodes(former, model)
-    expect(checkConfigText(former).config!.nodes).toHaveLength(9)
-    expect(checkConfigText(moved).config).toEqual(model)
-    expect(withWebNodes(moved, model)).toBe(moved)
-    const larger = checkConfigText(withWebNodes(withSet(former, set, [node]), model)).config!
-    expect(larger.nodes.slice(9).map(({ id }) => id)).toEqual(['s3-a', 'web1', 'web2'])
-  })
-
-  it.each([
-    ['another name', former.replace('name: local', 'name: mine')],
-    ['a port of the new nodes', former.replace('7101', '7008')],
-    ['other ports for the page', former.replace(/70([89]\d)/g, '80$1')]
-  ])('stays as it is with %s', (_, text) => {
-    expect(withWebNodes(text, model)).toBe(text)
   })
 })

@@ -125,9 +125,4 @@ export async function checkDrains(folder: string, ids: string[], hosts: string[]
     expect([first, second], path).toContain(await post(port, path))
   }
   expect(log().match(/^drained nodes/gm)).toHaveLength(5)
-
-  const running = () => readFileSync(join(folder, 'runtime', 'nginx.conf'), 'utf8')
-  expect(running()).toContain('proxy_protocol off')
-  table = '6 +proxy-protocol'
-  await expect.poll(running, soon).toContain('proxy_protocol on')
 }

@@ -65,8 +65,6 @@ export class DeployedNginx extends TcpServer {
       .replaceAll(/(?<= proxy_ssl_name )[^;]+/g, nodeName)
       .replaceAll(' ca.pem', ` ${trustFile}`)
       .replaceAll(/(?<= (rate|burst|delay)=)300/g, `${requestsPerSecond}`)
-      // drains.sh does this when a node has answered.
-      .replace('proxy_protocol off', 'proxy_protocol on')
     const module = ports.mqtts ? `load_module ${programPath('the stream module of nginx')};\n` : ''
     this.file('nginx.conf', module + (process.getuid?.() === 0 ? 'user root;\n' : '') + config)
   }

@@ -2,7 +2,7 @@
 # The proxy.sh of the chart and that of a machine include this file. They set `source`, the folder
 # with nginx.conf, and `result`, the file that nginx reads.
 
-# The ids of the drained nodes, and `+proxy-protocol` if all gateways can read that header.
+# The ids of the drained nodes.
 drained=$result.drained
 
 # A filter for nginx.conf. The servers of drained nodes become backups, or `down` in an upstream
@@ -12,7 +12,6 @@ mark_drained() {
     function is_drained(line, words) { return index(ids, " " words[split(line, words)] " ") > 0 }
     function with(line, flag) { sub(/;/, " " flag ";", line); return line }
     $1 == "upstream" { count = others = firsts = is_hashed = 0 }
-    $1 == "proxy_protocol" && index(ids, " +proxy-protocol ") { sub(/off/, "on") }
     $1 == "hash" { is_hashed = 1 }
     $1 == "server" && $(NF - 1) == "node" {
       lines[++count] = $0
@@ -55,8 +54,7 @@ follow_drains() {
     [ "$epoch" -ge "$known" ] || [ "$(echo "$answers" | wc -l)" = "$(echo "$urls" | wc -w)" ] || continue
     known=$epoch
     [ "$ids" != "$loaded" ] || continue
-    nodes=${ids%%+*}
-    echo "drained nodes: ${nodes:-none}" >&2
+    echo "drained nodes: ${ids:-none}" >&2
     echo "$ids" >"$drained" && sh "$source/proxy.sh" reload && loaded=$ids || loaded=unknown:
   done
 }

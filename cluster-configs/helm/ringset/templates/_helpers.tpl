@@ -170,7 +170,7 @@ volumeMounts:
 {{- range ternary .Values.proxy.networks list (eq .Values.proxy.serviceType "ClusterIP") }}
 {{- $exempt = printf "%s\n    %s 1;" $exempt . }}
 {{- end -}}
-# Nodes that know the drained zones:{{ range until (int .Values.replicas) }} http://{{ $.Release.Name }}-{{ . }}:7041/drained?features{{ end }}
+# Nodes that know the drained zones:{{ range until (int .Values.replicas) }} http://{{ $.Release.Name }}-{{ . }}:7041/drained{{ end }}
 worker_processes 2;
 pid /tmp/nginx.pid;
 error_log stderr warn;
@@ -325,9 +325,8 @@ stream {
     ssl_handshake_timeout 10s;
     limit_conn mqtt_addresses {{ $connections }};
     limit_conn_log_level info;
-    # The gateways limit the rate of connections, by the address in this header. drains.sh turns it
-    # on when all of them can read it.
-    proxy_protocol off;
+    # The gateways limit the rate of connections, by the address in this header.
+    proxy_protocol on;
     proxy_pass mqtt;
     proxy_ssl on;
     proxy_ssl_protocols TLSv1.3;

@@ -95,7 +95,7 @@ const outcomes = [
  */
 const causes = ['user', 'full', 'later', 'lost'] as const
 
-/** What an instance says about itself in each offer. Instances of version 2.1 omit it. */
+/** What an instance says about itself in each offer. */
 const report = record({
   /** Whether each user should stay at one instance. */
   hasAffinity: bool(),

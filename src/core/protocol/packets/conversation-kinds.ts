@@ -138,7 +138,7 @@ export const conversationKinds = {
     struct({ uid, session }),
     struct({
       threads: list(threadState, conversationLimits.listedThreads),
-      examined: added(uint(), 0)
+      examined: uint()
     }),
     fromUsers
   ),
@@ -177,7 +177,7 @@ export const conversationKinds = {
   ...request(
     'MAY_ADD',
     172,
-    struct({ by: uid, uids: users, isCall: added(optional(bool()), undefined) }),
+    struct({ by: uid, uids: users, isCall: optional(bool()) }),
     struct({ refused: users, newPeers: addedUsers, unknown: addedUsers }),
     fromLogics
   ),

@@ -124,7 +124,7 @@ export const conversationSettings = record(
 )
 export type ConversationSettings = ValueOf<typeof conversationSettings>
 
-/** `muted` alone stands for `mentions`, as in version 1.1.0. */
+/** `muted` alone stands for `mentions`. */
 export function chosenLevel(settings: ConversationSettings | undefined): NotifyLevel | 'default' {
   return settings?.notify ?? (settings?.muted ? 'mentions' : 'default')
 }

@@ -98,7 +98,7 @@ const journalEvent = record(
     item: journalItem,
     message: optional(storedMessage),
     notification: optional(notification),
-    archivedFrom: added(optional(uint()), undefined)
+    archivedFrom: optional(uint())
   },
   'journalEvent'
 )
@@ -170,7 +170,7 @@ export const eventKinds = {
     struct({
       ...exporter,
       error: text(eventLimits.errorBytes),
-      warning: added(optional(text(eventLimits.errorBytes)), undefined)
+      warning: optional(text(eventLimits.errorBytes))
     }),
     struct({ granted: bool() }),
     fromNodes
@@ -188,9 +188,9 @@ export const eventKinds = {
       lanes: u8(),
       limit,
       delivered: progress,
-      outcomes: added(optional(list(eventOutcome, eventLimits.pageEvents)), undefined)
+      outcomes: optional(list(eventOutcome, eventLimits.pageEvents))
     }),
-    struct({ events, progress, resent: added(optional(positions), undefined) }),
+    struct({ events, progress, resent: optional(positions) }),
     fromNodes
   ),
   /**

@@ -47,8 +47,7 @@ export const groupKinds = {
   ),
   /**
    * The members in no particular order. `after`, `next`: 0 at the beginning and the end. `enough`:
-   * the page takes no further part of the roster when it has this many. Version 1.1.0 ignores
-   * `filter`, so the caller applies it again.
+   * the page takes no further part of the roster when it has this many.
    */
   ...request(
     'GROUP_MEMBERS',

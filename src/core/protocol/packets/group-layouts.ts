@@ -165,7 +165,7 @@ const changeFields = {
   untilMs: uint()
 }
 
-/** Version 1.1.0 adds a `+` to an action with named settings. A new action follows these words. */
+/** Stored logs may have a `+` after an action with settings. A new action follows these words. */
 const sentChange = record(
   {
     action: oneOf<string[]>([...groupActions, 'create+', 'update+']),

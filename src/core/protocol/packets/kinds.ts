@@ -270,7 +270,7 @@ export const kinds = {
         record({
           connIds: list(uint(), hardLimits.listItems),
           page,
-          interest: added(optional(interest), undefined)
+          interest: optional(interest)
         }),
         hardLimits.listItems
       ),
@@ -321,7 +321,7 @@ export const kinds = {
       /**
        * A lost set is recovered, or the caller resumes, and asks for any copies of the sessions.
        */
-      ofCopies: added(optional(bool()), undefined),
+      ofCopies: optional(bool()),
       /** The slots of the batch, for the parts `seal`, `sizes` and `plain`. */
       slots: batchSlots
     })
@@ -347,24 +347,21 @@ export const kinds = {
         hardLimits.listItems
       ),
       /** Precede the messages of sessions whose requested messages have expired. */
-      bases: added(optional(list(record({ session, base }), hardLimits.listItems)), undefined),
+      bases: optional(list(record({ session, base }), hardLimits.listItems)),
       /**
        * The slots that an answer to `sizes` or `plain` covers. `isHeld`: the slot cannot move yet.
        */
-      slots: added(
-        optional(
-          list(
-            record({
-              slot: uint(),
-              sizeBytes: uint(),
-              isPlain: bool(),
-              isSealed: bool(),
-              isHeld: bool()
-            }),
-            0xffff
-          )
-        ),
-        undefined
+      slots: optional(
+        list(
+          record({
+            slot: uint(),
+            sizeBytes: uint(),
+            isPlain: bool(),
+            isSealed: bool(),
+            isHeld: bool()
+          }),
+          0xffff
+        )
       )
     })
   ),
@@ -385,7 +382,7 @@ export const kinds = {
        * Present after a resumption of either set. `epoch`: see `channelEpoch`. A target that has
        * had no batch of that epoch continues after the position `acked`.
        */
-      restart: added(optional(record({ epoch: uint(), acked: uint() })), undefined)
+      restart: optional(record({ epoch: uint(), acked: uint() }))
     })
   ),
   /** Everything up to `position` is applied at the target. */

@@ -353,7 +353,7 @@ export const slotParts = [
 ] as const
 
 /** The slots of a batch; missing if there is only one. */
-export const batchSlots = added(optional(list(u16(), 0xffff)), undefined)
+export const batchSlots = optional(list(u16(), 0xffff))
 
 /**
  * The time for which a message has waited for the hook, as a logic states it. A gateway does not

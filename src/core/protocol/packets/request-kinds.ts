@@ -87,9 +87,8 @@ const connection = struct({ uid, route })
 const registration = struct({ uid, route, issuedAtMs: uint(), highWaterMark, accountId })
 const cursors = list(cursor, hardLimits.listItems)
 const watched = list(uid, hardLimits.watchedUsers)
-const partitions = added(
-  optional(list(record({ partition: text(hardLimits.uidBytes), connections: uint() }), 256)),
-  undefined
+const partitions = optional(
+  list(record({ partition: text(hardLimits.uidBytes), connections: uint() }), 256)
 )
 const counted = added(optional(bool()), undefined)
 const append = struct(
@@ -146,8 +145,8 @@ const syncRequest = struct({
 })
 /**
  * Only the first part has the changes since the position. `next`: `skip` of the next part; 0 = all
- * sessions were examined, or the pages are full. `costBytes`: the work of this part, for gateways
- * before version 2.1.0. Later ones use `workOf`.
+ * sessions were examined, or the pages are full. `costBytes`: the work of this part; gateways use
+ * `workOf` instead.
  */
 const syncAnswer = struct({
   pages: list(page, hardLimits.listItems),
@@ -226,12 +225,12 @@ export const requestKinds = {
   ...request(
     'CONTACTS',
     84,
-    struct({ uid, uids: watched, issuedAtMs: added(optional(uint()), undefined) }),
+    struct({ uid, uids: watched, issuedAtMs: optional(uint()) }),
     struct({
       contacts: watched,
       visible: bool(),
       changes: uint(),
-      excluded: added(optional(watched), undefined)
+      excluded: optional(watched)
     }),
     fromGateways
   ),

@@ -32,7 +32,7 @@ export const namesPage = 100
 
 /** The router also scans its next slots, and answers with `scanned`: see `EmptySlots`. */
 const scansAhead = added(optional(bool()), undefined)
-const scanned = added(optional(list(record({ slot: u16(), isEmpty: bool() }), 0xffff)), undefined)
+const scanned = optional(list(record({ slot: u16(), isEmpty: bool() }), 0xffff))
 
 /** Conversations in one USER_DATA. */
 export const userDataPage = 100
@@ -52,7 +52,7 @@ const erasure = record({
   isRunning: bool(),
   conversations: uint(),
   finishedAtMs: uint(),
-  isPartial: added(bool(), false)
+  isPartial: bool()
 })
 
 /**

@@ -1,5 +1,4 @@
 import {
-  added,
   blob,
   bool,
   list,
@@ -48,9 +47,9 @@ export const notification = record(
     isWithdrawn: bool(),
     content: optional(record({ type: u8(), body: blob(notificationLimits.payloadBytes) })),
     /** The root, if only its thread shows the message. */
-    thread: added(optional(uint()), undefined),
+    thread: optional(uint()),
     /** Of an invitation to a call. */
-    call: added(optional(oneOf(['ringing', 'over'] as const, 'over')), undefined)
+    call: optional(oneOf(['ringing', 'over'] as const, 'over'))
   },
   'notification'
 )
@@ -61,7 +60,7 @@ export const notificationKinds = {
   /** From a leader to a sender of push notifications, which answers when it has queued them. */
   WEB_PUSH: kind(202, struct({ items: list(notification, notificationLimits.items) })),
   /** `backlog`: the notifications that wait for push services that work. */
-  WEB_PUSH_OK: kind(203, struct({ backlog: added(uint(), 0) })),
+  WEB_PUSH_OK: kind(203, struct({ backlog: uint() })),
   /** The present form of a notification that has waited; none if it is no longer wanted. */
   ...request(
     'NOTIFICATION_READ',

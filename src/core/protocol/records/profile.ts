@@ -44,7 +44,7 @@ export interface OwnProfile extends Profile {
   readonly mayManageGuests?: boolean
   /** `directory.teamName`, if it is set. */
   readonly teamName?: string
-  /** The features that are on. Servers before 3.0.0 omit it, and later ones may add names. */
+  /** The features that are on. Later versions may add names. */
   readonly features?: Feature[]
 }
 

@@ -1,4 +1,4 @@
-import { added, id48, list, optional, struct, text, uint, type ValueOf } from '#base/fields.ts'
+import { id48, list, optional, struct, text, uint, type ValueOf } from '#base/fields.ts'
 import { kind } from '../packets/kind.ts'
 
 /** A witness keeps the marks of this many branches of a set. It is part of the storage format. */
@@ -17,7 +17,7 @@ export const setMark = struct(
 export type SetMark = ValueOf<typeof setMark>
 
 /** The mark of the sender, at the end of a packet between sets. */
-export const senderMark = added(optional(setMark), undefined)
+export const senderMark = optional(setMark)
 
 /**
  * What a witness stores about one set: its newest mark in each of the last branches. A restored

@@ -55,7 +55,6 @@ export class Router implements Role {
   readonly #machine: RouterMachine
   readonly #replica: ReplicaApi
   readonly #parts: RouterParts
-  readonly #admission: Admission
   readonly #hints = new LeaderHints()
   readonly #listing: Listing
   readonly #elections: ElectionQueue
@@ -121,7 +120,6 @@ export class Router implements Role {
     }
     this.#parts = parts
     const admission = new Admission(parts)
-    this.#admission = admission
     const arbiters = (): readonly EndpointId[] => arbitersOf(env.table(), options.arbiters)
     this.#listing = new Listing(parts)
     this.#elections = new ElectionQueue(env, admission)
@@ -430,7 +428,6 @@ export class Router implements Role {
   #dispatch(from: EndpointId, received: Packet): void {
     if (actorOf(from) === undefined) throw new RingsetError('FORBIDDEN', 'an unknown sender')
     if (received.hop > hopsMax) throw new RingsetError('BAD_PACKET', 'too many hops')
-    if (isFrom(from, 'client')) this.#admission.noteLogicClient(received)
     const { requests, reads, fence } = this.#leader
     if (fence.state !== 'open' && needsOpenSet(received))
       throw closedError(this.#options, fence.state)

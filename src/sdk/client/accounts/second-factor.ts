@@ -18,7 +18,7 @@ export interface FactorState {
   readonly recoveryCodes: readonly string[]
   /** For a new authenticator app. Show `uri` as a QR code. */
   readonly totp: { readonly secret: string; readonly uri: string }
-  /** The pages on which the passkeys of the user work. Servers before 2.1.0 omit it. */
+  /** The pages on which the passkeys of the user work. */
   readonly passkeyOrigins?: readonly string[]
   /** For `parseCreationOptionsFromJSON`. Absent unless the page has HTTPS and a host name. */
   readonly passkeyCreation?: object

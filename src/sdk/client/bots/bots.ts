@@ -28,7 +28,7 @@ export interface IncomingWebhook {
   readonly name: string
   readonly createdBy: string
   readonly createdAtMs: number
-  /** The creator, or the admin who has taken it over. Servers of 1.1.0 omit it. */
+  /** The creator, or the admin who has taken it over. */
   readonly managedBy?: string
   /** False while it or its creator is banned, it is not a member, or no admin is active. */
   readonly isActive: boolean

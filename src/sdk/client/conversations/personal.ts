@@ -61,7 +61,7 @@ export class Personal {
       .preview
   }
 
-  /** @deprecated Use `addPreview`. A cluster of 2.0.0 or later always answers undefined. */
+  /** @deprecated Use `addPreview`. The result is always undefined. */
   async previewLink(url: string, options?: CallOptions): Promise<LinkPreview | undefined> {
     const request = { ...options, body: { url } }
     return (await this.#client.request<{ preview?: LinkPreview }>('POST', 'link-preview', request))

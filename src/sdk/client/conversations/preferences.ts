@@ -33,7 +33,7 @@ export function settingsPatch(given: unknown, name: string): ConversationPatch {
   const { notify, ...patch } = givenSettings(given, name)
   if (notify === undefined) return patch
   const muted = notify === 'mentions' || notify === 'nothing'
-  // Clusters of 1.1.0 know these two levels as `muted`.
+  // `muted` alone expresses these two levels.
   return notify === 'default' || notify === 'mentions'
     ? { ...patch, muted }
     : { ...patch, muted, notify }
@@ -48,7 +48,7 @@ const privacyPatch = fields({
 const attemptsMax = 8
 
 /**
- * Retries a change of settings until they have its values. Rejects with FEATURE_DISABLED,
+ * Retries a change of settings until they have its values. Rejects with
  * OVERLOADED, and the errors of `attempt`.
  * @param attempt sends SETTINGS with the newest version that it knows.
  */
@@ -62,8 +62,7 @@ export async function storeSettings(
     const hasLevel = flags.muted === undefined || state.settings?.notify === notify
     if (isCleared && hasLevel && hasValues(state.settings, flags)) return
   }
-  // A node of 1.1.0 ignores the level.
-  throw new RingsetError(notify ? 'FEATURE_DISABLED' : 'OVERLOADED')
+  throw new RingsetError('OVERLOADED')
 }
 
 /** Changes the settings of conversations and the privacy settings, and knows the blocked users. */

@@ -356,7 +356,7 @@ export interface ConversationCalls {
 
   /**
    * Changes the user's own settings of a conversation, on all devices. Returns all of them.
-   * @throws NOT_MEMBER, TOO_MANY_SETTINGS, FEATURE_DISABLED
+   * @throws NOT_MEMBER, TOO_MANY_SETTINGS
    */
   updateSettings(
     to: ConversationId,

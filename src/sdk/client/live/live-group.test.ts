@@ -49,7 +49,7 @@ it('reads the members again if the user has left and joined during the read', as
 it('lists the admins of a large group, and adds its pages and the members that are found', async () => {
   const uids = ['ann', 'bob', 'cid', 'dan', 'eve']
   const roster = uids.map(uid => ({ uid, role: uid === 'eve' ? 'owner' : 'member' }))
-  // As in 1.1.0, the answers ignore the filter.
+  // The answers ignore the filter.
   const call = async (kind: string, { after }: { after: number }) =>
     kind === 'GROUP_INFO'
       ? { state: 'member', memberCount: 6_000 }

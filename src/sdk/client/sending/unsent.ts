@@ -18,7 +18,7 @@ export type Unsent = Pick<
 }
 
 const unsentPrefix = 'unsent/'
-/** Clients of 1.1.0 ignore these keys, and so do not send the messages again. */
+/** Messages under these keys are not sent again automatically. */
 const failedPrefix = 'failed/'
 
 /** The id of the message that a key of the store names. Undefined for other keys. */

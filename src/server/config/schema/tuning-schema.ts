@@ -210,7 +210,7 @@ export const arbiter = z.strictObject({
   finalizesUpgrades: yesOrNo(false, {
     about:
       'Has no effect: only `ringset upgrade --finalize` raises the [cluster version](../operate/operations.md#cluster-version).',
-    tradeOff: 'It is accepted so that a configuration of version 2.2 stays valid. Remove it.'
+    tradeOff: 'It is accepted so that a configuration of version 3.0 stays valid. Remove it.'
   })
 })
 

@@ -114,7 +114,7 @@ export function checkAsUser(
     const secret = principal === 'bot' ? 'key' : 'token'
     throw new RingsetError('FORBIDDEN', `with this ${secret}, ${field} must be ${uid}`)
   }
-  // Bots of version 1.1.0 send without a key.
+  // Bots may send without a key.
   const hasKey = (idempotencyKey ?? Reflect.get(request, 'clientId')) !== undefined
   if (principal === 'user' && method.localName === 'sendMessage' && !hasKey) {
     const text = 'a message needs the header Idempotency-Key, with the same value in each retry'

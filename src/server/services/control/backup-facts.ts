@@ -23,7 +23,6 @@ export function backupFactsOf(
   // A node that was down has missed the backup that followed a failure.
   const hasFailed = nodes.some(node => node.metrics.backup_failed && lastOf(node) === lastMs)
   const states = nodes.flatMap(({ backups }) => backups ?? [])
-  // Nodes of version 2.0.0 report only the metric.
   const isScheduled = nodes.some(({ metrics }) => metrics.backup_scheduled)
   const place =
     places.find(name => states.some(state => state.place === name)) ??

@@ -22,8 +22,7 @@ export type Reached = Pick<Arena, 'cluster' | 'processes' | 'secret' | 'credenti
 
 interface NodeSettings extends Pick<ClusterConfig, 'limits' | 'presence' | 'raft'> {
   readonly zone: string
-  /** Version 1.1.0 omits them. */
-  readonly sets?: ClusterConfig['sets']
+  readonly sets: ClusterConfig['sets']
   readonly cluster: { readonly faultControl: boolean }
   readonly entry: Pick<ClusterConfig['entry'], 'signIn' | 'accounts'>
 }

@@ -57,7 +57,7 @@ const unfinishedMax = 200
 const wallOf = (virtualMs: number): number => 1_700_000_000_000 + virtualMs
 
 /**
- * Devices by HTTP and SDKs before 2.1.0 trust the `first` of each page, and skip to it silently. A
+ * Devices by HTTP trust the `first` of each page, and skip to it silently. A
  * third of the devices do so, in worlds that delete no messages: there, each skip is a loss.
  */
 function inboxOptionsOf({ seed, swarm }: DeviceContext, name: string): InboxOptions {

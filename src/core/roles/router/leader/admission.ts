@@ -81,7 +81,6 @@ export function isBehind({ env, machine, rows }: RouterParts): boolean {
 /** The checks that request handlers make before they read or propose. */
 export class Admission {
   readonly #parts: RouterParts
-  readonly #ofLogicClients = new WeakSet<PacketHeader>()
 
   constructor(parts: RouterParts) {
     this.#parts = parts
@@ -94,8 +93,7 @@ export class Admission {
    */
   refusal(request: PacketHeader, slot: number): ErrorCode | undefined {
     const { replica, machine, rows } = this.#parts
-    const misrouted = request.slot === slot ? undefined : this.#misrouted(request, slot)
-    if (misrouted !== undefined) return misrouted
+    if (request.slot !== slot) return this.#misrouted(request, slot)
     const asked = request.slotEpoch
     if (!replica.leading()) {
       return asked > this.#knownEpoch(slot) ? 'ROUTER_BEHIND' : this.leadership()
@@ -168,41 +166,21 @@ export class Admission {
     if (request.slot === home) return home
     const { table } = this.#parts.env.table()
     const isCurrent = request.epoch >= (table?.splits?.at(-1)?.epoch ?? 0)
-    // Logic clients send group requests to the home. An old version names its slot before any
-    // split.
-    const asksHome = request.kind.startsWith('GROUP_') && this.#ofLogicClients.has(request)
-    if (request.slot === own && isCurrent && !asksHome) return own
+    if (request.slot === own && isCurrent) return own
     return (request.slot - home) % table!.slotCount === 0 ? home : own
   }
 
   /**
    * Handles a request that names another slot than this router has computed, which is legitimate if
    * the two know different splits.
-   * @returns the refusal, or undefined after correcting the request of an old logic client.
    */
-  #misrouted(request: PacketHeader, slot: number): ErrorCode | undefined {
-    const { env, setId } = this.#parts
-    const view = env.table()
+  #misrouted(request: PacketHeader, slot: number): ErrorCode {
+    const view = this.#parts.env.table()
     const { slotCount = 0, splits = [] } = view.table ?? {}
     if ((request.slot - slot) % slotCount !== 0) return 'BAD_PACKET'
     if (request.slot > slot) return request.epoch > view.epoch ? 'ROUTER_BEHIND' : 'BAD_PACKET'
     const split = splits[Math.floor(slot / slotCount) - 1]
-    if (split === undefined) return 'BAD_PACKET'
-    if (request.epoch < split.epoch || !this.#ofLogicClients.has(request)) return 'STALE_SLOT'
-    const owner = view.owner(slot)!
-    if (owner.setId !== setId) return 'VERSION_TOO_OLD'
-    request.slot = slot
-    request.slotEpoch = owner.slotEpoch
-    return undefined
-  }
-
-  /**
-   * Marks a request as coming from a logic client. Old versions ignore tenant splits, and address
-   * the slot that the key had before any split. `#misrouted` corrects such a request as long as
-   * this set owns the key's current slot.
-   */
-  noteLogicClient(request: PacketHeader): void {
-    if (this.#parts.env.table().table?.splits !== undefined) this.#ofLogicClients.add(request)
+    return split === undefined ? 'BAD_PACKET' : 'STALE_SLOT'
   }
 
   #notOurs(asked: number, slot: number): ErrorCode {

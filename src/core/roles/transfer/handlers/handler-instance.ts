@@ -78,7 +78,7 @@ export class HandlerInstance {
   firstId: number
   /** The times of its recent restarts. `Roster` maintains both fields. */
   restartsAtMs: readonly number[] = []
-  /** The report in the last offer of the instance; undefined for an instance of version 2.1. */
+  /** The report in the last offer of the instance, if it had one. */
   report: InstanceReport | undefined
   /**
    * This counter rises when the instance may have got the result of a user whom it did not know.

@@ -100,7 +100,7 @@ export class Pool {
     const blocked = ranked.find(one => one.stateAt(nowMs) === 'silent' && one.owes(request.uid))
     if (blocked !== undefined) return [blocked]
     const rankOf = (one: HandlerInstance): number => instanceStates.indexOf(one.stateAt(nowMs))
-    // An instance of version 2.1 could not tell the gateways that it has the result of a guest.
+    // An instance without reports cannot tell the gateways that it has the result of a guest.
     return ranked
       .filter((one, i) => i === 0 || request.key === undefined || one.report !== undefined)
       .sort((a, b) => rankOf(a) - rankOf(b))

@@ -33,7 +33,7 @@ export function withinTenant(
 ): Packet | undefined {
   if (table.tenants.length === 0) return received
   const isOwn = (name: string): boolean => sameTenant(table, uid, name)
-  // Routers before version 2.1.1 do not filter these two lists.
+  // Foreign names in these two lists are dropped, and the rest of the request is served.
   if (received.kind === 'WATCH') {
     return { ...received, payload: { uids: received.payload.uids.filter(isOwn) } }
   }

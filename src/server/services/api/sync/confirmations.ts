@@ -27,8 +27,7 @@ export function revisionOf(stored: StoredSession): Revision {
 export function confirm(stored: StoredSession, position: Position, clusterId: number): boolean {
   const before = position.basis?.revision ?? firstRevision
   const after = revisionAfter(position)
-  // A server of version 2.0.0 removes the revision when it writes the session. The field with the
-  // hash keeps the name that is stored.
+  // A stored session may have no revision yet.
   const { digest } = stored.history.revision ?? before
   if (digest !== before.digest && digest !== after.digest) return false
   stored.setHistory({ clusterId, revision: after })

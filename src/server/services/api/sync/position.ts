@@ -43,7 +43,6 @@ export type Revision = NonNullable<SessionValue['revision']>
 export function encodePosition(secret: string, position: Position): string {
   const { issuer, cursors, basis, states } = position
   const { clusterId, revision, mark } = basis!
-  // Servers of version 2.0.0 read the first two items.
   const items = [issuer, [...cursors], clusterId, revision.count, revision.digest]
   const log = states?.log ? markText({ position: states.log, atMs: 0 }) : ''
   const ofStates = states ? [states.answers, log, states.profiles] : []

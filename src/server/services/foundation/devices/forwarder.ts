@@ -28,7 +28,7 @@ export type ForwardedProtocol = 'translated' | 'client' | 'polling'
 
 /**
  * The protocols whose name and a tab precede the id of the gateway. For `translated` the id
- * stands alone, as in version 1.1.0.
+ * stands alone.
  */
 const namedProtocols = ['client', 'polling'] as const
 

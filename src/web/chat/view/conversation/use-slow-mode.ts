@@ -9,8 +9,7 @@ import type { ConversationProps } from './conversation-props.ts'
 export function useSlowMode({ chat, open }: ConversationProps): number | undefined {
   const { group, items } = open.snapshot.value
   const isLimited = group?.role === 'member' && open.subject.value?.action !== 'edit'
-  // A group that version 1.1.0 has stored for a start without a network lacks the setting.
-  const pauseMs = isLimited ? 1_000 * (slowModeSeconds[group.slowMode] ?? 0) : 0
+  const pauseMs = isLimited ? 1_000 * slowModeSeconds[group.slowMode] : 0
   const nowMs = Date.now()
   // Messages of other devices and of earlier visits have the time of the cluster. If that is in the
   // future, the clock of this device is wrong, and the cluster decides.

@@ -77,7 +77,7 @@ export class GroupReads {
     }
     const enough = Math.min(request.enough || groupLimits.pageMembers, groupLimits.pageMembers)
     const members: GroupMember[] = []
-    // A cursor below `shardCount` is a shard, as in version 1.1.0. A higher one names a bucket.
+    // A cursor below `shardCount` is a shard. A higher one names a bucket.
     let next: number | undefined = after < shardCount ? after * bucketsPerShard : after - shardCount
     while (next !== undefined && next < bucketCount) {
       if (members.length >= enough) {

@@ -49,7 +49,7 @@ const passesMax = 8
 /** One request names this many plain slots. Their rows fill about a page. */
 const plainSlotsMax = 1_024
 
-/** Builds a SLOT_READ for whole slots. A single slot omits `slots`, as version 1.1.0 expects. */
+/** Builds a SLOT_READ for whole slots. A single slot omits `slots`. */
 export function batchRead(
   part: 'seal' | 'sizes' | 'plain',
   slots: readonly number[],

@@ -24,7 +24,7 @@ export interface Handler {
   /** The first byte of the command in the log. A number is never used for another command. */
   readonly number: number
   /**
-   * The feature level of a command that version 2.2.0 lacks. A leader does not propose it below
+   * The feature level of a command that version 3.0.0 lacks. A leader does not propose it below
    * that level.
    */
   readonly level?: number
