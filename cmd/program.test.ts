@@ -85,12 +85,3 @@ describe('completion', () => {
     expect(await complete(line)).toEqual(expected)
   })
 })
-
-it.each([
-  ['--hold', 'upgrade`'],
-  ['--finalize', 'upgrade --finalize'],
-  ['--downgrade', 'upgrade --rollback'],
-  ['--archive=next.tar.gz', 'upgrade --archive']
-])('roll %s names the command that replaces it', async (option, replacement) => {
-  await expect(program.parseAsync(['roll', option], { from: 'user' })).rejects.toThrow(replacement)
-})

@@ -32,6 +32,7 @@ const tableFields: Record<keyof RoutingTable, boolean> = {
   replacedAtMs: false,
   drainedZones: false,
   recovery: false,
+  incarnations: false,
   resumptions: false,
   rejectedVersions: false,
   stableVersions: false

@@ -64,6 +64,18 @@ export function describeSnapshots(name: string, open: () => Promise<StoreHarness
       expect(text('later')).toBeUndefined()
     })
 
+    it('may precede a compacted log, whose indexes are then used again', async () => {
+      await fill(20)
+      await write({ entries: entries(11, 21), sync: true })
+      store.write({ rows: new Map(), applied: 20, compactTo: 21, sync: false }, () => {})
+      store.beginInstall({ ...meta, index: 0, term: 0 }, 0)
+      await harness.run<void>(done => store.finishInstall(hardState, () => done()))
+      await write({ entries: entries(1, 4), sync: true })
+      await reopen()
+      expect(store.recovered).toMatchObject({ applied: 0, quarantine: undefined })
+      expect([store.firstIndex(), store.lastIndex(), text('key-00001')]).toEqual([1, 3, undefined])
+    })
+
     it('cannot be opened while its rows are being written', async () => {
       await fill(20)
       store.write({ rows: rows(['key-00001', 'queued']), applied: 8, sync: false }, () => {})

@@ -722,6 +722,10 @@ routerScript.push(
   step('dropMessages', { limit: 9 })
 )
 
+routerScript.push(
+  step('maintainRecords', { ...home, owner: 'ann', id: 81, changes: [{ key: 'u/c/', version: 80, content: undefined }], quotas: [0] })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

@@ -123,10 +123,12 @@ describe('the model of the lineage', { timeout }, () => {
   })
 
   const errors = [
-    // The rules of version 2.2.0.
     'ENTRIES=3 TERMS_ONLY',
-    `${witnesses} COMMANDS=0 MARK_BEFORE_ANSWER`,
-    `${witnesses} COMMANDS=0 ROLLBACKS=3 PERMANENT_FENCE`,
+    `${witnesses} MARK_BEFORE_ANSWER`,
+    `${witnesses} ROLLBACKS=3 PERMANENT_FENCE`,
+    'ENTRIES=3 IDLE_BRANCH_HALTS',
+    'ENTRIES=3 CHANGES_YIELD',
+    `${witnesses} IDLE_MARK_FENCES`,
     'ENTRIES=3 ANY_DIFFERENCE_HALTS',
     'ENTRIES=3 HALT_IN_MEMORY',
     'ENTRIES=3 PERMANENT_HALT',

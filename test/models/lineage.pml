@@ -8,17 +8,18 @@
  * the set of its entries. So two logs have diverged if neither is a subset of the other.
  *
  * The properties:
- * 1. When diverged replicas meet, both keep their logs, and neither commits anything. A set does
- *    not acknowledge once a witness has shown it a message that it lacks.
+ * 1. A replica that meets a fork with a change commits nothing, and no change is discarded. A set
+ *    does not acknowledge once a witness has shown it a message that it lacks.
  * 2. A set with the newest data does not stay fenced, if nothing was written in another history.
  * 3. The faults may stop in any state. `ringset recover`, with any choice, then leads to a cluster
  *    that serves, and a replica with an abandoned history does not stop it again.
  * 4. Without a rollback, no group stops, also not after a restore.
  * 5. With COPIES, the second set has a copy of the messages. A recovery keeps the chosen history,
  *    and never merges it with another one. When the set serves, it has all that the copy has.
+ * 6. A branch without changes by users or operators stops no majority, and its marks at the
+ *    arbiters fence no set.
  *
- * TERMS_ONLY, MARK_BEFORE_ANSWER and PERMANENT_FENCE are the rules of version 2.2.0. The other
- * macros under `#ifdef` are planted errors.
+ * The macros under `#ifdef` are planted errors.
  *
  * Not modelled: uncommitted entries, vouching (which only prevents some forks), slots,
  * devices, and a refounding that does not know of an earlier one. The simulation has these.
@@ -52,16 +53,27 @@
 #define FOUNDING(log) ((log) & refoundings)
 #define IS_FENCED(log) (((log) & fences) > ((log) & (lifts | refoundings)))
 #define IS_TRIAL(log) (((log) & restores) > ((log) & takeovers))
+#define CHANGES (messages | decisions | refoundings | restores | takeovers)
+#define OWN_CHANGES(p, q) (logs[p] & ~logs[q] & CHANGES)
+#if defined(IDLE_BRANCH_HALTS)
+#define IS_IDLE(p, q) false
+#elif defined(CHANGES_YIELD)
+#define IS_IDLE(p, q) true
+#else
+#define IS_IDLE(p, q) (OWN_CHANGES(p, q) == 0)
+#endif
+/* A diverged peer has a change, or two diverged peers leave no majority. */
+#define IS_HALTED(p) ((rivals[p] & ~idle[p]) != 0 || (rivals[p] & (rivals[p] - 1)) != 0)
 
-/* The disks. `rivals` has a bit for each replica. */
+/* The disks. `rivals` has a bit for each diverged peer, and `idle` for those without changes. */
 int logs[6];
-byte rivals[6];
+byte rivals[6], idle[6];
 
 /* For each entry, the log that it ends, and the log of the set that it records as a mark. */
 int logOf[24], markOf[24];
 byte count;
 /* The entries by their kinds. `doubts` are the fences whose proofs had no lost message. */
-int ofSet, messages, fences, doubts, lifts, refoundings, restores, takeovers;
+int ofSet, messages, decisions, fences, doubts, lifts, refoundings, restores, takeovers;
 
 /* The second set, and its marks as the last entry of each. */
 bool hasOther;
@@ -120,7 +132,8 @@ inline meet(p, q) {
   skip;
   d_step {
     ok = DIVERGED(p, q) && FOUNDING(logs[p]) == FOUNDING(logs[q]);
-    SET_BOTH(hasMet, p, q, ok);
+    SET_BIT(hasMet[p], q, ok && OWN_CHANGES(q, p));
+    SET_BIT(hasMet[q], p, ok && OWN_CHANGES(p, q));
 #if defined(TERMS_ONLY)
     ok = false;
 #elif defined(ABANDONED_REPLICA_HALTS)
@@ -131,12 +144,14 @@ inline meet(p, q) {
     ok = logs[p] != logs[q] && FOUNDING(logs[p]) == FOUNDING(logs[q]);
 #endif
     SET_BOTH(rivals, p, q, ok);
+    SET_BIT(idle[p], q, ok && DIVERGED(p, q) && IS_IDLE(q, p));
+    SET_BIT(idle[q], p, ok && DIVERGED(p, q) && IS_IDLE(p, q));
     if
     :: !ok && FOUNDING(logs[p]) < FOUNDING(logs[q]) -> rivals[p] = 0; hasMet[p] = 0
     :: !ok && FOUNDING(logs[q]) < FOUNDING(logs[p]) -> rivals[q] = 0; hasMet[q] = 0
     :: else
     fi;
-    ok = rivals[p] == 0 && rivals[q] == 0
+    ok = !ok && !IS_HALTED(p) && !IS_HALTED(q)
   }
 }
 
@@ -151,6 +166,22 @@ inline replicate(p, q) {
       :: FOUNDING(logs[p]) > FOUNDING(logs[q]) || HAS(logs[p], logs[q]) -> logs[q] = logs[p]
       :: else -> logs[p] = logs[q]
       fi
+    :: else
+    fi
+  }
+}
+
+/* The third replica yields to the leader of the majority `p` and `q`, if its branch is idle. */
+inline yieldThird(g, p, q) {
+  skip;
+  d_step {
+    i = (SIZE(g) == 3 -> 3 * g + 3 - p - q : p);
+    if
+    :: ok && IS_HALTED(i) && FOUNDING(logs[i]) == FOUNDING(logs[p]) && DIVERGED(i, p) && IS_IDLE(i, p) ->
+      assert(OWN_CHANGES(i, p) == 0);
+      logs[i] = logs[p];
+      for (i : g .. g + 2) { rivals[i] = 0; idle[i] = 0; hasMet[i] = 0 }
+      skip
     :: else
     fi
   }
@@ -172,6 +203,7 @@ inline commitAs(kind, p, q) {
 /* A majority of the set works. After a start, its new leader begins a branch. */
 inline leadSet() {
   replicate(a, b);
+  yieldThird(SET, a, b);
   d_step {
     if
     :: ok && needsElection -> commit(a, b); needsElection = false
@@ -198,6 +230,12 @@ inline readMarks(witness) {
   lacking = known & ~logs[a]
 }
 
+/* The mark for the arbiters names the last of these entries. */
+#ifdef IDLE_MARK_FENCES
+#define MARKED ofSet
+#else
+#define MARKED CHANGES
+#endif
 #if defined(MARK_BEFORE_ANSWER)
 #define MAY_MARK true
 #elif defined(MARK_WHILE_IDLE)
@@ -218,12 +256,15 @@ inline ask(witness, givesMark) {
   skip;
   d_step {
     readMarks(witness);
+    assert(witness != 1 || lacking == 0 || (lacking & CHANGES));
     answered = (lacking == 0 -> answered | witness : answered & ~witness);
     confirmed = (IS_CHECKED -> confirmed | logs[a] : confirmed);
     if
     :: givesMark && MAY_MARK && !IS_FENCED(logs[a]) && !HAS(known, logs[a]) ->
       if
-      :: witness == 1 -> markOf[count] = logs[a]; commit(x, y)
+      :: witness == 1 ->
+        for (i : 0 .. count - 1) { markOf[count] = ((logs[a] & MARKED & BIT(i)) -> logOf[i] : markOf[count]) }
+        commit(x, y)
       :: else ->
         for (i : 0 .. count - 1) { otherMarks = (logOf[i] == logs[a] -> otherMarks | BIT(i) : otherMarks) }
       fi
@@ -306,11 +347,17 @@ inline refound(p, q) {
   }
 }
 
+/* Property 6: `r` has no change that the other two lack, and they agree. */
+#define OUTVOTED(r, p, q) (logs[p] == logs[q] && OWN_CHANGES(r, p) == 0)
+
 /* All replicas of a group reach each other. `ok`: the group has a leader. */
 inline settleGroup(g, p, q) {
   for (j : 0 .. 2) { p = g + j % SIZE(g); q = g + (j + 1) % SIZE(g); meet(p, q) }
   for (j : 0 .. 2) { p = g + j % SIZE(g); q = g + (j + 1) % SIZE(g); replicate(p, q) }
-  ok = rivals[g] + rivals[g + 1] + rivals[g + 2] == 0
+  for (j : 0 .. 2) { p = g + j % SIZE(g); q = g + (j + 1) % SIZE(g); meet(p, q) }
+  for (j : 0 .. 2) { p = g + j % SIZE(g); q = g + (j + 1) % SIZE(g); replicate(p, q); yieldThird(g, p, q) }
+  ok = rivals[g] + rivals[g + 1] + rivals[g + 2] == 0;
+  assert(ok || !(OUTVOTED(g, g + 1, g + 2) || OUTVOTED(g + 1, g, g + 2) || OUTVOTED(g + 2, g, g + 1)))
 }
 
 /* All processes reach each other. `ok`: the set serves, and the arbiters have a leader. */
@@ -432,7 +479,7 @@ active proctype cluster() {
       anyMajority(ARB, x, y);
       replicate(x, y);
       if
-      :: ok && ARBITERS > 1 -> commit(x, y)
+      :: ok && ARBITERS > 1 -> commitAs(decisions, x, y)
       /* `set add` and `set remove`. A new set knows nothing. */
       :: ok && MAY_COMMAND -> commands++; hasOther = !hasOther; otherMarks = 0; copy = 0; answered = answered & 1
       /* `takeover` */

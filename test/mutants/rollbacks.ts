@@ -63,6 +63,34 @@ export const rollbackMutants: readonly Mutant[] = [
     })
   },
   {
+    name: 'idle-branch-halts',
+    breaks: 'A majority halts for a replica whose branch has only elections and housekeeping.',
+    noticedBy: ['fence'],
+    world: { ...timeTravel, shared: true, arbiters: 1, trailingEntries: 1_000 },
+    tamper: () => ({
+      replica: replica => {
+        const step = replica.step.bind(replica)
+        replica.step = ({ lineage, ...message }) =>
+          step(
+            lineage ? { ...message, lineage: { ...lineage, lastChangeIndex: undefined } } : message
+          )
+        return replica
+      }
+    })
+  },
+  {
+    name: 'messages-yield',
+    breaks: 'A branch with acknowledged messages counts as idle, and is discarded.',
+    noticedBy: ['lineage'],
+    world: { ...timeTravel, shared: true, arbiters: 1, trailingEntries: 1_000 },
+    tamper: () => ({
+      machine: machine =>
+        machine instanceof RouterMachine
+          ? Object.assign(machine, { isHousekeeping: () => true })
+          : machine
+    })
+  },
+  {
     name: 'witness-forgets',
     breaks: 'Witnesses answer without their marks, so an outdated set is not fenced in time.',
     noticedBy: ['fence', 'sending-order', 'reassigned', 'journal'],

@@ -225,6 +225,11 @@ export class FakeReplica implements ReplicaApi {
       commit: 0,
       lastIndex: 0,
       refoundedAt: 0,
+      lastChangeIndex:
+        1 +
+        this.#group.log.findLastIndex(
+          ({ data }) => data.length > 0 && !this.#machine.isHousekeeping?.(data)
+        ),
       rivals: [],
       needsHealing: false
     }

@@ -50,6 +50,10 @@ export class JournalMachine implements StateMachine {
     return [index, data.length]
   }
 
+  isHousekeeping(data: Buffer): boolean {
+    return data.toString('latin1') === 'housekeeping'
+  }
+
   reset(): void {
     this.#sum = undefined
   }

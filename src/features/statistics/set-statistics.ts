@@ -6,6 +6,7 @@ import { slotRowKey } from '@ringset/core/roles/router/state/rows/row-keys.ts'
 import { timelineRows } from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { LocalRouter, NodeContext } from '@ringset/server/host/node-context.ts'
+import { asHousekeeping } from '@ringset/server/services/foundation/records/housekeeping.ts'
 import { StatisticsRecorder } from './recorder.ts'
 
 /** No name has a character above this one. */
@@ -27,7 +28,9 @@ export function recordStatistics(routers: readonly LocalRouter[], node: NodeCont
         tenant ? messageBytes(router, table, tenant) : router.estimateBytes('', lastCharacter)
     })
     return () =>
-      recorder.check().catch(error => failures.warn(setId, { setId, reason: reasonOf(error) }))
+      asHousekeeping(() => recorder.check()).catch(error =>
+        failures.warn(setId, { setId, reason: reasonOf(error) })
+      )
   })
   return () => {
     for (const check of checks) void check()

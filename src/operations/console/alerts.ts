@@ -5,6 +5,7 @@ import {
   type Collection,
   newestFirst
 } from '@ringset/server/services/foundation/records/collection.ts'
+import { asHousekeeping } from '@ringset/server/services/foundation/records/housekeeping.ts'
 import type { Records } from '@ringset/server/services/foundation/records/records.ts'
 import { alertRules } from './alert-rules.ts'
 import type { Observation } from './observer.ts'
@@ -49,7 +50,8 @@ export class Alerts {
       }
     }
     const states = JSON.stringify([...this.#current].map(([key, { firing }]) => [key, firing]))
-    if (states !== this.#storedStates) this.#storing ??= this.#store(states, nowMs)
+    if (states !== this.#storedStates)
+      this.#storing ??= asHousekeeping(() => this.#store(states, nowMs))
     return { alerts: [...this.#current.values()], stored: this.#storing }
   }
 

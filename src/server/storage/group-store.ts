@@ -280,12 +280,29 @@ export class LevelGroupStore implements GroupStore, BatchSource {
   }
 
   finishInstall(hardState: HardState, done: () => void): void {
+    const { install, keys, log } = this.#state
+    assert(install !== undefined, 'an install is under way')
+    if (install.meta.index >= log.start.index) {
+      this.#switchToInstall(hardState, done)
+      return
+    }
+    // The log will reuse the keys of compacted records. Those must be gone first, and no sweep may
+    // remain that would delete the new records.
+    const { sweeper, writer } = this.#parts
+    this.#afterNextWrite.push(() => {
+      sweeper.add(keys.logRange(0, log.start.index + 1))
+      sweeper.whenSwept(() => this.#switchToInstall(hardState, done))
+    })
+    writer.enqueue(this, true, () => {})
+  }
+
+  #switchToInstall(hardState: HardState, done: () => void): void {
     const state = this.#state
     const install = state.install
     const installing = this.#installing
     assert(install !== undefined && installing !== undefined, 'an install is under way')
     if (installing.queued.length > 0) {
-      this.#installWritten.push(() => this.finishInstall(hardState, done))
+      this.#installWritten.push(() => this.#switchToInstall(hardState, done))
       return
     }
     this.#installWritten.length = 0

@@ -60,6 +60,7 @@ export const markNames = [
   'conflicting copy dropped',
   'slot returned to its data',
   'backup restored',
+  'idle branch discarded',
   'restored cluster took over',
   // Routers
   'proposal dropped by a leader change',

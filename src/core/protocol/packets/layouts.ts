@@ -114,6 +114,9 @@ export const highWaterMark = added(optional(position), undefined)
 /** How far the log of a set was applied when a message left its leader. */
 const logMarkRecord = record({ index: uint(), branch: id48() }, 'logMark')
 export type LogMark = ValueOf<typeof logMarkRecord>
+/** A gateway remembers its last registration in each of this many branches of its set's log. */
+export const registrationsKept = 4
+export const registrations = added(optional(list(logMarkRecord, registrationsKept)), undefined)
 export const logMark = added(optional(logMarkRecord), undefined)
 
 /** The log of the set does not contain the `highWaterMark` of the device. */

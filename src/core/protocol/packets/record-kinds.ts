@@ -1,4 +1,5 @@
 import {
+  added,
   blob,
   bool,
   id48,
@@ -131,11 +132,11 @@ export const recordKinds = {
       clients: false
     }
   ),
-  /** Applies all changes, or none if a version differs. */
+  /** Applies all changes, or none if a version differs. `isHousekeeping`: no user requested it. */
   ...request(
     'RECORDS_WRITE',
     140,
-    struct(recordWrite),
+    struct({ ...recordWrite, isHousekeeping: added(optional(bool()), undefined) }),
     struct({ isApplied: bool() }),
     fromServices
   ),

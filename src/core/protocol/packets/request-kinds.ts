@@ -41,6 +41,7 @@ import {
   page,
   position,
   readState,
+  registrations,
   rewrittenBody,
   route,
   routerPage,
@@ -268,7 +269,13 @@ export const requestKinds = {
   ...request(
     'RENEW',
     80,
-    struct({ transferId: name, transferBootId: id48(), connections: uint(), partitions }),
+    struct({
+      transferId: name,
+      transferBootId: id48(),
+      connections: uint(),
+      partitions,
+      registrations
+    }),
     struct({ leaseMs: uint() }),
     { clients: false, gateways: false, users: false, waits: false }
   )

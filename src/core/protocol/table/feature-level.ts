@@ -19,6 +19,10 @@ export const featureLevels = {
   // Version 4.0.0.
   /** Sets drop the copies that conflict with the chosen history of a resumed set. */
   chosenHistory: 9,
+  /** The log marks background writes of records, and a second arbiter skips epochs. */
+  housekeeping: 9,
+  /** The routing table tells a set from an earlier one with the same name. */
+  setIncarnations: 9,
   /** Routers and arbiters record each revocation, so that a recovery can replay it. */
   revocationLog: 9
 } as const

@@ -43,13 +43,27 @@ export function resumptionOf(
   return table?.resumptions?.find(resumption => resumption.setId === setId)
 }
 
+export const incarnationsField = optional(
+  list(struct({ setId: chosenHistory.setId, epoch: uint() }))
+)
+
+/**
+ * The epoch at which a set was added after a recovery of the arbiters; otherwise 0. Recovered
+ * arbiters may not know that an earlier set had the same name, while other sets still store the
+ * marks and channel positions of that one.
+ */
+export function incarnationOf(table: RoutingTable | undefined, setId: string): number {
+  return table?.incarnations?.find(one => one.setId === setId)?.epoch ?? 0
+}
+
 /**
  * The epoch at which the channels between two sets have last begun again, because one of the sets
- * was resumed; 0 if neither was. Positions from before it mean nothing.
+ * was resumed or has an incarnation; otherwise 0. Positions from before it mean nothing.
  */
 export function channelEpoch(table: RoutingTable | undefined, a: string, b: string): number {
-  if (table?.resumptions === undefined) return 0
-  return Math.max(resumptionOf(table, a)?.epoch ?? 0, resumptionOf(table, b)?.epoch ?? 0)
+  if (table?.resumptions === undefined && table?.incarnations === undefined) return 0
+  const epochOf = (id: string) => resumptionOf(table, id)?.epoch ?? incarnationOf(table, id)
+  return Math.max(epochOf(a), epochOf(b))
 }
 
 /**

@@ -35,8 +35,8 @@ import {
 } from '#base/fields.ts'
 import { closureField, cutoffsField } from './access/access-rules.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
-import { highestLevel, tableLevels } from './feature-level.ts'
-import { lineageField, replacedAtField, resumptionsField } from './lineage.ts'
+import { featureLevels, highestLevel, tableLevels } from './feature-level.ts'
+import { incarnationsField, lineageField, replacedAtField, resumptionsField } from './lineage.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
 import { type Additions, joinAdditions, separateAdditions } from './tenants/additions.ts'
@@ -396,6 +396,9 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   resumptionsField.write(writer, table.resumptions && [...table.resumptions])
   closureField.write(writer, table.closure as ValueOf<typeof closureField>)
   cutoffsField.write(writer, table.cutoffs as ValueOf<typeof cutoffsField>)
+  if (table.level >= featureLevels.setIncarnations) {
+    incarnationsField.write(writer, table.incarnations && [...table.incarnations])
+  }
   return writer
 }
 
@@ -424,6 +427,8 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const resumptions = isVersion3 ? resumptionsField.read(reader) : undefined
   const closure = isVersion3 ? closureField.read(reader) : undefined
   const cutoffs = isVersion3 ? cutoffsField.read(reader) : undefined
+  const incarnations =
+    level >= featureLevels.setIncarnations ? incarnationsField.read(reader) : undefined
   const moves = [...table.moves, ...further]
   return {
     ...table,
@@ -432,6 +437,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
     ...(rejectedVersions && { rejectedVersions }),
     ...(stableVersions && { stableVersions }),
     ...(replacedAtMs && { replacedAtMs }),
+    ...(incarnations && { incarnations }),
     ...(closure && { closure }),
     ...(cutoffs && { cutoffs }),
     ...(resumptions && { resumptions })

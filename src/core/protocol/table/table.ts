@@ -75,6 +75,8 @@ export interface RoutingTable {
   readonly recovery?: LastRecovery | undefined
   /** The last resumption of each set that has had one, sorted by set; missing if there is none. */
   readonly resumptions?: readonly Resumption[] | undefined
+  /** See `incarnationOf`; missing if no set has one. */
+  readonly incarnations?: readonly { readonly setId: string; readonly epoch: number }[] | undefined
   /** Who is kept out after a restore or a recovery; missing while all users are admitted. */
   readonly closure?: Closure | undefined
   /** The times before which the sign-ins of many users do not count; missing if there are none. */

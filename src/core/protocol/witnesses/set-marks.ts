@@ -1,5 +1,7 @@
 import { id48, list, optional, struct, text, uint, type ValueOf } from '#base/fields.ts'
 import { kind } from '../packets/kind.ts'
+import { incarnationOf } from '../table/lineage.ts'
+import type { RoutingTable } from '../table/table.ts'
 
 /** A witness keeps the marks of this many branches of a set. It is part of the storage format. */
 const marksKept = 8
@@ -34,6 +36,14 @@ export const witnessKinds = {
   WITNESS: kind(104, struct({ mark: optional(setMark) })),
   WITNESS_OK: kind(105, struct({ marks: list(setMark, marksKept + 1) }))
 } as const
+
+/** The `clusterId` under which the marks of a set are stored. It differs for each incarnation. */
+export function markScope(table: RoutingTable, setId: string): string {
+  const epoch = incarnationOf(table, setId)
+  return epoch === 0
+    ? table.clusterId
+    : ((Number.parseInt(table.clusterId, 16) + epoch) % 2 ** 48).toString(16)
+}
 
 /** The stored marks, unless they are from another cluster. */
 export function marksIn(stored: WitnessedMarks | undefined, clusterId: string): readonly SetMark[] {

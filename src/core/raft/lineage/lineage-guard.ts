@@ -15,12 +15,16 @@
  *   and processes no Raft message, also after a restart.
  * - It continues only when each rival has shown a compatible log, or when an operator has
  *   *refounded* the group, that is, chosen one history (refounding.ts).
+ * - An *idle* log has only elections and housekeeping since the fork. Peers with such logs are
+ *   ignored instead, as long as the other voters form a quorum. A halted replica with an idle log
+ *   *yields*: it discards that log when a leader of the other history contacts it.
  * - A log from before a refounding never halts a replica that knows of the refounding.
  */
 
 import type { Log } from '#base/ports.ts'
-import { isFromLeader, type RaftMessage, type ReplicaId } from '../types.ts'
-import { commonIndex, type LogLineage, relationOf } from './lineage.ts'
+import { jointVote } from '../quorum.ts'
+import { isFromLeader, type Membership, type RaftMessage, type ReplicaId } from '../types.ts'
+import { commonIndex, isIdle, type LogLineage, relationOf } from './lineage.ts'
 import type { OwnLineage } from './own-lineage.ts'
 
 export interface GuardPorts {
@@ -31,15 +35,18 @@ export interface GuardPorts {
   readonly rivals: readonly ReplicaId[]
   /** The other members of the group. */
   peers(): readonly ReplicaId[]
+  membership(): Membership
   term(): number
   send(message: RaftMessage): void
   /** The rivals have changed. The replica must store them, and neither lead nor follow with any. */
   onRivals(rivals: readonly ReplicaId[]): void
   /** The log belongs to an abandoned history. The replica must wait for a leader to replace it. */
   onSuperseded(): void
+  /** The replica must discard its log and rows, call `reset`, and wait for a leader to heal it. */
+  onYield(leader: ReplicaId): void
 }
 
-/** A halted replica asks its peers for their lineages at this interval. */
+/** A replica that knows of a fork asks its peers for their lineages at this interval. */
 const askEveryMs = 500
 
 /** Filters the messages of one replica by comparing its lineage with that of each peer. */
@@ -50,11 +57,14 @@ export class LineageGuard {
   readonly #peerBranches: (number | undefined)[] = []
   /** The lineages of the peers whose logs ended in another branch at their last message. */
   readonly #differing = new Map<ReplicaId, LogLineage>()
+  /** The peers whose logs have diverged from this one, and whether each of those logs is idle. */
+  readonly #diverged: Map<ReplicaId, boolean>
   #askAtMs = 0
 
   constructor(ports: GuardPorts) {
     this.#ports = ports
     this.rivals = ports.rivals
+    this.#diverged = new Map(ports.rivals.map(id => [id, false]))
     if (this.rivals.length > 0) ports.log.error('replica_halted', { rivals: this.rivals.join(' ') })
   }
 
@@ -89,7 +99,12 @@ export class LineageGuard {
       if (message.wantsAnswer) this.#sendLineage(from, false)
       return false
     }
-    const isSafe = this.rivals.length === 0 && this.#isSafe(message, other)
+    if (this.#yieldsTo(message, other)) {
+      this.#ports.onYield(from)
+      return false
+    }
+    const isSafe =
+      this.rivals.length === 0 && !this.#diverged.has(from) && this.#isSafe(message, other)
     if (!isSafe) this.#sendLineage(from, false)
     return isSafe
   }
@@ -102,15 +117,16 @@ export class LineageGuard {
     for (const [peer, lineage] of [...this.#differing]) this.#updateRivals(peer, lineage)
   }
 
-  /** Forgets all peers, because this replica has refounded the group. */
+  /** Forgets all peers, because this replica has refounded the group or discarded its log. */
   reset(): void {
     this.rivals = []
     this.#differing.clear()
+    this.#diverged.clear()
   }
 
-  /** Called in each tick of a halted replica, which sends no other messages. */
+  /** Exchanges lineages while a fork is known, because no other message may cross it. */
   tick(nowMs: number): void {
-    if (nowMs < this.#askAtMs) return
+    if (this.#diverged.size === 0 || nowMs < this.#askAtMs) return
     this.#askAtMs = nowMs + askEveryMs
     for (const peer of new Set([...this.rivals, ...this.#ports.peers()]))
       this.#sendLineage(peer, true)
@@ -125,18 +141,38 @@ export class LineageGuard {
       if (wasSuperseded) return
       if (own.lastIndex > 0) log.warn('history_abandoned', { peer, lastIndex: own.lastIndex })
       this.rivals = []
+      this.#diverged.clear()
       this.#ports.onSuperseded()
       return
     }
-    const isRival = other !== own && relationOf(own, other) === 'diverged'
-    if (isRival === this.rivals.includes(peer)) return
-    this.rivals = isRival
-      ? [...this.rivals, peer].sort((a, b) => a - b)
-      : this.rivals.filter(id => id !== peer)
+    const wasDiverged = this.#diverged.delete(peer)
+    const isDiverged = other !== own && relationOf(own, other) === 'diverged'
+    if (isDiverged) this.#diverged.set(peer, isIdle(other, own))
     const facts = { peer, commit: own.commit, peerCommit: other.commit }
-    if (isRival) log.error('histories_diverged', { ...facts, common: commonIndex(own, other) })
-    else log.info('histories_agree', facts)
-    this.#ports.onRivals(this.rivals)
+    if (wasDiverged && !isDiverged) log.info('histories_agree', facts)
+    const rivals = this.#mustHalt() ? [...this.#diverged.keys()].sort((a, b) => a - b) : []
+    if (isDiverged && !wasDiverged && rivals.length === 0) log.warn('idle_history_ignored', facts)
+    if (rivals.join() === this.rivals.join()) return
+    if (rivals.length > this.rivals.length) {
+      log.error('histories_diverged', { ...facts, common: commonIndex(own, other) })
+    }
+    this.rivals = rivals
+    this.#ports.onRivals(rivals)
+  }
+
+  #mustHalt(): boolean {
+    if (this.#diverged.size === 0) return false
+    if ([...this.#diverged.values()].includes(false)) return true
+    const { voters, outgoing } = this.#ports.membership()
+    const votes = new Map([...this.#diverged.keys()].map(id => [id, false]))
+    return jointVote(voters, outgoing, votes) === 'lost'
+  }
+
+  /** Whether the sender leads another history, which has committed all changes of this log. */
+  #yieldsTo(message: RaftMessage, other: LogLineage): boolean {
+    const { own } = this.#ports
+    if (!isFromLeader(message) || !this.rivals.includes(message.from)) return false
+    return isIdle(own, other) && other.commit > commonIndex(own, other)
   }
 
   /** Whether a message of a peer that is not a rival can do no harm. */

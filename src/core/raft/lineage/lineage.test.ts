@@ -1,6 +1,7 @@
 import { ReplicaGroup } from '@ringset/test/support/replica-group.ts'
 import { describe, expect, it } from 'vitest'
-import { branchesKept, type LogLineage, refoundingIndex, relationOf } from './lineage.ts'
+import { isFromLeader } from '../types.ts'
+import { branchesKept, isIdle, type LogLineage, refoundingIndex, relationOf } from './lineage.ts'
 
 const all = [1, 2, 3]
 
@@ -93,6 +94,79 @@ describe('replicas with two histories', () => {
   })
 })
 
+describe('a stale replica that has elected itself', () => {
+  /** Replica 1 starts in isolation, from a disk that predates the growth of its group. */
+  function stale(texts: readonly string[], trailingEntries = 1_000): Group {
+    const group = new Group({ founders: [1], trim: { trailingEntries, trailingBytes: 1 << 20 } })
+    group.write(['common'])
+    const startOlder = group.coldCopy()
+    startOlder(...all)
+    for (const voters of [[1], all]) {
+      group.replica(1).changeMembers({ voters, learners: all.slice(voters.length) })
+      group.pass(1_000)
+    }
+    group.write(Array(20).fill('newest'))
+    group.crash(1)
+    group.cut(1)
+    startOlder(1)
+    expect(group.replica(1).leading()).toBe(true)
+    for (const text of texts) group.propose(1, text, () => {})
+    group.pass(2_000)
+    return group
+  }
+
+  it.each([
+    [0, 1_000],
+    [100, 1_000],
+    [100, 2]
+  ])('yields after %i entries of housekeeping, with logs of %i entries', (count, kept) => {
+    const group = stale(Array(count).fill('housekeeping'), kept)
+    const sum = group.sum(2)
+    group.heal()
+    group.pass(2_000)
+    expect(all.map(id => group.sum(id))).toEqual([sum, sum, sum])
+    group.crash(3)
+    group.write(['with the vote of replica 1'])
+  })
+
+  it('does not halt the others if it is switched off at the first contact', () => {
+    const group = stale(['housekeeping'])
+    group.lose = message => message.to === 1 && isFromLeader(message)
+    const { id } = group.leader(1)
+    const { branches, ...lineage } = group.replica(id).lineage()
+    const sender = {
+      from: id,
+      term: 0,
+      branch: branches.at(-1)!.id,
+      lineage: { ...lineage, branches }
+    }
+    group.replica(1).step({ type: 'lineage', to: 1, wantsAnswer: true, ...sender })
+    group.pass(2_000)
+    expect(group.replica(1).lineage().rivals).not.toEqual([])
+    group.heal()
+    group.crash(1)
+    group.write(['after'])
+  })
+
+  it('is a fork after one change, even if a restart and housekeeping follow', () => {
+    const group = stale(['change', 'housekeeping'])
+    const sum = group.sum(1)
+    group.coldCopy()(...all)
+    group.heal()
+    group.pass(2_000)
+    expect([group.hasLeader, group.sum(1)]).toEqual([false, sum])
+  })
+})
+
+it.each([0, 5])('an idle replica yields to a stale majority with %i changes', changes => {
+  const { group, startNewest, olderSum } = forked(0, changes)
+  startNewest(3)
+  group.pass(1_000)
+  expect(group.sum(3)).toBe(olderSum)
+  group.crash(1)
+  group.write(['with the vote of replica 3'])
+})
+
 describe('the relation of two logs', () => {
   /** Each branch has ten entries, and its position as its term. */
   const log = (ids: number[], commit = 10 * ids.length): LogLineage => {
@@ -105,6 +179,14 @@ describe('the relation of two logs', () => {
     }
   }
   const many = Array.from({ length: 2 * branchesKept }, (_, at) => at + 1)
+
+  it('is idle only if the fork and the last change are known', () => {
+    const idle = (ids: number[], lastChangeIndex?: number) => ({ ...log(ids), lastChangeIndex })
+    expect(isIdle(idle([1, 998], 10), log([1, 2]))).toBe(true)
+    expect(isIdle(idle([1, 998], 11), log([1, 2]))).toBe(false)
+    expect(isIdle(idle([1, 998]), log([1, 2]))).toBe(false)
+    expect(isIdle(idle([1, 998], 15), log(many))).toBe(false)
+  })
 
   it.each([
     ['a prefix', log([1]), log([1, 2]), 'compatible'],

@@ -10,7 +10,7 @@
  * This file compares lineages, and `LineageGuard` acts on the result. docs/internals/lineage.md
  * describes the whole design.
  */
-import { id48, list, struct, uint, type ValueOf } from '#base/fields.ts'
+import { added, id48, list, optional, struct, uint, type ValueOf } from '#base/fields.ts'
 
 /** A log remembers this many applied branches. It is part of the storage format. */
 export const branchesKept = 256
@@ -25,19 +25,21 @@ export const branchList = list(struct({ id: id48(), term: uint(), firstIndex: ui
  * What one replica tells another about its log.
  * - `commit`: the replica knows that the entries up to this index are committed.
  * - `refoundedAt`: the index at which an operator last refounded the group; 0 if none has.
+ * - `lastChangeIndex`: all later entries are elections and housekeeping. Version 3.0.0 omits it.
  */
 export const lineageField = struct({
   branches: branchList,
   commit: uint(),
   lastIndex: uint(),
-  refoundedAt: uint()
+  refoundedAt: uint(),
+  lastChangeIndex: added(optional(uint()), undefined)
 })
 export type LogLineage = ValueOf<typeof lineageField>
 
 /**
  * How another log is related to this one.
  * - `compatible`: one of them has all committed entries of the other. Raft handles the rest.
- * - `diverged`: they belong to two histories, between which an operator must choose.
+ * - `diverged`: they belong to two histories. An operator must choose, unless one `isIdle`.
  * - `abandoned`: the other log lacks a refounding that this one has.
  * - `supersedes`: the other log has a refounding that this one lacks.
  */
@@ -60,10 +62,24 @@ export function relationOf(own: LogLineage, other: LogLineage): Relation {
  * branches cannot be compared, and count as equal.
  */
 export function commonIndex(a: LogLineage, b: LogLineage): number {
+  return Math.max(forkOf(a, b).index, forgottenTo(a), forgottenTo(b))
+}
+
+/**
+ * Whether `log` has only elections and housekeeping since it forked from `other`, so that `other`
+ * contains every change that a user or an operator has made in it. False if that cannot be proved.
+ */
+export function isIdle(log: LogLineage, other: LogLineage): boolean {
+  const { index, isExact } = forkOf(log, other)
+  return isExact && log.lastChangeIndex !== undefined && log.lastChangeIndex <= index
+}
+
+/** The last common index of the last branch that both logs remember, if there is one. */
+function forkOf(a: LogLineage, b: LogLineage): { index: number; isExact: boolean } {
   const positionsInB = new Map(b.branches.map(({ id }, at) => [id, at]))
   const inA = a.branches.findLastIndex(({ id }) => positionsInB.has(id))
   const inB = inA < 0 ? -1 : positionsInB.get(a.branches[inA]!.id)!
-  return Math.max(Math.min(endOf(a, inA), endOf(b, inB)), forgottenTo(a), forgottenTo(b))
+  return { index: Math.min(endOf(a, inA), endOf(b, inB)), isExact: inA >= 0 }
 }
 
 /** The last index of the branch at a position; for −1, the index before the first branch. */

@@ -1,6 +1,6 @@
 import { id48, struct, uint } from '#base/fields.ts'
 import { decodeRow, encodeRow } from '../replica/row-format.ts'
-import type { Rows } from '../replica/state-machine.ts'
+import type { Rows, StateMachine } from '../replica/state-machine.ts'
 import type { GroupStore } from '../replica/store.ts'
 import { entryKinds, type LogEntry } from '../types.ts'
 import { branchesKept, branchList, type LogLineage } from './lineage.ts'
@@ -39,6 +39,14 @@ export class OwnLineage implements LogLineage {
   refoundedAt = 0
   /** The id of the last branch; 0 if there is none. */
   branch = 0
+  /** An upper bound, because the entries that were compacted before the start are unknown. */
+  lastChangeIndex = 0
+  readonly #machine: StateMachine | undefined
+
+  /** @param machine recognizes housekeeping. Without it, every command counts as a change. */
+  constructor(machine?: StateMachine) {
+    this.#machine = machine
+  }
 
   /** Reads the lineage from a store, at the start and whenever its log was replaced. */
   load(store: GroupStore, { applied, commit }: { applied: number; commit: number }): void {
@@ -48,6 +56,7 @@ export class OwnLineage implements LogLineage {
     this.refoundedAt = stored?.refoundedAt ?? 0
     this.commit = commit
     this.lastIndex = applied
+    this.lastChangeIndex = this.#findLastChange(store, applied)
     while (this.lastIndex < store.lastIndex()) {
       this.append(store.entries(this.lastIndex + 1, store.lastIndex() + 1, scanBytes))
     }
@@ -59,7 +68,9 @@ export class OwnLineage implements LogLineage {
       const { index, term } = entry
       if (index <= this.lastIndex) {
         this.#setBranches(this.branches.filter(({ firstIndex }) => firstIndex < index))
+        this.lastChangeIndex = Math.min(this.lastChangeIndex, index - 1)
       }
+      if (this.#isChange(entry)) this.lastChangeIndex = index
       this.lastIndex = index
       if (entry.kind !== entryKinds.noop || !beginsBranch(entry)) continue
       const { id, refoundedAt } = decodeRow(entryFormat, entry.data)
@@ -77,9 +88,21 @@ export class OwnLineage implements LogLineage {
   }
 
   /** The present state, which later changes of the log do not affect. */
-  copy(): LogLineage {
-    const { branches, commit, lastIndex, refoundedAt } = this
-    return { branches, commit, lastIndex, refoundedAt }
+  copy(): LogLineage & { lastChangeIndex: number } {
+    const { branches, commit, lastIndex, refoundedAt, lastChangeIndex } = this
+    return { branches, commit, lastIndex, refoundedAt, lastChangeIndex }
+  }
+
+  #findLastChange(store: GroupStore, lastIndex: number): number {
+    for (let index = lastIndex; ; index--) {
+      const isStored = index >= store.firstIndex() && index <= store.lastIndex()
+      if (!isStored || this.#isChange(store.entries(index, index + 1, scanBytes)[0]!)) return index
+    }
+  }
+
+  #isChange({ kind, data }: LogEntry): boolean {
+    if (kind === entryKinds.normal) return this.#machine?.isHousekeeping?.(data) !== true
+    return kind === entryKinds.config
   }
 
   #setBranches(branches: LogLineage['branches']): void {

@@ -69,7 +69,8 @@ export interface ReplicaOptions {
 }
 
 export interface LineageStatus extends LogLineage {
-  /** The peers whose logs have diverged from this one. With any, the replica is halted. */
+  readonly lastChangeIndex: number
+  /** The peers whose logs have diverged from this one, and that halt the replica. */
   readonly rivals: readonly ReplicaId[]
   /** The replica may have lost data, and takes no part until a leader has healed it. */
   readonly needsHealing: boolean

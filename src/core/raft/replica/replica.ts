@@ -91,7 +91,7 @@ class Replica implements ReplicaApi {
   readonly #receiver: SnapshotReceiver
   readonly #trimmer: LogTrimmer
   readonly #vouching: Vouching
-  readonly #lineage = new OwnLineage()
+  readonly #lineage: OwnLineage
   readonly #askReadIndex = (token: number): boolean => this.#raft.readIndex(token) === undefined
   readonly #guard: LineageGuard
   readonly #gate: MessageGate
@@ -128,6 +128,7 @@ class Replica implements ReplicaApi {
     const { store, bootstrap, log, wake } = options
     const { hardState, applied, membership, quarantine } = store.recovered
     this.#options = options
+    this.#lineage = new OwnLineage(options.machine)
     this.#guard = this.#createGuard()
     const { send } = this.#guard
     this.#gate = new MessageGate(send)
@@ -211,6 +212,7 @@ class Replica implements ReplicaApi {
       send,
       rivals: store.recovered.standing?.rivals ?? [],
       peers: () => this.#vouching.others(),
+      membership: () => this.#raft.status().membership,
       term: () => this.#term,
       onRivals: rivals => {
         this.#withdraw()
@@ -220,7 +222,24 @@ class Replica implements ReplicaApi {
         this.#withdraw()
         this.#vouching.forgetPeers()
         this.#vouching.awaitHealing()
-      }
+      },
+      onYield: leader => this.#discardLog(leader)
+    })
+  }
+
+  /** Continues like a replica with an empty disk, but keeps the term and the vote. */
+  #discardLog(leader: ReplicaId): void {
+    if (this.#replacesLog || this.#appending > 0) return
+    const { bootstrap, log } = this.#options
+    log.warn('idle_history_discarded', { leader, lastIndex: this.#lineage.lastIndex })
+    this.#vouching.awaitHealing()
+    this.#receiver.installEmpty(bootstrap, hardState => {
+      this.#unwrittenMembership = undefined
+      this.#restartAt(0)
+      this.#guard.reset()
+      this.#vouching.forgetPeers()
+      this.#vouching.reached(hardState.term, 0, 0)
+      this.#raft = this.#createCore(hardState, bootstrap)
     })
   }
 
@@ -382,11 +401,8 @@ class Replica implements ReplicaApi {
     this.#rows.whenStored(() => {
       const { order, done } = refounding
       const status = this.#raft.status()
-      const write = refoundingWrite(
-        order,
-        status,
-        branchEntry(this.#options.random.id48(), order.index)
-      )
+      const branch = branchEntry(this.#options.random.id48(), order.index)
+      const write = refoundingWrite(order, status, branch)
       const { term, commit } = write.hardState
       refounding.step = 'replacing'
       this.#guard.reset()
@@ -446,7 +462,7 @@ class Replica implements ReplicaApi {
 
   tick(): void {
     const nowMs = this.#options.clock.nowMs()
-    if (this.#guard.rivals.length > 0) this.#guard.tick(nowMs)
+    this.#guard.tick(nowMs)
     if (this.#isWithdrawn || this.#replacesLog) return
     this.#gate.tick()
     const damaged = this.#options.damaged?.() === true

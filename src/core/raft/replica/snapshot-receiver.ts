@@ -1,7 +1,7 @@
 import { crc32 } from '#base/crc32.ts'
 import { RingsetError } from '#base/errors.ts'
 import type { Log } from '#base/ports.ts'
-import type { HardState, RaftMessage, ReplicaId, SnapshotMeta } from '../types.ts'
+import type { HardState, Membership, RaftMessage, ReplicaId, SnapshotMeta } from '../types.ts'
 import { streamsPerTerm } from './snapshot-sender.ts'
 import type { GroupStore } from './store.ts'
 
@@ -68,6 +68,20 @@ export class SnapshotReceiver {
     // All chunks have survived a crash, but the switch to the snapshot has not.
     else if (message.last && message.chunk === this.#nextChunk - 1) this.#finish(message)
     else if (this.#storing !== message.snapshotId) this.#answer(message, this.#nextChunk, false, 0)
+  }
+
+  /** Deletes the log and all rows atomically, by installing the state before the first entry. */
+  installEmpty(membership: Membership, done: (hardState: HardState) => void): void {
+    const { store, wake } = this.#ports
+    const hardState = { ...this.#ports.hardState(), commit: 0 }
+    this.finishing = true
+    this.#snapshotId = noSnapshot
+    store.beginInstall({ index: 0, term: 0, membership }, 0)
+    store.finishInstall(hardState, () => {
+      this.finishing = false
+      done(hardState)
+      wake()
+    })
   }
 
   /**

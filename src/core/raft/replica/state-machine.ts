@@ -45,6 +45,11 @@ export interface StateMachine {
   apply(index: number, data: Buffer, rows: Rows): unknown[]
   /** Attempts the reads that `apply` will probably need, like a `ReadPlan`. */
   plan?(data: Buffer, rows: Pick<Rows, 'get'>, attempt: Attempt): void
+  /**
+   * Whether an entry contains no change by a user or an operator. A forked log with only such
+   * entries is discarded without asking anyone (see ../lineage/lineage-guard.ts). Default: false.
+   */
+  isHousekeeping?(data: Buffer): boolean
   /** All rows were replaced (snapshot installed): clear all caches. */
   reset(): void
 }

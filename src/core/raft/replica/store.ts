@@ -78,7 +78,10 @@ export interface GroupStore {
   installChunk(chunk: number, data: Buffer, done?: () => void): void
   /** Drops the data received of an unfinished snapshot. */
   dropInstall(): void
-  /** Switches to the received snapshot. No rows may be written until `done` is called. */
+  /**
+   * Switches to the received snapshot, even if it precedes the log. No rows may be written until
+   * `done` is called.
+   */
   finishInstall(hardState: HardState, done: () => void): void
 }
 

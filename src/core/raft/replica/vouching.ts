@@ -202,7 +202,7 @@ export class Vouching {
     this.#write(true, () => {})
   }
 
-  /** Forgets what is known about the peers, because a refounding has abandoned their logs. */
+  /** Forgets what is known about the peers, because it refers to an abandoned history. */
   forgetPeers(): void {
     this.#peers.clear()
     this.#rivals = []
@@ -297,6 +297,8 @@ export class Vouching {
     if (this.#joining || this.#standing === 'waiting') return false
     if (this.#currentMark.lastIndex > 0 || (this.#member && this.#currentMark.term > 0))
       return false
+    // A sole founder that knows a term has belonged to a group, and has discarded its log.
+    if (this.#currentMark.term > 0 && this.#foundingPeers().length === 0) return false
     return this.#ports.id === Math.min(...this.#ports.founders)
   }
 

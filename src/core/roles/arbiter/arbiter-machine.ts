@@ -9,14 +9,20 @@
  *
  * Invariants:
  * - The *epoch*, the table's version number, is assigned here. An entry that changes the table
- *   raises it by one, however many commands it has; only a recovery skips epochs.
+ *   raises it by one, however many commands it has; only a recovery and a second arbiter skip epochs.
  * - An entry that leaves the table as it was creates no epoch.
  * - A replica throws rather than encode a table with a feature level that it does not know.
  */
 
 import { assert } from '#base/errors.ts'
 import { id48, list, u8 } from '#base/fields.ts'
-import { highestLevel, levelFault, tableLevels } from '#protocol/table/feature-level.ts'
+import {
+  featureLevels,
+  hasLevel,
+  highestLevel,
+  levelFault,
+  tableLevels
+} from '#protocol/table/feature-level.ts'
 import { withRejection } from '#protocol/table/handlers/rejected-versions.ts'
 import { withStableChanges } from '#protocol/table/handlers/stable-versions.ts'
 import { withAncestorsReplaced, withReplacement, withTakeover } from '#protocol/table/lineage.ts'
@@ -90,6 +96,15 @@ const bootsKept = 8
 const highestRow = (setId: string): string => `${highestFormat.name}/${setId}`
 const highestFormat = { name: 'replicas', version: 1, codec: u8() } as const
 
+/** The commands that follow from reports of processes, which repeat them in every history. */
+const housekeeping: readonly ArbiterCommand['type'][] = ['announce', 'down', 'mark', 'stable']
+
+/**
+ * A snapshot of a sole arbiter can elect itself at any later time, and issue tables. So the group
+ * skips this many epochs when it grows, and no node prefers those tables to its current one.
+ */
+const epochsSkippedAtGrowth = 100_000
+
 export type GetRow = (key: string) => Buffer | undefined
 
 /** Applies entries to the stored routing table, and caches the decoded table. */
@@ -119,6 +134,10 @@ export class ArbiterMachine implements StateMachine {
   #checked(table: RoutingTable): RoutingTable {
     if (table.level >= tableLevels['1.1.0'] && table.level <= this.#knownLevel) return table
     throw levelFault(table.level, this.#knownLevel)
+  }
+
+  isHousekeeping(data: Buffer): boolean {
+    return decodeCommands(data).every(({ type }) => housekeeping.includes(type))
   }
 
   reset(): void {
@@ -238,7 +257,9 @@ function applyPlace(
   const next = judgePlace(table, router, key => rows.get(key))
   if (typeof next === 'string' || next === table) return next
   rememberHighest([table, next], router.setId, rows)
-  return next
+  const grows = table.arbiters.length === 1 && next.arbiters.length > 1
+  const skips = grows && hasLevel(table, featureLevels.housekeeping)
+  return skips ? { ...next, epoch: next.epoch + epochsSkippedAtGrowth } : next
 }
 
 function rememberHighest(tables: readonly RoutingTable[], setId: string, rows: Rows): void {

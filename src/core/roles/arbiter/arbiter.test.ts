@@ -236,13 +236,20 @@ describe('arbiter: announcements', () => {
 describe('arbiter: the rest', () => {
   it('stops changing the table when its process has had a newer one for long', () => {
     const { group, node } = leading()
-    const newer = { ...node.keeper.view().table!, epoch: 9 }
+    const newer = { ...node.keeper.view().table!, epoch: 9, closure: { epoch: 9 } }
     node.keeper.adopt(encodeTable(newer))
     node.run(downAfterMs + 500)
     node.announce()
     expect(node.answers()).toEqual(['EPOCH_CONFLICT'])
     node.run(downAfterMs)
     expect(group.proposals()).toHaveLength(1)
+  })
+
+  it('continues above a newer table in which no operator has changed anything', () => {
+    const { node } = leading()
+    node.keeper.adopt(encodeTable({ ...node.keeper.view().table!, epoch: 9 }))
+    node.run(downAfterMs + 500)
+    expect([node.epoch > 9, node.arbiter.stateLost]).toEqual([true, false])
   })
 
   it('passes Raft messages to its replica only from the arbiter they name', () => {

@@ -17,7 +17,8 @@
  * - Only committed tables are published, and the leader has at most one proposal in flight.
  * - A timeout can mark a process down, but never changes the owner of a slot.
  * - A leader proposes no change while its process knows a newer table than its log has, because one
- *   epoch would get two contents. If that lasts (`LostState`), an operator must `recover`.
+ *   epoch would get two contents. If that lasts (`LostState`), an operator must `recover`,
+ *   unless the two tables differ only in the state of processes.
  */
 
 import { assert, RingsetError } from '#base/errors.ts'
@@ -221,6 +222,7 @@ export class Arbiter implements Role {
     if (!this.#replica.leading() || nowMs - this.#checkedMs < downAfterMs / 20) return
     this.#checkedMs = nowMs
     this.#lostState.check(this.#table()?.epoch ?? 0, this.#options.keeper.view().epoch)
+    if (this.#lostState.lost) this.#skipIdleTables()
     this.#proposeFirstTable()
     this.#markDownOverdue(nowMs)
     this.#raiseLevel(nowMs)
@@ -578,6 +580,20 @@ export class Arbiter implements Role {
       this.#env.metrics.count('arbiter_tables_refused_total')
       this.#env.log.error('arbiter.table_refused', { adoption, epoch: table.epoch })
     }
+  }
+
+  /** Continues above the tables that the log lacks, if they differ only in the state of processes. */
+  #skipIdleTables(): void {
+    const own = this.#table()
+    const { table, encoded } = this.#options.keeper.view()
+    if (this.#inFlight || !own || !table || decisionsHash(own) !== decisionsHash(table)) return
+    const command = {
+      type: 'recover',
+      table: encoded,
+      arbiters: [...own.arbiters]
+    } satisfies Change['command']
+    this.#env.log.warn('arbiter.idle_tables_skipped', { own: own.epoch, known: table.epoch })
+    this.#proposeBatch([{ subject: 'recover', command, caller: undefined }])
   }
 
   #proposeFirstTable(): void {

@@ -15,13 +15,14 @@
  */
 
 import { assert } from '#base/errors.ts'
-import { tableLevels } from '#protocol/table/feature-level.ts'
+import { featureLevels, hasLevel, tableLevels } from '#protocol/table/feature-level.ts'
 import type { ReplicaEntry, RouterEntry, RoutingTable, SetEntry } from '#protocol/table/table.ts'
 import { processCount, tableFault, tableLimits, validReplica } from '#protocol/table/table-rules.ts'
 import { sharedSets } from '#protocol/table/tenants/placements.ts'
 import { type RowFormat, rowContent, storedRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { SetChange } from './arbiter-commands.ts'
+import { skippedEpochs } from './recovery.ts'
 import { nextRecovery } from './witness/resumptions.ts'
 
 /** Why a set cannot be changed. */
@@ -157,7 +158,16 @@ function added(
   if (processCount(table.sets) + newcomers.length > tableLimits.processes) return 'full'
   const sets = [...table.sets, entry].sort((a, b) => (a.id < b.id ? -1 : 1))
   if (tableFault({ ...table, epoch, moves: [], sets }) !== undefined) return 'malformed'
-  return { table: { ...table, sets }, note: undefined }
+  return { table: { ...withIncarnation(table, setId, epoch), sets }, note: undefined }
+}
+
+/** Separates a new set from a predecessor whose note a recovery of the arbiters may have lost. */
+function withIncarnation(table: RoutingTable, setId: string, epoch: number): RoutingTable {
+  if (epoch <= skippedEpochs || !hasLevel(table, featureLevels.setIncarnations)) return table
+  const exists = (one: { setId: string }) => table.sets.some(({ id }) => id === one.setId)
+  const resumptions = table.resumptions?.filter(exists)
+  const incarnations = [...(table.incarnations?.filter(exists) ?? []), { setId, epoch }]
+  return { ...table, ...(resumptions && { resumptions }), incarnations }
 }
 
 function draining(table: RoutingTable, set: SetEntry, epoch: number): JudgedSet | SetRefusal {

@@ -1,4 +1,5 @@
 import { RingsetError } from '#base/errors.ts'
+import { type LogMark, type Position, registrationsKept } from '#protocol/packets/layouts.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import type { RouteClient } from '../route/route-client.ts'
 import type { ConnectionTable } from './connections/connection-table.ts'
@@ -16,6 +17,8 @@ export class Instance {
   readonly #renewMs: number
   readonly #onExpired: () => void
   #bootId: number
+  /** Each renewal names these entries, so that the leader notices if its log lacks any routes. */
+  #registrations: LogMark[] = []
   #renewing = false
   #nextAtMs: number
   #renewedAtMs: number
@@ -46,10 +49,19 @@ export class Instance {
     return this.#bootId
   }
 
+  /** Notes the log entry in which a route of this instance was registered. */
+  registered({ branch, index }: Position): void {
+    if (branch === undefined) return
+    const known = this.#registrations.find(mark => mark.branch === branch)
+    if (known !== undefined) known.index = Math.max(known.index, index)
+    else this.#registrations = [...this.#registrations, { branch, index }].slice(-registrationsKept)
+  }
+
   /** The leader reports that the lease of `bootId` has expired; ignored for an earlier id. */
   expired(bootId: number): void {
     if (bootId !== this.#bootId) return
     this.#bootId = this.#env.random.id48()
+    this.#registrations = []
     this.#nextAtMs = this.#env.nowMs()
     this.#env.log.warn('transfer_instance_expired', { newBootId: this.#bootId })
     this.#env.metrics.count('transfer_instances_expired_total')
@@ -66,6 +78,7 @@ export class Instance {
       transferId: this.#transferId,
       transferBootId: bootId,
       connections: connections.size,
+      registrations: this.#registrations,
       partitions: connections.byPartition(this.#env.table().table)
     }
     this.#route.request({ setId: this.#setId }, 'RENEW', lease, {

@@ -383,6 +383,7 @@ describe('leaving', () => {
     harness.transfer.tick()
     const [renew] = harness.take('RENEW')
     expect(renew!.packet.payload).toEqual({
+      registrations: [],
       transferId: 't1',
       transferBootId,
       connections: 1,

@@ -449,6 +449,7 @@ export class Transfer implements TransferRole {
     const access = { bannedSinceMs: 0, notBeforeMs: 0, guest: result.payload.guest }
     const refusal = credentialRefusal(claim, this.#env.table().table, access)
     connection.isGuest = result.payload.guest !== undefined
+    this.#instance.registered(position)
     this.#connections.open(connection)
     this.#links.authenticated(connId, uid)
     // The token may have expired while the sign-in waited, for example for a leader election.

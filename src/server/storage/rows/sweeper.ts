@@ -77,6 +77,11 @@ export class Sweeper {
     })
   }
 
+  /** Calls `done` when all ranges that were added so far are deleted. */
+  whenSwept(done: () => void): void {
+    this.#add(async () => done())
+  }
+
   #add(task: () => Promise<void>): void {
     this.#tasks.push(task)
     this.#running ??= this.#run()

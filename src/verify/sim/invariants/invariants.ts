@@ -129,6 +129,8 @@ export class Invariants {
   status(group: string, replica: string, life: LifeMarks, status: RaftStatus): void {
     const marks = life.of(group)
     const { term, commit, applied, lastIndex } = status
+    // After a fork, a replica may discard an idle branch. `TimeTravel` checks what it has lost.
+    if (this.mayFork && status.quarantined) marks.commit = marks.applied = 0
     if (term < marks.term || commit < marks.commit || applied < marks.applied) {
       const now = `term ${term}, commit ${commit}, applied ${applied}`
       throw new SimFailure(
@@ -268,6 +270,10 @@ export class WatchedMachine implements StateMachine {
     const results = this.#machine.apply(index, data, this.#watched)
     this.#onApplied(index, data, this.#effect)
     return results
+  }
+
+  isHousekeeping(data: Buffer): boolean {
+    return this.#machine.isHousekeeping?.(data) === true
   }
 
   reset(): void {

@@ -52,7 +52,7 @@ type Snapshots = ReadonlyMap<SimProcess, () => void>
  * The usual checks assume one history, and end with the first rollback. These replace them:
  * - `lineage`: no replica loses a message without an operator's choice, and a stopped set
  *   acknowledges nothing.
- * - `fence`: no group is stopped after a restore, or after the remedy.
+ * - `fence`: no group is stopped after a restore, after the remedy, or by an idle branch.
  * - `rows`, `copies`: when the cluster serves, replicas are equal, and copies equal their homes.
  * - `recovery`: the chosen history keeps its msgids (I-1), and the messages of other sets are kept
  *   or exported. A device that has received a dropped message gets a reset.
@@ -110,8 +110,10 @@ export class TimeTravel implements Rollback {
     for (const { drive } of world.nodes) drive.mayStall = false
     for (const device of world.devices) device.sending = false
     this.#untilEqual()
-    if (world.swarm.rollback === 'isolated') this.#forkSet()
-    for (let left = this.hasHappened ? 0 : 1 + random.below(3); left > 0; left--) {
+    const isIsolated = world.swarm.rollback === 'isolated'
+    if (isIsolated) this.#forkSet()
+    else if (world.seed % 3 === 1) this.#forkIdly()
+    for (let left = isIsolated ? 0 : 1 + random.below(3); left > 0; left--) {
       const backup = random.below(5) === 0 ? backUp(world, newestView(world).table!) : undefined
       this.#snapshots.push(this.#snapshot())
       if (random.below(3) === 0) moveSlots(world, random)
@@ -213,6 +215,41 @@ export class TimeTravel implements Rollback {
     })
     world.marks.hit('restored cluster took over')
     this.#mustServe('after a restore')
+  }
+
+  /** One node keeps a branch with elections and presence, which all other nodes lose. */
+  #forkIdly(): void {
+    const world = this.#world
+    const { kernel, nodes } = world
+    const leaders = () => this.#groups().flatMap(id => world.leadersOf(id).map(({ api }) => api))
+    const lastChanges = () => leaders().map(api => api.lineage().lastChangeIndex)
+    // After a restart, compacted entries count as changes.
+    if (world.swarm.trailingEntries < 1_000) return
+    // Neither of two voters is a majority.
+    if (leaders().some(api => api.status().membership.voters.length === 2)) return
+    this.#until('liveness', () => world.devices.map(it => unserved(world, it)).find(Boolean))
+    const before = leaders().map(api => api.status().commit)
+    kernel.runUntil(kernel.nowMs() + contactMs)
+    let older: Snapshots
+    this.#restart(nodes, () => {
+      older = this.#snapshot()
+    })
+    this.#settle()
+    if (lastChanges().some((index, at) => index > before[at]!)) return
+    this.hasHappened = true
+    world.invariants.allowForks()
+    const late = pick(this.#random, nodes)
+    const others = nodes.filter(node => node !== late)
+    late.crash('killed', 0)
+    this.#restart(others, () => {
+      for (const node of others) older.get(node)!()
+    })
+    this.#write(contactMs)
+    this.#startLate([late])
+    this.#settle()
+    this.#mustServe('after an idle branch')
+    this.#untilEqual()
+    world.marks.hit('idle branch discarded')
   }
 
   #rollBack(): void {

@@ -1,5 +1,11 @@
 import type { RoutingTable } from '#protocol/table/table.ts'
-import { marksIn, type SetMark, withMark, witnessedMarks } from '#protocol/witnesses/set-marks.ts'
+import {
+  markScope,
+  marksIn,
+  type SetMark,
+  withMark,
+  witnessedMarks
+} from '#protocol/witnesses/set-marks.ts'
 import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 
@@ -23,11 +29,11 @@ function storedMarks(setId: string, getRow: GetRow) {
 
 /** The marks that a set has reported. */
 export function marksOfSet(table: RoutingTable, setId: string, getRow: GetRow): readonly SetMark[] {
-  return marksIn(storedMarks(setId, getRow), table.clusterId)
+  return marksIn(storedMarks(setId, getRow), markScope(table, setId))
 }
 
 /** Stores the mark of a set. */
 export function applyMark(table: RoutingTable, setId: string, mark: SetMark, rows: Rows): void {
   const stored = storedMarks(setId, key => rows.get(key))
-  rows.put(keyOf(setId), encodeRow(format, withMark(stored, table.clusterId, mark)))
+  rows.put(keyOf(setId), encodeRow(format, withMark(stored, markScope(table, setId), mark)))
 }

@@ -112,11 +112,27 @@ export class Leases {
       this.#ports.replies.error(from, request, 'TRANSFER_EXPIRED')
       return
     }
+    if (this.#lacksRoutes(request)) {
+      // A deposed leader lacks newer entries too, so a quorum must confirm this one.
+      const { parts, replies } = this.#ports
+      parts.replica.read(isConfirmed => {
+        const isLost = isConfirmed && this.#lacksRoutes(request)
+        replies.error(from, request, isLost ? 'TRANSFER_EXPIRED' : 'NO_LEADER')
+      })
+      return
+    }
     this.granted(transferId, transferBootId, connections)
     const lease = this.#leases.get(instanceId(transferId, transferBootId))
     if (lease) lease.report = { renewals: (lease.report?.renewals ?? 0) + 1, partitions }
     this.evictions.renewed(from)
     this.#ports.replies.ok(from, request, 'RENEW_OK', { leaseMs: this.#leaseMs })
+  }
+
+  /** Whether the gateway has registered connections in a history that was discarded. */
+  #lacksRoutes({ payload: { registrations = [] } }: Packet<'RENEW'>): boolean {
+    const { machine, replica, rows } = this.#ports.parts
+    const { commit } = replica.status()
+    return registrations.some(mark => !machine.branches.contains(rows, mark, commit))
   }
 
   tick(nowMs: number): number {

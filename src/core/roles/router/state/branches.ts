@@ -60,6 +60,16 @@ export class Branches extends GroupTable<BranchesRow> {
   }
 
   /**
+   * The earliest mark for a witness that proves an applied entry. The log must have a branch.
+   * As `lacks` requires, the empty entry before a branch counts as a part of that branch.
+   */
+  markOf(rows: RowReader, index: number): LogMark {
+    const { branches } = this.ofGroup(rows)
+    const { id, firstIndex } = branches.findLast(one => one.firstIndex - 1 <= index) ?? branches[0]!
+    return { branch: id, index: Math.max(index, firstIndex) }
+  }
+
+  /**
    * Whether this log lacks the entry of a witness's mark. The check is stricter than `contains`:
    * such a mark is from the term of its branch, and a later term begins with an empty entry, which
    * precedes its branch.

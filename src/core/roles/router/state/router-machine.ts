@@ -12,6 +12,7 @@
 import { ByteReader } from '#base/bytes.ts'
 import type { Attempt, Rows, StateMachine } from '#raft/replica/state-machine.ts'
 import { handlerOf, readEntryHeader } from './commands.ts'
+import { isHousekeeping } from './fence/housekeeping.ts'
 import { RouterState } from './router-state.ts'
 import type { RowReader } from './rows/row-table.ts'
 import { CountedRows } from './rows/row-work.ts'
@@ -21,6 +22,7 @@ import { applySplits } from './splits/apply-splits.ts'
 export class RouterMachine extends RouterState implements StateMachine {
   /** The wall clock in the last entry that this process has applied. */
   appliedAtMs: number | undefined
+  readonly isHousekeeping = isHousekeeping
   #counted: CountedRows | undefined
 
   /**

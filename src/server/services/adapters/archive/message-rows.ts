@@ -66,12 +66,16 @@ export async function putRows(
   // `unnest` cannot return arrays, so they are passed as texts.
   const arrays = columns.map(([, type], i) => `$${i + 1}::${type.endsWith(']') ? 'text' : type}[]`)
   const changes = columns.slice(2).map(([name]) => `${name} = excluded.${name}`)
-  const update = `UPDATE SET ${changes.join(', ')} WHERE messages.encoded <> excluded.encoded`
+  // A stale machine may have stored a retention notice in a history that it has since discarded.
+  const notices = `(${messageKinds.expiry}, ${messageKinds.disappearance})`
+  const isReplaced = replaces
+    ? 'messages.encoded <> excluded.encoded'
+    : `messages.kind IN ${notices} AND excluded.kind NOT IN ${notices}`
   await sql(
     `INSERT INTO messages (${names})
      SELECT ${columns.map(([name, type]) => `given.${name}::${type}`).join(', ')}
      FROM unnest(${arrays.join(', ')}) AS given (${names})
-     ON CONFLICT (conversation, msgid) DO ${replaces ? update : 'NOTHING'}`,
+     ON CONFLICT (conversation, msgid) DO UPDATE SET ${changes.join(', ')} WHERE ${isReplaced}`,
     await valuesOf(unique)
   )
   const replies = unique.filter(({ message }) => isContent(message) && message.header?.thread)

@@ -13,6 +13,7 @@ import {
   keyIn
 } from '@ringset/core/protocol/records/declaration.ts'
 import { compareAndSet, conflict } from './compare-and-set.ts'
+import { isHousekeeping } from './housekeeping.ts'
 import { findInSets, type Sets } from './sets.ts'
 
 /** How records reach the routers. The calls reject with the code of the error. */
@@ -81,7 +82,7 @@ export async function writeRecords(
   id = randomInt(1, 2 ** 48)
 ): Promise<boolean> {
   checkSize('the owner of a record', Buffer.byteLength(owner), recordLimits.ownerBytes)
-  const write = { owner, id, changes: [...changes] }
+  const write = { owner, id, changes: [...changes], isHousekeeping: isHousekeeping() }
   return (await port.call(owner, 'RECORDS_WRITE', write)).isApplied
 }
 

@@ -14,6 +14,7 @@ import {
 import type { CollectionFormat } from '@ringset/core/protocol/records/declaration.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import { Collection, type Item, type RecordPort, writeRecords } from './collection.ts'
+import { asHousekeeping } from './housekeeping.ts'
 import type { Sets } from './sets.ts'
 import { TaskLanes } from './task-lanes.ts'
 
@@ -122,7 +123,7 @@ export class Records {
     for (const [handler, layout] of this.#layoutHandlers) {
       if (sets === undefined || sets.layout === layout) continue
       this.#layoutHandlers.set(handler, sets.layout)
-      handler(sets).catch(() => this.#layoutHandlers.set(handler, undefined))
+      asHousekeeping(() => handler(sets)).catch(() => this.#layoutHandlers.set(handler, undefined))
     }
   }
 
@@ -207,7 +208,7 @@ export class Records {
         deadline.abort(new RingsetError('TIMEOUT', `the task took more than ${taskTimeoutMs} ms`))
         reject(deadline.signal.reason)
       }, taskTimeoutMs).unref()
-      void this.#run(collection, record, deadline.signal)
+      void asHousekeeping(() => this.#run(collection, record, deadline.signal))
         .then(resolve, reject)
         .finally(() => clearTimeout(timer))
     })
@@ -219,9 +220,9 @@ export class Records {
     if (isTask) {
       // Postponing the task keeps other entry points from running it, and retries it after a crash.
       const content = { value, isTask, dueAtMs: this.#port.wallMs() + taskRetryMs }
-      const claim = { owner, id: randomInt(1, 2 ** 48), changes: [{ key, version, content }] }
-      if (!(await this.#port.call(owner, 'RECORDS_WRITE', claim)).isApplied) return
-      version = claim.id
+      const id = randomInt(1, 2 ** 48)
+      if (!(await writeRecords(this.#port, owner, [{ key, version, content }], id))) return
+      version = id
       const handler = this.#handlers.get(collection)
       if (handler === undefined) throw new Error('this entry point has no handler for the task')
       await handler({ ...record, ...content, version }, signal)

@@ -21,6 +21,7 @@ import { readToken, signToken, type TokenCluster } from '@ringset/net/clients/cl
 import { z } from 'zod'
 import type { Caller, CallerOptions } from '../callers/callers.ts'
 import type { Collection } from '../records/collection.ts'
+import { asHousekeeping } from '../records/housekeeping.ts'
 import type { Records } from '../records/records.ts'
 import { deviceNameOf } from './device-name.ts'
 import {
@@ -199,7 +200,9 @@ export class Devices {
     const untilMs = settings.signIn === 'accounts' ? extendedMs : claim.untilMs
     const value = { ...before, ...(isDue && use), name: before.name, used }
     const write = { version: item?.version ?? 0, dueAtMs: untilMs }
-    const isWritten = await this.#list.put(uid, `${signInId}`, value, write).catch(() => false)
+    // Devices renew by themselves, and the next secret is valid even if this write is lost.
+    const noteUse = () => this.#list.put(uid, `${signInId}`, value, write)
+    const isWritten = await asHousekeeping(noteUse).catch(() => false)
     if (!isWritten) return unchecked
     // Only one request gets here: a provider may accept its refresh token only once.
     if (isDue && before.proof) await this.#confirm(claim, before.proof, request)

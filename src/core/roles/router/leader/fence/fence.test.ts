@@ -33,6 +33,15 @@ class World extends RouterWorld {
     return answer.kind === 'APPEND_OK' ? answer.payload.msgid : codeOf(answer)
   }
 
+  writeRecord(isHousekeeping: boolean): void {
+    const changes = [{ key: 'u/sign-in/1', version: undefined, content: undefined }]
+    const write = { owner: ann, id: ++this.#ids, changes, isHousekeeping }
+    const { endpoint } = this.leader('s1')
+    expect(codeOf(this.ask(endpoint, 'RECORDS_WRITE', write, this.routedBy(ann), 'control/n1'))).toBe(
+      'OK'
+    )
+  }
+
   get fence() {
     return this.leader('s1').router.status().fence
   }
@@ -165,6 +174,7 @@ describe('a set that has gone back in time', () => {
     const [restoreNewest, newestMarks] = [world.snapshot('s1'), world.marks.get('s1')!]
     world.marks.clear()
     restoreOlder()
+    world.writeRecord(false)
     world.pass(2_000)
     restoreNewest()
     expect(world.send(bob)).toBe('SET_UNAVAILABLE')
@@ -240,5 +250,41 @@ describe('a healthy set', () => {
     world.lead('s2', 2)
     restore()
     expect(world.send(bob)).toBe(1)
+  })
+})
+
+describe('a lost branch with only an election and presence', () => {
+  it('leaves no mark that fences the set, and its gateway must register its devices again', () => {
+    const world = new World()
+    world.send(bob)
+    const kept = world.connect().position
+    const restore = world.snapshot('s1')
+    world.lead('s1', 2)
+    const lost = world.connect().position
+    world.pass(1_200)
+    restore()
+    expect(world.send(bob)).toBe(2)
+    const renew = ({ index, branch }: Position) => {
+      const { transferId, transferBootId } = route()
+      const lease = {
+        transferId,
+        transferBootId,
+        connections: 1,
+        registrations: [{ index, branch: branch! }]
+      }
+      return codeOf(
+        world.ask(world.leader('s1').endpoint, 'RENEW', lease, {}, `transfer/${transferId}`)
+      )
+    }
+    expect([renew(kept), renew(lost)]).toEqual(['OK', 'TRANSFER_EXPIRED'])
+  })
+
+  it.each([true, false])('may also have a record, if it is housekeeping: %s', isHousekeeping => {
+    const world = new World()
+    const restore = world.snapshot('s1')
+    world.writeRecord(isHousekeeping)
+    world.pass(1_200)
+    restore()
+    expect(world.send(bob)).toBe(isHousekeeping ? 1 : 'SET_UNAVAILABLE')
   })
 })

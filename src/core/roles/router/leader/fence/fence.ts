@@ -166,11 +166,17 @@ export class Fence {
    * The mark to report to the arbiters, if any. Suppose the set runs on old disks by mistake: a
    * mark from now would fence it after the right disks are put back. So an unchecked set reports
    * none until the arbiters have answered and it has a new message to protect.
+   *
+   * The mark names the last change by a user or an operator, because the loss of later elections
+   * and housekeeping is no reason to fence a set.
    */
   #markForArbiters(): SetMark | undefined {
-    const { machine, rows } = this.#ports.parts
+    const { machine, replica, rows } = this.#ports.parts
     const isIdle = this.#isUnchecked && !machine.history.hasAssigned(rows)
-    return isIdle || this.mayBeOutdated ? undefined : this.mark()
+    const mark = isIdle || this.mayBeOutdated ? undefined : this.mark()
+    if (mark === undefined) return undefined
+    const index = Math.min(mark.index, replica.lineage().lastChangeIndex)
+    return { ...mark, ...machine.branches.markOf(rows, index) }
   }
 
   /**

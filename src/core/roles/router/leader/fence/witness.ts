@@ -1,7 +1,7 @@
 import { RingsetError } from '#base/errors.ts'
 import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
-import { covers, type SetMark } from '#protocol/witnesses/set-marks.ts'
+import { covers, markScope, type SetMark } from '#protocol/witnesses/set-marks.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import { isAbandoned } from './fence.ts'
@@ -15,7 +15,7 @@ import { isAbandoned } from './fence.ts'
 export class Witness {
   readonly #ports: SharedPorts
   /** The newest mark of each set in this term. It may not be logged yet. */
-  readonly #newest = new Map<string, SetMark>()
+  readonly #newest = new Map<string, { scope: string | undefined; mark: SetMark }>()
 
   constructor(ports: SharedPorts) {
     this.#ports = ports
@@ -28,15 +28,16 @@ export class Witness {
   /** Takes the mark in a packet of another set. */
   note(setId: string, mark: SetMark | undefined): void {
     if (mark === undefined) return
-    const known = this.#newest.get(setId)
-    if (known?.branch !== mark.branch || known.index < mark.index) this.#newest.set(setId, mark)
+    const known = this.#newestOf(setId)
+    if (known?.branch === mark.branch && known.index >= mark.index) return
+    this.#newest.set(setId, { scope: this.#scopeOf(setId), mark })
   }
 
   /** Proposes the newest mark of a set, unless it is stored. @returns false without room. */
   store(setId: string): boolean {
-    const { parts, proposals } = this.#ports
-    const mark = this.#newest.get(setId)
-    const clusterId = parts.env.table().table?.clusterId
+    const { proposals } = this.#ports
+    const mark = this.#newestOf(setId)
+    const clusterId = this.#scopeOf(setId)
     if (mark === undefined || clusterId === undefined) return true
     if (covers(this.#stored(setId), mark)) return true
     const writer = proposals.open()
@@ -58,14 +59,24 @@ export class Witness {
       return
     }
     const setId = from.split('/')[1]!
-    const newest = this.#newest.get(setId)
+    const newest = this.#newestOf(setId)
     const marks = [...this.#stored(setId), ...(newest === undefined ? [] : [newest])]
     replies.ok(from, request, 'WITNESS_OK', { marks })
   }
 
+  #newestOf(setId: string): SetMark | undefined {
+    const newest = this.#newest.get(setId)
+    return newest?.scope === this.#scopeOf(setId) ? newest?.mark : undefined
+  }
+
+  #scopeOf(setId: string): string | undefined {
+    const { table } = this.#ports.parts.env.table()
+    return table && markScope(table, setId)
+  }
+
   #stored(setId: string): readonly SetMark[] {
-    const { env, machine, rows } = this.#ports.parts
-    return machine.history.marksOf(rows, setId, env.table().table?.clusterId ?? '')
+    const { machine, rows } = this.#ports.parts
+    return machine.history.marksOf(rows, setId, this.#scopeOf(setId) ?? '')
   }
 }
 

@@ -14,6 +14,7 @@ import { keyIn } from '#protocol/records/declaration.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
 import { scheduleRecords } from '#protocol/records/schedule-records.ts'
 import { teamRecords } from '#protocol/records/team-records.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { isDrainedService } from '#protocol/table/zones.ts'
 import { workOfValue } from '#protocol/work/work.ts'
 import type { RowPage } from '#raft/replica/store.ts'
@@ -129,10 +130,13 @@ export class RecordRequests {
     proposer.propose<PayloadOf<'RECORDS_WRITE_OK'>>(
       from,
       request,
-      writer =>
-        quotas.some(Boolean)
-          ? writeCommand(writer, 'writeCountedRecords', { ...write, quotas })
-          : writeCommand(writer, 'writeRecords', write),
+      writer => {
+        if (payload.isHousekeeping && hasLevel(parts.env.table().table, featureLevels.housekeeping))
+          writeCommand(writer, 'maintainRecords', { ...write, quotas })
+        else if (quotas.some(Boolean))
+          writeCommand(writer, 'writeCountedRecords', { ...write, quotas })
+        else writeCommand(writer, 'writeRecords', write)
+      },
       answer => replies.ok(from, request, 'RECORDS_WRITE_OK', answer)
     )
     return undefined

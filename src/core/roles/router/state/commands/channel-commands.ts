@@ -16,6 +16,7 @@ import { list, struct, u16, uint } from '#base/fields.ts'
 import { decodeMessage } from '#protocol/content/stored-message.ts'
 import { isNext } from '#protocol/eras.ts'
 import { hardLimits, name, session } from '#protocol/packets/layouts.ts'
+import { messageKinds } from '#protocol/packets/message-header.ts'
 import { isGroup } from '#protocol/session.ts'
 import { type Introduction, introductionOf } from '../groups/group-copies.ts'
 import type { RouterState } from '../router-state.ts'
@@ -168,6 +169,19 @@ function readItem(reader: ByteReader): ImportItem {
   const session = reader.string(hardLimits.sessionBytes)
   const message = sizedMessage.read(reader)
   return { slot, session, localMembers, message }
+}
+
+/** Whether a batch has only cursors and retention notices. If so, it has been read completely. */
+export function isHousekeepingImport(reader: ByteReader): boolean {
+  reader.string(hardLimits.nameBytes)
+  reader.varint()
+  for (let count = reader.varint(); count > 0; count--) {
+    const { message } = readItem(reader)
+    if (isState(message)) continue
+    const kind = kindInHeader(message)
+    if (kind !== messageKinds.expiry && kind !== messageKinds.disappearance) return false
+  }
+  return true
 }
 
 function executeImport(state: RouterState, reader: ByteReader, entry: AppliedEntry): ImportResult {

@@ -1,13 +1,20 @@
-import { list, struct, uint } from '#base/fields.ts'
+import { list, struct, uint, type ValueOf } from '#base/fields.ts'
 import { recordLimits, recordWrite } from '#protocol/packets/record-kinds.ts'
 import { encodeValue, keyIn } from '#protocol/records/declaration.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
 import { partitionOf } from '#protocol/statistics/set-figures.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import { type AppliedEntry, commandError, owned, ownerCommand } from '../commands/command.ts'
 import type { RouterState } from '../router-state.ts'
 import { countedFilesKey } from '../statistics/file-bytes.ts'
 import { followGuestRecord } from '../users/guests.ts'
 import type { Write } from './records.ts'
+
+const countedWrite = struct({
+  ...owned,
+  ...recordWrite,
+  quotas: list(uint(), recordLimits.changes)
+})
 
 export const recordCommands = {
   /** Executes RECORDS_WRITE. */
@@ -22,12 +29,27 @@ export const recordCommands = {
   writeCountedRecords: ownerCommand({
     number: 250,
     names: ({ owner }) => [owner],
-    layout: struct({ ...owned, ...recordWrite, quotas: list(uint(), recordLimits.changes) }),
-    apply(state, write, entry) {
-      const isOver = state.records.exceedsQuota(entry.rows, write)
-      return isOver ? commandError('STORAGE_QUOTA_EXCEEDED') : applyWrite(state, write, entry)
-    }
+    layout: countedWrite,
+    apply: applyCountedWrite
+  }),
+
+  /** Like `writeCountedRecords`, for background work: see ../fence/housekeeping.ts. */
+  maintainRecords: ownerCommand({
+    number: 145,
+    level: featureLevels.housekeeping,
+    names: ({ owner }) => [owner],
+    layout: countedWrite,
+    apply: applyCountedWrite
   })
+}
+
+function applyCountedWrite(
+  state: RouterState,
+  write: ValueOf<typeof countedWrite>,
+  entry: AppliedEntry
+): object {
+  const isOver = state.records.exceedsQuota(entry.rows, write)
+  return isOver ? commandError('STORAGE_QUOTA_EXCEEDED') : applyWrite(state, write, entry)
 }
 
 function applyWrite(state: RouterState, write: Write, entry: AppliedEntry): { isApplied: boolean } {

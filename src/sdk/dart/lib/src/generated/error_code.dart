@@ -664,7 +664,7 @@ extension type const ErrorCode(String name) {
   /// This version of ringset is older than the cluster version.
   static const versionTooOld = ErrorCode('VERSION_TOO_OLD');
 
-  /// The data is from a version of ringset before 2.2.0, or its upgrade to 2.2.0 was not
+  /// The data is from a version of ringset before 3.0.0, or its upgrade to 3.0.0 was not
   /// finalized. It was not changed.
   static const formatTooOld = ErrorCode('FORMAT_TOO_OLD');
 

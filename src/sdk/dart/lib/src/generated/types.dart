@@ -623,7 +623,7 @@ final class GetKeyResponse with Value {
   final int callsPerSecond;
 
   /// The features that are on, out of `calls`, `directorySearch`, `disappearingMessages`, `files`,
-  /// `linkPreviews` and `push`. Servers before 3.0.0 name none, and later ones may add names.
+  /// `linkPreviews` and `push`. Later versions may add names.
   final List<String> features;
 
   /// The JSON form of the server API.

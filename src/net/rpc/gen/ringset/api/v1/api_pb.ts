@@ -207,7 +207,7 @@ export type GetKeyResponse = Message$1<"ringset.api.v1.GetKeyResponse"> & {
 
   /**
    * The features that are on, out of `calls`, `directorySearch`, `disappearingMessages`, `files`,
-   * `linkPreviews` and `push`. Servers before 3.0.0 name none, and later ones may add names.
+   * `linkPreviews` and `push`. Later versions may add names.
    *
    * @generated from field: repeated string features = 7;
    */
@@ -1155,7 +1155,7 @@ export type SourceUser = Message$1<"ringset.api.v1.SourceUser"> & {
   deactivated: boolean;
 
   /**
-   * A new user is a guest. Before cluster version 3.0, the user is deactivated instead.
+   * A new user is a guest.
    *
    * @generated from field: optional bool guest = 8;
    */

@@ -22,8 +22,7 @@ export const file_ringset_control_v1_control: GenFile = /*@__PURE__*/
  */
 export type StatusRequest = Message<"ringset.control.v1.StatusRequest"> & {
   /**
-   * Skips the health checks of the deployment, which read files. Their fields are then empty. Nodes
-   * before 2.2.0 ignore this.
+   * Skips the health checks of the deployment, which read files. Their fields are then empty.
    *
    * @generated from field: bool is_brief = 1;
    */
@@ -2161,7 +2160,7 @@ export type ReplicaStatus = Message<"ringset.control.v1.ReplicaStatus"> & {
   damaged: boolean;
 
   /**
-   * The history to which its log belongs. Missing before version 3.0.0.
+   * The history to which its log belongs.
    *
    * @generated from field: ringset.control.v1.ReplicaLineage lineage = 40;
    */
@@ -2700,7 +2699,7 @@ export type RouterStatus = Message<"ringset.control.v1.RouterStatus"> & {
   missingSlots: number[];
 
   /**
-   * Missing before version 3.0.0.
+   * What an operator needs to choose between histories.
    *
    * @generated from field: ringset.control.v1.RouterHistory history = 80;
    */
@@ -3815,7 +3814,7 @@ export type ArbiterStatus = Message<"ringset.control.v1.ArbiterStatus"> & {
   stateLost: boolean;
 
   /**
-   * Missing before version 3.0.0.
+   * What an operator needs to choose between histories.
    *
    * @generated from field: ringset.control.v1.ArbiterHistory history = 40;
    */

@@ -1,0 +1,22 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+
+const current = new AsyncLocalStorage<{ isRunning: boolean }>()
+
+/**
+ * Runs background work that no user or operator has requested. The records that it writes do not
+ * make the log of a stale machine a fork (docs/internals/lineage.md), so they may be discarded.
+ */
+export async function asHousekeeping<T>(work: () => Promise<T>): Promise<T> {
+  const scope = { isRunning: true }
+  try {
+    return await current.run(scope, work)
+  } finally {
+    // Timers and sockets that the work has created keep its context, and may serve users later.
+    scope.isRunning = false
+  }
+}
+
+/** Whether the caller runs within `asHousekeeping`. */
+export function isHousekeeping(): boolean {
+  return current.getStore()?.isRunning === true
+}
