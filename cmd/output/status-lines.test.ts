@@ -88,17 +88,17 @@ describe('status of three machines', () => {
       const picture = pictureOf(sampleOf())
       const nodes = picture.status.nodes.map((node, i) => {
         const version = versions[i] ?? versions[0]!
-        return { ...node, version, knownLevel: version === '2.2.0' ? 7 : 8 }
+        return { ...node, version, knownLevel: version === '3.0.0' ? 8 : 9 }
       })
       const status = { ...picture.status, level, clusterVersion: clusterVersionOf(level), nodes }
       const lines = statusLines({ ...picture, status }, false)
       expect(lines.filter(line => line.length > 80 || line.includes('level'))).toEqual([])
       return lines.join('\n')
     }
-    expect(textOf(7, '3.0.0', '2.2.0')).toMatch(/cluster version 2\.2.*or start machine-2,/s)
-    expect(textOf(7, '3.0.0')).toMatch(/cluster version 2\.2.*upgrade --finalize/s)
-    expect(textOf(8, '3.0.0', '3.0.1')).toMatch(/^machine-2 .* 3\.0\.1 /m)
-    expect(textOf(8, '3.0.1').match(/(cluster )?version.*/g)).toEqual(['version 3.0.1'])
+    expect(textOf(8, '4.0.0', '3.0.0')).toMatch(/cluster version 3\.0.*or start machine-2,/s)
+    expect(textOf(8, '4.0.0')).toMatch(/cluster version 3\.0.*upgrade --finalize/s)
+    expect(textOf(9, '4.0.0', '4.0.1')).toMatch(/^machine-2 .* 4\.0\.1 /m)
+    expect(textOf(9, '4.0.1').match(/(cluster )?version.*/g)).toEqual(['version 4.0.1'])
   })
 
   it.each([false, true])('fits 80 columns (with rates: %s)', withRates => {

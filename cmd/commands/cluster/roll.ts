@@ -2,8 +2,9 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { version } from '@ringset/core/base/version.ts'
 import { withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf } from '@ringset/operations/cli/target.ts'
+import { runsThisProgram } from '@ringset/operations/roll/upgrade.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import { type Command, Option } from 'commander'
+import type { Command } from 'commander'
 import {
   atTarget,
   type RestartOptions,
@@ -11,16 +12,6 @@ import {
   type Target,
   withRestartOptions
 } from '../machines/rolling-restart.ts'
-
-/** The options with which `roll` of version 2.2 upgraded a cluster, and their replacements. */
-const formerOptions = {
-  hold: 'upgrade',
-  finalize: 'upgrade --finalize',
-  downgrade: 'upgrade --rollback PROGRAM',
-  archive: 'upgrade --archive FILE',
-  ssh: 'upgrade --ssh COMMAND',
-  'accept-risk': 'upgrade --accept-risk'
-}
 
 export function configureRoll(command: Command): void {
   withCluster(
@@ -30,14 +21,6 @@ export function configureRoll(command: Command): void {
     'ringset roll --connect m1:7011,m2:7011 --credential ./credential',
     `ringset roll --exec 'kubectl delete pod \${RINGSET_HOST%%.*}'`
   )
-  for (const [name, replacement] of Object.entries(formerOptions)) {
-    command.addOption(new Option(`--${name} [value]`).hideHelp()).on(`option:${name}`, () => {
-      throw new RingsetError(
-        'USAGE',
-        `\`roll\` only restarts nodes: use \`ringset ${replacement}\``
-      )
-    })
-  }
   command.action((options: RestartOptions) =>
     atTarget(command, target => target.exclusively(() => roll(target, options)))
   )
@@ -48,7 +31,7 @@ async function roll(target: Target, options: RestartOptions): Promise<void> {
   const restart = new RollingRestart(target, sample, options)
   await restart.roll.check()
   const other = clusterStatus(sample).nodes.find(
-    node => restart.roll.left.includes(node.id) && node.version !== version
+    node => restart.roll.left.includes(node.id) && !runsThisProgram(node)
   )
   if (other === undefined || options.exec) return restart.run([])
   const text = `node ${other.id} has version ${other.version}, and \`roll\` only restarts: \`ringset upgrade\` changes to ${version}`

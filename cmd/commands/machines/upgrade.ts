@@ -3,21 +3,29 @@ import { version } from '@ringset/core/base/version.ts'
 import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
 import { withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf } from '@ringset/operations/cli/target.ts'
-import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { PreviousProgram } from '@ringset/operations/machines/previous-program.ts'
 import type { Site } from '@ringset/operations/machines/site.ts'
 import {
   backUpForUpgrade,
   hasBackups,
   mustHaveInstalled,
-  planInstallation
+  planInstallation,
+  unreachableHosts
 } from '@ringset/operations/machines/upgrade-machines.ts'
+import {
+  forceRollback,
+  lastingDamage,
+  mustBeUnfinalized
+} from '@ringset/operations/roll/forced-rollback.ts'
 import {
   finalizeUpgrade,
   finalLevel,
   mustAllowRollback,
   mustAllowUpgrade,
-  mustHaveUpgraded
+  mustHaveUpgraded,
+  runsRelease,
+  runsThisProgram
 } from '@ringset/operations/roll/upgrade.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import {
@@ -32,7 +40,7 @@ import {
   type Target,
   withRestartOptions
 } from './rolling-restart.ts'
-import { atSite, type SiteOptions, withProgramChoice } from './site-options.ts'
+import { accessTo, atSite, type SiteOptions, withProgramChoice } from './site-options.ts'
 
 interface UpgradeOptions extends RestartOptions, SiteOptions {
   readonly rollback?: string
@@ -41,6 +49,8 @@ interface UpgradeOptions extends RestartOptions, SiteOptions {
 
 /** After an installation, nodes may still be reconnecting or catching up. */
 const settleMs = 30_000
+/** A cluster that is unhealthy for longer than an election or a restart takes counts as damaged. */
+const damagedAfterMs = 10_000
 
 export function configureUpgrade(command: Command): void {
   command.addOption(
@@ -60,7 +70,7 @@ export function configureUpgrade(command: Command): void {
     'ringset upgrade --dry-run',
     'ringset upgrade --machines a.example.com',
     'ringset upgrade',
-    'ringset upgrade --rollback ringset-2.2.0-linux-x64',
+    'ringset upgrade --rollback ringset-3.0.0-linux-x64',
     'ringset upgrade --finalize'
   )
   command.action((options: UpgradeOptions) =>
@@ -94,7 +104,7 @@ async function upgrade(target: Target, options: UpgradeOptions, site?: Site): Pr
   const installation = site && !exec ? await planInstallation(site, hosts, !!archive) : undefined
   roll.keepOnly(({ id, host }) => {
     const node = nodeOf(status, id)
-    return node.version !== version || installation?.needsRestart(host, node.pid) === true
+    return !runsThisProgram(node) || installation?.needsRestart(host, node.pid) === true
   })
   const changes = [...(installation?.changes ?? []), ...versionLines(status, roll.left, version)]
   await restart.run(changes, async () => {
@@ -110,14 +120,17 @@ async function rollBack(
   previous: PreviousProgram
 ): Promise<void> {
   const { control, local, isDeployment } = target
-  const { data, json, exec = local && previous.restartCommand(data) } = options
+  const { data, exec = local && previous.restartCommand(data) } = options
   const { version } = previous
-  if (isDeployment && !exec) {
-    mustAllowRollback(clusterStatus(await sampleOf(control)), version)
-    // This precedes the health check, because it repairs a node that the new version cannot start.
-    await previous.install(data, installOptions(options), json === true)
-  }
+  await sampleOf(control)
+  await mustBeUnfinalized(control, version)
+  // This precedes the health check, because it repairs a node that the new version cannot start.
+  if (isDeployment && !exec) await installPrevious(target, options, previous)
   await target.exclusively(async () => {
+    const damage = await lastingDamage(control, isDeployment ? settleMs : damagedAfterMs)
+    if (damage !== undefined) {
+      return rollBackDamaged(target, { ...options, ...(exec && { exec }) }, version, damage)
+    }
     const sample = await sampleOf(control)
     const status = clusterStatus(sample)
     mustAllowRollback(status, version)
@@ -126,10 +139,61 @@ async function rollBack(
       ...(exec && { exec }),
       version
     })
-    restart.roll.keepOnly(({ id }) => nodeOf(status, id).version !== version)
+    restart.roll.keepOnly(({ id }) => !runsRelease(nodeOf(status, id), version))
     await restart.roll.check(isDeployment ? settleMs : undefined)
     await restart.run(versionLines(status, restart.roll.left, version))
   })
+}
+
+async function installPrevious(
+  { control }: Target,
+  options: UpgradeOptions,
+  previous: PreviousProgram
+): Promise<void> {
+  const { data, json } = options
+  const access = accessTo(data, options)
+  const isDamaged = (await lastingDamage(control, 0)) !== undefined
+  const lost = isDamaged ? await unreachableHosts(access) : []
+  const timeout = isDamaged ? Math.min(options.timeout, settleMs / 1_000) : options.timeout
+  const words = installOptions({ ...options, timeout })
+  if (isDamaged)
+    access.onWarning(
+      'the cluster is unhealthy: the rollback continues even if the installation times out waiting for it'
+    )
+  if (lost.length > 0) words.push(`--without=${lost.join(',')}`)
+  await previous.install(data, words, { isQuiet: json === true, isDamaged })
+}
+
+async function rollBackDamaged(
+  { control, local }: Target,
+  { exec, timeout, dryRun, json }: UpgradeOptions,
+  previous: string,
+  damage: string
+): Promise<void> {
+  const sample = await sampleOf(control)
+  const nodes = sample.nodes.flatMap(({ status }) =>
+    status && !runsRelease(status, previous) ? status : []
+  )
+  const unreachable = sample.nodes.flatMap(({ id, status }) => (status ? [] : id))
+  const ids = nodes.map(({ nodeId }) => nodeId)
+  const say = (text: string) => json || print(clean(text))
+  say(`the cluster is damaged: ${damage}`)
+  say(`nodes to restart without health checks, which interrupts users: ${ids.join(', ') || 'none'}`)
+  if (!dryRun) {
+    const onRestarted = (id: string) => say(`node ${id} runs version ${previous}`)
+    await forceRollback(control, nodes, {
+      local,
+      command: exec,
+      timeoutMs: timeout * 1_000,
+      previous,
+      onRestarted
+    })
+    say(`now repair the cluster with version ${previous}; its \`ringset doctor\` names the steps`)
+  }
+  if (unreachable.length > 0)
+    say(`not rolled back: ${unreachable.join(', ')}; run this command again if any of them returns`)
+  if (json)
+    printJson({ damage, restarted: dryRun ? [] : ids, left: dryRun ? ids : [], unreachable })
 }
 
 function installOptions({ ssh, archive, acceptRisk, dryRun, timeout }: UpgradeOptions): string[] {

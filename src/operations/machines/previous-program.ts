@@ -6,6 +6,9 @@ import { text as readAll } from 'node:stream/consumers'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { quoted } from '../deploy/templates.ts'
 
+/** The exit code for a timeout or an unreachable node. */
+const timeoutExitCode = 3
+
 /**
  * The `ringset` of the version to which a cluster is rolled back. It installs and starts itself,
  * because only it can generate the units and the proxy configuration that its nodes need.
@@ -37,9 +40,14 @@ export class PreviousProgram {
   /**
    * Runs its `deploy install`, which locks the folder, and starts nodes that are down. Running
    * nodes are not restarted. Throws MACHINE_FAILED.
-   * @param isQuiet show its progress only as part of an error.
+   * - `isQuiet`: show its progress only as part of an error.
+   * - `isDamaged`: accept that it waits in vain for a healthy cluster after the installation.
    */
-  async install(directory: string, options: readonly string[], isQuiet: boolean): Promise<void> {
+  async install(
+    directory: string,
+    options: readonly string[],
+    { isQuiet, isDamaged }: { readonly isQuiet: boolean; readonly isDamaged: boolean }
+  ): Promise<void> {
     const words = ['deploy', 'install', directory, '--downgrade', ...options]
     const child = spawn(this.#path, words, {
       stdio: ['inherit', 'ignore', isQuiet ? 'pipe' : 'inherit']
@@ -48,7 +56,7 @@ export class PreviousProgram {
       child.stderr ? readAll(child.stderr) : '',
       once(child, 'close')
     ])
-    if (code === 0) return
+    if (code === 0 || (isDamaged && code === timeoutExitCode)) return
     const text = `\`deploy install\` of version ${this.version} has failed\n${output}`
     throw new RingsetError('MACHINE_FAILED', text.trim())
   }

@@ -1,12 +1,12 @@
 import { dirname } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { compareVersions } from '@ringset/core/base/version.ts'
+import { compareVersions, version } from '@ringset/core/base/version.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf } from '../deploy/deploy-folder.ts'
 import { installAll, mustBeSafe, prepareInstall } from './install.ts'
 import { runOnMachine } from './repositories.ts'
-import type { Site } from './site.ts'
-import { changeLines, changesOn, type Survey, survey } from './survey.ts'
+import type { Access, Site } from './site.ts'
+import { archiveFor, changeLines, changesOn, type Survey, survey } from './survey.ts'
 
 /** The part of an upgrade that changes the machines of a deployment. */
 export interface Installation {
@@ -69,9 +69,20 @@ export async function mustHaveInstalled(site: Site, clusterVersion: string): Pro
     const found = await survey(site.shell, host).catch(() => undefined)
     if (!found?.config || !found.version || compareVersions(found.version, clusterVersion) >= 0)
       continue
+    // A build between two releases supports a cluster version above its own number.
+    if (found.version.trim() === version && archiveFor(site, found) === undefined) continue
     const text = `${host} would restart with version ${found.version.trim()}: run \`ringset upgrade\` first`
     throw new RingsetError('MACHINE_UNFIT', text)
   }
+}
+
+/** The machines of a deployment that ssh cannot reach. */
+export async function unreachableHosts({ directory, shell }: Access): Promise<string[]> {
+  const { config, setup } = readDeployment(directory)
+  const hosts: string[] = []
+  // One at a time, because ssh and sudo may ask questions.
+  for (const host of hostsOf(config, setup)) await shell(host, 'true').catch(() => hosts.push(host))
+  return hosts
 }
 
 export const hasBackups = ({ directory }: Site): boolean =>

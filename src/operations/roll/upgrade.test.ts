@@ -3,35 +3,35 @@ import { clusterVersionOf, highestLevel } from '@ringset/core/protocol/table/fea
 import { expect, it } from 'vitest'
 import { mustAllowRollback, mustAllowUpgrade, mustHaveUpgraded } from './upgrade.ts'
 
-it('the newest level is named after a version that this program has reached', () => {
+it('the newest level is named after this release or the next one', () => {
   const newest = clusterVersionOf(highestLevel)
   expect(compareVersions(newest, clusterVersionOf(highestLevel - 1))).toBeGreaterThan(0)
-  expect(compareVersions(newest, version)).toBeLessThanOrEqual(0)
+  expect(compareVersions(clusterVersionOf(highestLevel - 1), version)).toBeLessThanOrEqual(0)
 })
 
 it('an upgrade never installs an older version', () => {
   const from = (level: number, version: string) => () =>
-    mustAllowUpgrade({ level, nodes: [{ id: 'm1', version }] })
-  expect(from(7, '2.2.0')).not.toThrow()
+    mustAllowUpgrade({ level, nodes: [{ id: 'm1', version, knownLevel: level }] })
+  expect(from(8, '3.0.0')).not.toThrow()
+  expect(from(7, '3.0.0')).toThrow('older than 3.0')
   expect(from(highestLevel, '10.0.0')).toThrow('--rollback')
   expect(from(highestLevel + 1, '10.0.0')).toThrow('the cluster version is above')
 })
 
 it('a rollback cannot go below the cluster version', () => {
   const to = (previous: string, level: number) => () => mustAllowRollback({ level }, previous)
-  expect(to('2.2.0', 7)).not.toThrow()
+  expect(to('3.0.0', 8)).not.toThrow()
   expect(to('2.2.0', 8)).toThrow('finalized at version 3.0')
-  expect(to('2.1.1', 7)).toThrow('finalized at version 2.2')
-  expect(to('2.2.0', highestLevel + 1)).toThrow('finalized')
-  expect(to('2.2.0', 0)).toThrow(expect.objectContaining({ code: 'NO_TABLE' }))
-  for (const other of [version, '10.0.0']) expect(to(other, 7)).toThrow('needs a version before')
+  expect(to('3.0.0', 9)).toThrow('finalized at version 4.0')
+  expect(to('3.0.0', highestLevel + 1)).toThrow('finalized')
+  expect(to('3.0.0', 0)).toThrow(expect.objectContaining({ code: 'NO_TABLE' }))
+  for (const other of ['4.0.0', '10.0.0']) expect(to(other, 8)).toThrow('needs a version before')
 })
 
 it('there is nothing to finalize before the upgrade', () => {
-  const on =
-    (...versions: string[]) =>
-    () =>
-      mustHaveUpgraded({ level: 7, nodes: versions.map(version => ({ id: 'm1', version })) })
-  expect(on('2.2.0', '')).toThrow('still run 2.2.0')
-  expect(on(version, '')).not.toThrow()
+  const down = { id: 'm2', version: '', knownLevel: 0 }
+  const on = (version: string, knownLevel: number) => () =>
+    mustHaveUpgraded({ level: 8, nodes: [{ id: 'm1', version, knownLevel }, down] })
+  expect(on('3.0.0', 8)).toThrow('still run 3.0.0')
+  expect(on(version, highestLevel)).not.toThrow()
 })

@@ -17,7 +17,24 @@ import {
 } from '@ringset/server/services/control/cluster-status.ts'
 
 type Versions = Pick<ClusterStatus, 'level'> & {
-  readonly nodes: readonly { readonly id: string; readonly version: string }[]
+  readonly nodes: readonly (Program & { readonly id: string })[]
+}
+
+type Program = { readonly version: string; readonly knownLevel: number }
+
+/** Whether a node runs this program. */
+export function runsThisProgram(node: Program): boolean {
+  return node.version === version && node.knownLevel === highestLevel
+}
+
+/**
+ * Whether a node runs a released version. A build between two releases has the number of the first
+ * one, but knows the cluster version of the second.
+ */
+export function runsRelease(node: Program, release: string): boolean {
+  return (
+    node.version === release && compareVersions(release, clusterVersionOf(node.knownLevel)) >= 0
+  )
 }
 
 /**
@@ -40,7 +57,8 @@ export function mustAllowUpgrade({ level, nodes }: Versions): void {
  */
 export function mustAllowRollback({ level }: Pick<Versions, 'level'>, previous: string): void {
   if (level === 0) throw new RingsetError('NO_TABLE')
-  if (previous === version || compareVersions(previous, version) > 0) {
+  const isThisProgram = runsRelease({ version, knownLevel: highestLevel }, previous)
+  if (isThisProgram || compareVersions(previous, version) > 0) {
     const text = `--rollback needs a version before ${version}, and that program has ${previous}`
     throw new RingsetError('USAGE', text)
   }
@@ -53,8 +71,9 @@ export function mustAllowRollback({ level }: Pick<Versions, 'level'>, previous: 
 /** Throws USAGE if all running nodes are older than this program: no upgrade has begun. */
 export function mustHaveUpgraded({ nodes }: Versions): void {
   const running = nodes.filter(node => node.version !== '')
-  if (running.length === 0 || running.some(node => compareVersions(node.version, version) >= 0))
-    return
+  const isUpgraded = (node: Program) =>
+    runsThisProgram(node) || compareVersions(node.version, version) > 0
+  if (running.length === 0 || running.some(isUpgraded)) return
   const text = `the nodes still run ${running[0]!.version}: first run \`upgrade\` of this program, without --finalize`
   throw new RingsetError('USAGE', text)
 }

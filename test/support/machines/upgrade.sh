@@ -17,6 +17,20 @@ level=$(fact status.level)
 version=$(fact status.clusterVersion)
 previous_proxy=$(proxy)
 ringset profile set ann --name Ann
+
+echo '== A rollback needs no quorum'
+ringset upgrade --machines a.example.com --rate 5
+for name in b c; do
+  ip link set "port-$name" down
+  mv /mnt/machines/$name.example.com/{pid,away}
+done
+ringset upgrade --rollback archives/previous | grep 'not rolled back: m2, m3'
+for name in b c; do
+  mv /mnt/machines/$name.example.com/{away,pid}
+  ip link set "port-$name" up
+done
+healthy
+[[ $(upgraded) == 0 ]]
 start_traffic
 
 echo '== The plan changes nothing'

@@ -1,0 +1,82 @@
+/*
+ * Rolls back a cluster that has lost a machine or a quorum during an upgrade.
+ *
+ * A rolling restart waits for a healthy cluster before each node. But only the previous version can
+ * repair a cluster whose upgrade is not finalized. So this restarts the nodes that respond without
+ * that wait, and needs no leader.
+ */
+
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
+import { stoppedGroups, stoppedText } from '@ringset/server/services/control/histories.ts'
+import { groupFault } from './fitness.ts'
+import { type RestartOptions, Restarts } from './restarts.ts'
+import { mustAllowRollback, runsRelease } from './upgrade.ts'
+
+const pollMs = 200
+
+/** Why the cluster is too damaged for a rolling restart; undefined if it is not, or heals in time. */
+export async function lastingDamage(
+  control: ClusterControl,
+  timeoutMs: number
+): Promise<string | undefined> {
+  let damage: string | undefined
+  const isIntact = async () => {
+    damage = damageOf(await control.sample())
+    return damage === undefined || undefined
+  }
+  await waitUntil(isIntact, { timeoutMs, intervalMs: pollMs })
+  return damage
+}
+
+function damageOf(sample: ClusterSample): string | undefined {
+  const silent = sample.nodes.flatMap(({ id, status }) => (status === undefined ? id : []))
+  if (silent.length > 0) return `no response from ${silent.join(', ')}`
+  const [stopped] = stoppedGroups(
+    sample.nodes.flatMap(({ status }) => status ?? []),
+    sample.table
+  )
+  return stopped === undefined ? groupFault(sample)?.message : stoppedText(stopped)
+}
+
+/**
+ * Like `mustAllowRollback`, for the table of every node that responds. After a fork, the table with
+ * the highest epoch need not be the one that was finalized.
+ */
+export async function mustBeUnfinalized(control: ClusterControl, previous: string): Promise<void> {
+  const sample = await control.sample()
+  const informed = sample.nodes.filter(({ status }) => status !== undefined && status.epoch > 0)
+  const tables = await Promise.all(informed.map(({ id }) => control.node(id).table()))
+  const level = Math.max(clusterStatus(sample).level, ...tables.map(table => table.level))
+  mustAllowRollback({ level }, previous)
+}
+
+/**
+ * Restarts these nodes with the version `previous`, one at a time. Throws NOT_SUPERVISED, USAGE if
+ * a node starts with another version, and the errors of `mustBeUnfinalized` and `Restarts.restart`.
+ */
+export async function forceRollback(
+  control: ClusterControl,
+  nodes: readonly NodeStatus[],
+  options: RestartOptions & { readonly previous: string; onRestarted(nodeId: string): void }
+): Promise<void> {
+  const { previous } = options
+  const restarts = new Restarts(control, options)
+  const fault = nodes.map(node => restarts.fault(node)).find(Boolean)
+  if (fault !== undefined) throw fault
+  for (const node of nodes) {
+    // A node that has returned meanwhile may know of a finalization.
+    await mustBeUnfinalized(control, previous)
+    if (!runsRelease(await restarts.restart(node, () => {}, false), previous)) {
+      const text = `node ${node.nodeId} has not started with ${previous}: install that version first, or use --exec`
+      throw new RingsetError('USAGE', text)
+    }
+    options.onRestarted(node.nodeId)
+  }
+}
