@@ -723,7 +723,16 @@ routerScript.push(
 )
 
 routerScript.push(
-  step('maintainRecords', { ...home, owner: 'ann', id: 81, changes: [{ key: 'u/c/', version: 80, content: undefined }], quotas: [0] })
+  step('maintainRecords', {
+    slot: resumed.slot,
+    slotEpoch: 95,
+    owner: 'gus',
+    id: 81,
+    changes: [
+      { key: 'u/c/', version: 0, content: { value: Buffer.from('1'), dueAtMs: 0, isTask: false } }
+    ],
+    quotas: [0]
+  })
 )
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }

@@ -37,9 +37,9 @@ class World extends RouterWorld {
     const changes = [{ key: 'u/sign-in/1', version: undefined, content: undefined }]
     const write = { owner: ann, id: ++this.#ids, changes, isHousekeeping }
     const { endpoint } = this.leader('s1')
-    expect(codeOf(this.ask(endpoint, 'RECORDS_WRITE', write, this.routedBy(ann), 'control/n1'))).toBe(
-      'OK'
-    )
+    expect(
+      codeOf(this.ask(endpoint, 'RECORDS_WRITE', write, this.routedBy(ann), 'control/n1'))
+    ).toBe('OK')
   }
 
   get fence() {
