@@ -70,11 +70,6 @@ const coreCommands: readonly ListedCommand[] = [
     load: async () => (await import('./commands/backups/restore.ts')).configureRestore
   },
   {
-    name: 'open',
-    summary: 'admit users after a restore or a recovery',
-    load: async () => (await import('./commands/backups/open.ts')).configureOpen
-  },
-  {
     name: 'recover',
     summary: 'repair diverged replicas or a lost majority',
     load: async () => (await import('./commands/backups/recover.ts')).configureRecover

@@ -213,7 +213,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Users are kept out after a restore or a recovery.
-          description: Review who has access with `ringset open`.
+          description: Rerun the interrupted `ringset restore` or `ringset recover`.
 
       - alert: RingsetInvariantViolated
         expr: |

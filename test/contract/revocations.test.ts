@@ -46,7 +46,7 @@ const withoutGrant = {
       known-name local-address own-key sink-webhook push-devices push-subscription
       mqtt-session mqtt-cursors scheduled scheduled-part permit`
     ),
-  'They follow from the operations that `ringset open` repeats.': [
+  'They follow from the operations that a replay repeats.': [
     ...words(`presence user user-page user-group-page user-left-runs user-left-group group-staged
       slot-group group-copy group-listing replaced-buckets replaced-bucket
       restatements late-amendments late-session amended-message amended-session restriction-task
@@ -63,11 +63,11 @@ const withoutGrant = {
       room-range room-message journal journal-presence journal-aside journal-block thread-replies
       thread-involvements thread-marks group-mentions thread-blocks thread-block group-activity
       stubs slot-retention retention tombstone archive-use base stored-bytes record-count
-      record record-writes order-position order order-time`),
+      device-reset revocation-log record record-writes order-position order order-time`),
     ...records(`profile-picture profile-change wanted-handle handle person group-name
       file-usage file-store saved-message quiet-hours local-entry index-change audit
       audit-api local-audit audit-head open-alert past-alert stopped-task
-      counted-files`)
+      counted-files revocation`)
   ]
 }
 

@@ -735,6 +735,21 @@ routerScript.push(
   })
 )
 
+const ofRevoked = { slot: resumed.slot, slotEpoch: 95, uid: unseen }
+const writeAccount = (id: number, account: object): Step => {
+  const content = { value: Buffer.from(JSON.stringify(account)), dueAtMs: 0, isTask: false }
+  const changes = [{ key: 'u/account/', version: undefined, content }]
+  return step('writeRecords', { ...ofRevoked, owner: unseen, id, changes })
+}
+routerScript.push(
+  step('startRevocationLog', { secrets: [{ collection: 'account', path: 'passwordHash' }] }),
+  writeAccount(501, { createdAtMs: 1, role: 'viewer', passwordHash: 'a' }),
+  writeAccount(502, { createdAtMs: 1, role: 'none', passwordHash: 'b' }),
+  step('revokeUser', { ...ofRevoked, change: 'ban', after: 0 }),
+  step('userChange', { ...ofRevoked, change: 'unban', after: 1 }),
+  step('beginErasure', { ...ofRevoked, after: 2 })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,
@@ -831,7 +846,9 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'access', order: { type: 'close', sets: ['s1'], sinceMs: 2_000 }, atMs: 4_000 },
   { type: 'access', order: { type: 'open', epoch: 1_000_038, voidsSignIns: true }, atMs: 5_000 },
   { type: 'access', order: { type: 'signOut', tenant: undefined }, atMs: 6_000 },
-  { type: 'reject', version: '2.0', services: ['orders'] }
+  { type: 'reject', version: '2.0', services: ['orders'] },
+  { type: 'logRevocations', logged: { atMs: 7_000, records: ['{}'] } },
+  { type: 'copyRevocations', logged: { atMs: 8e9, records: ['[]'] } }
 ]
 
 /**
@@ -883,7 +900,10 @@ describe('the bytes of all commands and rows are fixed', () => {
   it('for arbiters', () => {
     const entries = arbiterScript.map((variant): [string, Buffer] => [
       variant.type,
-      encodeCommands([variant])
+      // This command has an effect only after one that has succeeded.
+      encodeCommands(
+        variant.type === 'logRevocations' ? [{ type: 'level', level: 8 }, variant] : [variant]
+      )
     ])
     const keys = expectBytes('arbiter.txt', new ArbiterMachine(), entries)
     expect(new Set(entries.map(([name]) => name))).toEqual(new Set(commandTypes))

@@ -47,7 +47,7 @@ describe.each(upgradable)('version %s', version => {
     await restoreBackup({ backupDirectory, configFile, dataDirectory })
     const restored = await TestCluster.startIn(dataDirectory, configFile)
     onTestFinished(() => restored.close())
-    await restored.open(test.cluster.control)
+    await restored.open({ backup: backupDirectory, former: test.cluster.control })
     expect(await observeServices({ ...copy, test: restored })).toMatchObject(seen)
 
     const { ticket } = await connect({ entry, user: 'mei', password }).catch(error => error.facts)

@@ -31,7 +31,7 @@ async function replace(original: TestCluster, backupDirectory: string): Promise<
   await restoreBackup({ backupDirectory, configFile, dataDirectory, secretsDirectory })
   const restored = await TestCluster.startIn(dataDirectory, configFile)
   onTestFinished(() => restored.close())
-  return await restored.open(original.directory)
+  return await restored.open({ backup: backupDirectory, former: original.directory })
 }
 
 it('a backup during slot moves has every acknowledged message for all members', async () => {
@@ -126,7 +126,7 @@ it('a sign-in counts in another cluster only if it precedes the backup', async (
   await restoreBackup({ backupDirectory, configFile, dataDirectory, secretsDirectory })
   const trial = await TestCluster.startIn(dataDirectory, configFile)
   onTestFinished(() => trial.close())
-  await trial.open(original.cluster.control)
+  await trial.open({ backup: backupDirectory, former: original.cluster.control })
 
   const codesOf = async (signedIn: ReturnType<typeof signIn>, { call }: typeof first) => {
     const { token, renewal } = await signedIn
@@ -145,7 +145,7 @@ it('a sign-in counts in another cluster only if it precedes the backup', async (
   // The clusters share no store, so the original does not notice the takeover.
   await (await planTakeover(trial.cluster.control)).run()
   expect(await codesOf(earlier, second)).toEqual(['SET_UNAVAILABLE', 'SET_UNAVAILABLE'])
-  await trial.open(original.cluster.control)
+  await trial.open({ backup: backupDirectory, former: original.cluster.control })
   expect(await codesOf(earlier, second)).toEqual([undefined, undefined])
   expect(await codesOf(signIn(second), second)).toEqual([undefined, undefined])
   expect(await codesOf(signIn(first), second)).toEqual(['TOKEN_EXPIRED', 'TOKEN_EXPIRED'])

@@ -7,9 +7,8 @@ import { fileURLToPath } from 'node:url'
 import { isWebSocket } from '@ringset/core/base/host-port.ts'
 import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { createToken } from '@ringset/net/clients/token.ts'
-import { prepareOpening } from '@ringset/operations/backup/access/open-cluster.ts'
+import { RevocationReplay } from '@ringset/operations/backup/revocations/revocations.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { startCluster } from '@ringset/operations/launch/launch.ts'
 import { logTail } from '@ringset/operations/launch/node-process.ts'
@@ -251,10 +250,15 @@ export class TestCluster {
 
   /**
    * Admits users after a restore, a takeover or a recovery, and does nothing otherwise.
-   * @param newer see `ringset open --newer`. Without it, earlier tokens become void.
+   * @param restored the backup, and the cluster of which it was made. Without them, earlier tokens
+   * become void.
    */
-  async open(...newer: (ClusterControl | string)[]): Promise<this> {
-    await (await prepareOpening(this.cluster.control, { features: toolFeatures, newer }))?.run()
+  async open(restored?: { backup: string; former: ClusterControl | string }): Promise<this> {
+    const { control } = this.cluster
+    const chosen = restored ?? { control, survivors: new Map() }
+    const replay = await RevocationReplay.begin(chosen, this.directory, { deletions: 'replay' })
+    await replay.read(restored ? [restored.former] : [], true)
+    await replay.run(control)
     return this
   }
 

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { savedReplayIn } from '@ringset/operations/backup/revocations/revocations.ts'
 import { askYesOrNo, isInteractive } from '@ringset/operations/cli/confirm.ts'
 import { withCluster, withPace } from '@ringset/operations/cli/options.ts'
 import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
@@ -10,6 +11,7 @@ import { retireSet } from '@ringset/operations/launch/set-change.ts'
 import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
 import {
   type Choices,
+  closedGroupsOf,
   groupName,
   isDamaged,
   survivorsOf
@@ -76,11 +78,18 @@ async function recover(
   while (plans.length < plansMax) {
     const plan = await recovery.plan()
     line.end()
-    const isUnfinished = plan.table.closure !== undefined || plan.learners.length + plans.length > 0
+    const isUnfinished =
+      plan.table.closure !== undefined ||
+      plan.learners.length + plans.length > 0 ||
+      existsSync(savedReplayIn(options.data))
     const isNeeded = isDamaged(plan) || isUnfinished || options.newer !== undefined
     const replay =
       isNeeded && plan.undecided.length === 0
-        ? await planReplay({ control, survivors: survivorsOf(plan) }, [], options)
+        ? await planReplay(
+            { control, survivors: survivorsOf(plan), closing: closedGroupsOf(plan) },
+            [],
+            options
+          )
         : undefined
     const file = plan.dropped.some(it => it.mayExport) ? exportFile(options) : undefined
     if (isNeeded) {

@@ -1,70 +1,236 @@
-import { toolFeatures } from '@ringset/features/tool-features.ts'
-import { prepareOpening } from '@ringset/operations/backup/access/open-cluster.ts'
+import { appendFileSync, chmodSync, existsSync, statSync } from 'node:fs'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import type { AccessChange } from '@ringset/core/protocol/revocations/revocations.ts'
+import { isDeletion } from '@ringset/operations/backup/revocations/missed-revocations.ts'
+import type {
+  ReplayChoices,
+  ReplayPlan
+} from '@ringset/operations/backup/revocations/replay-plan.ts'
+import {
+  type ChosenHistory,
+  RevocationReplay,
+  type Source
+} from '@ringset/operations/backup/revocations/revocations.ts'
+import { nodeFoldersIn } from '@ringset/operations/backup/revocations/sources.ts'
+import { askYesOrNo, isInteractive } from '@ringset/operations/cli/confirm.ts'
 import type { ClusterOptions } from '@ringset/operations/cli/options.ts'
+import { openTarget } from '@ringset/operations/cli/target.ts'
+import { clean, note, noteJson, printText } from '@ringset/operations/cli/terminal.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { cachedTableIn } from '@ringset/server/node/table-cache.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { pageOf } from '../users/user-accounts.ts'
+import {
+  followUpLines,
+  listsOf,
+  type ReplayReport,
+  replayLines,
+  replayReport,
+  section
+} from './replay-text.ts'
 
-export interface ReplayOptions extends ClusterOptions {
+export interface ReplayOptions
+  extends ClusterOptions,
+    Pick<ReplayChoices, 'deletions' | 'resetPasswords'> {
+  readonly breakIn?: boolean
   readonly newer?: string[]
   readonly until?: number
-  readonly resetPasswords?: 'administrators' | 'all'
   readonly links?: string
-  readonly deletions?: 'replay' | 'skip'
+  readonly skipRefused?: boolean
   readonly yes?: boolean
 }
-
-/** The history that continues. */
-export type ChosenHistory =
-  | { readonly backup: string }
-  | {
-      readonly control: ClusterControl
-      /**
-       * For each group that is being repaired, the node whose replica continues. The key is a set
-       * id, or '' for the arbiters. The other running replicas of these groups are sources.
-       */
-      readonly survivors: ReadonlyMap<string, string>
-    }
 
 /** The last step of `restore` and `recover`: it replays revocations, and admits users again. */
 export interface Replay {
   /** Its part of the plan, as text and as JSON. */
   readonly lines: readonly string[]
-  readonly report: object
-  /**
-   * Call this after the operator has confirmed the plan, and before anything is changed. It asks
-   * about deletions, and saves the records and choices so that a rerun does not need the sources.
-   */
+  readonly report: ReplayReport
+  /** Call this after the operator has confirmed the plan, and before anything is changed. */
   confirm(): Promise<void>
-  /** Call this when all groups serve. It ends the closure, and may be repeated after a failure. */
-  run(control: ClusterControl, stopped?: string[]): Promise<void>
+  /**
+   * Call this when all groups serve. It may be repeated after a failure.
+   * @param stopped the data directories of a cluster that was still running during the plan.
+   */
+  run(control: ClusterControl, stopped?: readonly string[]): Promise<void>
 }
+
+const progressEveryMs = 2_000
+const linksHeader = 'user,link,expires\n'
 
 /** Adds the options that `restore` and `recover` share. */
 export function withReplayOptions(command: Command): Command {
+  const deletions = new Option(
+    '--deletions <what>',
+    'whether to replay later recalls, dissolutions and erasures (default: ask)'
+  )
+  const reset = new Option('--reset-passwords <whose>', 'also delete these passwords')
   return command
-    .option('--newer <sources...>', 'also replay the revocations recorded in these')
-    .option('--until <time>', 'ignore what happened later', text => Date.parse(text))
-    .addOption(new Option('--deletions <what>', 'deletions').choices(['replay', 'skip']))
-    .addOption(new Option('--reset-passwords <whose>', 'reset').choices(['administrators', 'all']))
-    .option('--links <file>', 'write a link for each user who needs one into this new file')
+    .option(
+      '--newer <sources...>',
+      'also replay the revocations in these: later backups, data directories, or the control address of the former cluster'
+    )
+    .option(
+      '--until <time>',
+      'replay no revocation after this time, such as 2027-01-31T14:00Z',
+      parseTime
+    )
+    .addOption(deletions.choices(['replay', 'skip']))
+    .addOption(reset.choices(['administrators', 'all']))
+    .option('--links <file>', 'write a link for each user who needs one to this CSV file')
+    .option('--skip-refused', 'admit users even if some revocations cannot be replayed')
+}
+
+function parseTime(text: string): number {
+  const atMs = /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN
+  if (atMs >= 0) return atMs
+  throw new InvalidArgumentError('It must be a time with its zone, such as 2027-01-31T14:00Z.')
 }
 
 /**
  * Plans the replay, and changes nothing.
- * @param found sources that the command has found itself: running clusters, data directories and
- * backups. Those that are unrelated, older or trials are ignored.
+ * @param found sources that the command has found itself. Unusable ones are ignored.
  */
 export async function planReplay(
-  _chosen: ChosenHistory,
-  _found: readonly (ClusterControl | string)[],
+  chosen: ChosenHistory,
+  found: readonly Source[],
   options: ReplayOptions
 ): Promise<Replay> {
-  const { newer, until: untilMs, resetPasswords } = options
-  const opening = { features: toolFeatures, newer, untilMs, resetPasswords }
-  return {
-    lines: [],
-    report: {},
-    confirm: async () => {},
-    run: async control => void (await (await prepareOpening(control, opening))?.run())
+  const { until: untilMs, breakIn: isBreakIn, deletions, resetPasswords, links, json } = options
+  if (links !== undefined && !(textOf(links) || linksHeader).startsWith(linksHeader)) {
+    throw new RingsetError('USAGE', `${links} exists, and is not a file of links`)
+  }
+  const replay = await RevocationReplay.begin(chosen, options.data, {
+    untilMs,
+    isBreakIn,
+    deletions,
+    resetPasswords
+  })
+  await replay.read(found)
+  const running = await readNamed(replay, options.newer ?? [], options)
+  const plan = replay.plan()
+  const report = replayReport(replay, plan)
+  const confirm = async (of: ReplayPlan): Promise<void> => {
+    await decideDeletions(replay, of, options)
+    replay.save()
+    // A wrong path must not leave users without their links.
+    if (links !== undefined && !textOf(links)) appendFileSync(links, linksHeader, { mode: 0o600 })
+  }
+  const run: Replay['run'] = async (control, stopped = []) => {
+    await replay.read(stopped)
+    // The plan has their records already, so only the newest ones are lost if this fails.
+    await readNamed(replay, running, options).catch(() => {})
+    const onRefused = (refused: ReadonlyMap<AccessChange, string>) =>
+      reportRefused(refused, options)
+    const done = await replay.run(control, {
+      onPlan: confirm,
+      onRefused,
+      onProgress: progressOf(options)
+    })
+    if (links !== undefined) await writeLinks(control, done.needLinks, links)
+    replay.forget()
+    Object.assign(report, replayReport(replay, done))
+    if (!json) for (const line of followUpLines(done, links)) printText(clean(line))
+  }
+  return { lines: replayLines(report, links).map(clean), report, confirm: () => confirm(plan), run }
+}
+
+/** Reads the values of `--newer`, and returns those that are running clusters. */
+async function readNamed(
+  replay: RevocationReplay,
+  names: readonly string[],
+  options: ReplayOptions
+): Promise<string[]> {
+  const sources: Source[] = []
+  try {
+    for (const name of names) sources.push(await openSource(name, replay, options))
+    await replay.read(sources, true)
+    return names.filter((_, i) => typeof sources[i] !== 'string')
+  } finally {
+    for (const source of sources) if (typeof source !== 'string') source.close()
+  }
+}
+
+/** Connects to a source that is running. Any other one stays a path. */
+async function openSource(
+  name: string,
+  { chosen }: RevocationReplay,
+  options: ReplayOptions
+): Promise<Source> {
+  if (!existsSync(name) && /:\d+$/.test(name))
+    return await openTarget({ ...options, connect: name })
+  if (!statSync(name, { throwIfNoEntry: false })?.isDirectory()) {
+    throw new RingsetError('USAGE', `${name} is neither a directory nor an address with a port`)
+  }
+  const control = await openTarget({ data: name }).catch(() => undefined)
+  const id = (await control?.sample().catch(() => undefined))?.table?.clusterId
+  // The cluster at those ports may be a later one, or the one that runs on an older copy.
+  const isChosen = id === chosen.table.clusterId && chosen.backupAtMs === undefined
+  const isOwner = nodeFoldersIn(name).every(
+    folder => (cachedTableIn(folder)?.clusterId ?? id) === id
+  )
+  if (id !== undefined && isOwner && !isChosen) return control!
+  control?.close()
+  return name
+}
+
+/** Deletions cannot be undone, so `--yes` does not confirm them. */
+async function decideDeletions(
+  replay: RevocationReplay,
+  plan: ReplayPlan,
+  options: ReplayOptions
+): Promise<void> {
+  const lists = listsOf(plan.effective.filter(isDeletion))
+  if (replay.choices.deletions !== undefined || Object.keys(lists).length === 0) return
+  if (!isInteractive(options)) {
+    const counts = Object.entries(lists).map(([title, items]) => `${title}: ${items.length}`)
+    const text = `there are deletions to replay (${counts.join('; ')}): add --deletions replay, or --deletions skip`
+    throw new RingsetError('PLAN_UNCONFIRMED', text)
+  }
+  for (const line of section('These were deleted in the abandoned history:', lists))
+    note(clean(line))
+  const isReplayed = await askYesOrNo('Delete them again? With "no", their content stays readable.')
+  replay.choices = { ...replay.choices, deletions: isReplayed ? 'replay' : 'skip' }
+}
+
+function reportRefused(
+  refused: ReadonlyMap<AccessChange, string>,
+  { skipRefused, json }: ReplayOptions
+): void {
+  const items = [...refused].map(
+    ([change, code]) => `${Object.entries(listsOf([change]))[0]!.join(': ')} (${code})`
+  )
+  const warning = clean(`the cluster has refused to replay ${items.join(', ')}`)
+  if (!skipRefused)
+    throw new RingsetError('USAGE', `${warning}. Remove the causes, or add --skip-refused`)
+  if (json) noteJson({ warning })
+  else note(`warning: ${warning}`)
+}
+
+function progressOf({ json }: ReplayOptions): (text: string) => void {
+  let reportedAtMs = performance.now()
+  return text => {
+    if (json || performance.now() - reportedAtMs < progressEveryMs) return
+    reportedAtMs = performance.now()
+    note(clean(text))
+  }
+}
+
+async function writeLinks(
+  control: ClusterControl,
+  uids: readonly string[],
+  file: string
+): Promise<void> {
+  chmodSync(file, 0o600)
+  const page = uids.length > 0 && (await pageOf(control))
+  for (const uid of uids) {
+    const link = await control.api
+      .resetAccount({ uid })
+      .catch(ignoring('ACCOUNT_NOT_FOUND', 'BANNED'))
+    if (link === undefined) continue
+    appendFileSync(
+      file,
+      `${uid},${page}/#invitation=${link.code},${new Date(link.expiresAtMs).toISOString()}\n`
+    )
   }
 }

@@ -4,6 +4,7 @@ import { isBotUid } from '@ringset/core/protocol/session.ts'
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { lookUpUser, withApi, withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
 import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import type { Command } from 'commander'
 import { addAccountCommands } from './user-accounts.ts'
@@ -82,8 +83,12 @@ async function signOutUsers(
     throw new RingsetError('USAGE', 'name exactly one of a uid, --tenant and --all')
   }
   if (uid !== undefined) return await changeUser(uid, 'sign-out', options)
-  const { signOutAll } = await import('@ringset/operations/backup/access/open-cluster.ts')
-  const pending = await withControl(options, control => signOutAll(control, tenant))
+  const pending = await withControl(options, async control => {
+    const arbiters = new ArbiterCalls(control, operatorTimeoutMs)
+    const command = { change: 'signOut', sets: [], tenant }
+    const { epoch } = await arbiters.ask(({ calls }) => calls.changeAccess(command))
+    return await arbiters.spread(epoch)
+  })
   if (json) return printJson({ tenant: tenant ?? null, change: 'sign-out', pending })
   print(`all users of ${tenant === undefined ? 'the cluster' : `tenant ${tenant}`} are signed out`)
   note('Passwords, links, API keys and the keys of bots still work.')

@@ -80,7 +80,10 @@ export const botRecords = {
   /** The owner and the key are the uid of the bot. */
   bot: collection({
     name: 'local-bot',
-    grantsAccess: true,
+    credentials: {
+      keyHash: { title: 'bot keys', deletes: 'text', isListed: true },
+      'webhook.secret': { title: 'bot webhooks', deletes: 'field', isListed: true }
+    },
     atQuota: 'rationed',
     schema: bot,
     erasure: 'owner',
@@ -112,7 +115,7 @@ export const botRecords = {
   /** One record for each webhook. The owner is the name of the group. */
   incoming: collection({
     name: 'incoming-webhook',
-    grantsAccess: true,
+    credentials: { secretHash: { title: 'incoming webhooks', deletes: 'record', isListed: true } },
     quota: webhooksPerGroup,
     schema: incomingWebhook,
     erasure: 'kept',

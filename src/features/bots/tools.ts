@@ -14,6 +14,5 @@ export const botTools: ToolFeature = {
       summary: 'manage the incoming webhooks of a group',
       load: async () => (await import('./tools/webhook-command.ts')).configureWebhook
     }
-  ],
-  access: async () => (await import('./tools/bot-access.ts')).botAccess
+  ]
 }

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { clusterTagOf } from '@ringset/core/protocol/table/compile-table.ts'
+import { featureLevels } from '@ringset/core/protocol/table/feature-level.ts'
 import { familyOf, withAncestorsReplaced } from '@ringset/core/protocol/table/lineage.ts'
 import { declaredTenants } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
@@ -51,7 +52,9 @@ export function restoredTable(
   const restored = withAncestorsReplaced(withNodesOf(fresh, table, { era, backupAtMs }), backupAtMs)
   // A backup of closed data also lacks what that data lacked.
   const sinceMs = table.closure === undefined ? backupAtMs : table.closure.sinceMs
-  return { ...restored, closure: { sinceMs, epoch: restored.epoch } }
+  // Only this program runs the new cluster, and the replay of revocations needs that level.
+  const level = Math.max(table.level, featureLevels.revocationLog)
+  return { ...restored, level, closure: { sinceMs, epoch: restored.epoch } }
 }
 
 /**

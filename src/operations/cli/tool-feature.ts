@@ -4,7 +4,6 @@
  */
 
 import type { Command } from 'commander'
-import type { FeatureAccess } from '#backup/access/opening-plan.ts'
 import type { FeatureChecks } from '#doctor/doctor.ts'
 
 /** A top-level command. */
@@ -30,6 +29,4 @@ export interface ToolFeature {
   readonly commands?: readonly (CommandEntry & { readonly after: string })[]
   statusView?(): Promise<StatusView>
   doctor?(): Promise<FeatureChecks>
-  /** For `ringset open`. Required if one of the feature's collections has `grantsAccess`. */
-  access?(): Promise<FeatureAccess>
 }

@@ -223,7 +223,7 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   AccessClosed: rule(
     'critical',
     0,
-    'Review who has access with `ringset open`.',
+    'Rerun the interrupted `ringset restore` or `ringset recover`.',
     ({ status: { closed } }) => (closed ? [['cluster', sentence(closedTexts[closed])]] : [])
   ),
   InvariantViolated: rule(

@@ -177,7 +177,7 @@ export class Tasks {
 
 const isRunning = ({ state }: Task): boolean => state === 'running'
 
-function taskOf({ updatedAtMs, action, call: _, isAbandoned, ...entry }: AuditEntry): Task {
+function taskOf({ updatedAtMs, action, isAbandoned, ...entry }: AuditEntry): Task {
   const isSilent = entry.state === 'running' && Date.now() - updatedAtMs > silenceMs
   const again = entry.state === 'done' ? undefined : (action as Action | undefined)
   const title = isAbandoned ? `${entry.title} (abandoned history)` : entry.title

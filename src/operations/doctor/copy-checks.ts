@@ -56,5 +56,5 @@ export function modeChecks({ table }: ClusterSample): Finding[] {
 export function closureChecks({ table }: ClusterSample): Finding[] {
   if (table?.closure === undefined) return []
   const text = `${closedTexts[table.closure.slots ? 'slots' : 'cluster']}, because revocations may be undone`
-  return [fail('access', text, 'review who has access with `ringset open`')]
+  return [fail('access', text, 'rerun the interrupted `ringset restore` or `ringset recover`')]
 }

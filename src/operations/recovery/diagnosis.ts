@@ -135,3 +135,15 @@ export function survivorsOf({ arbiters, resumed, retired }: Diagnosis): Map<stri
 export function isDamaged({ arbiters, resumed, retired }: Diagnosis): boolean {
   return arbiters !== undefined || resumed.length + retired.length > 0
 }
+
+/** The groups whose repair may lose revocations, and so closes them to users. '' is the arbiters. */
+export function closedGroupsOf({ resumed, retired }: Diagnosis): string[] {
+  const sets = resumed.filter(({ group }) => group.set !== '')
+  const arbiters = resumed.find(({ group }) => group.set === '')
+  return [
+    ...(arbiters?.isComplete === false && arbiters.group.heads.length > 1 ? [''] : []),
+    // All these sets are closed, because slots can pass between them.
+    ...(sets.some(({ isComplete }) => !isComplete) ? sets.map(({ group }) => group.set) : []),
+    ...retired.map(({ set }) => set)
+  ]
+}

@@ -23,6 +23,7 @@ import type { RecoveryPlan } from '#operators/set-recovery.ts'
 import { promoteArbiters, recoverArbiters } from './arbiter-recovery.ts'
 import {
   type Choices,
+  closedGroupsOf,
   type Diagnosis,
   diagnose,
   groupName,
@@ -128,14 +129,14 @@ export class Recovery {
     }
   }
 
-  async #repairArbiters({ arbiters, resumed, table }: Diagnosis): Promise<void> {
+  async #repairArbiters(diagnosis: Diagnosis): Promise<void> {
+    const { arbiters, resumed, table } = diagnosis
     const stopped = resumed.find(({ group }) => group.set === '')
     if (arbiters !== undefined) await recoverArbiters(this.#control, arbiters)
     else if (stopped !== undefined) {
       const { kept, ...order } = arbiterOrderOf(stopped, table)
       // The abandoned table may have revoked API keys, or signed all users out.
-      const closed = !stopped.isComplete &&
-        stopped.group.heads.length > 1 && { closure: { epoch: table.epoch } }
+      const closed = closedGroupsOf(diagnosis).includes('') && { closure: { epoch: table.epoch } }
       const { calls } = this.#control.node(stopped.chosen!.node.nodeId)
       await calls.recoverArbiters({
         ...order,
@@ -162,12 +163,12 @@ export class Recovery {
   }
 
   /** Puts the chosen histories into the routing table. @returns the ids of their sets. */
-  async #resumeSets({ resumed, table }: Diagnosis): Promise<string[]> {
+  async #resumeSets(diagnosis: Diagnosis): Promise<string[]> {
+    const { resumed, table } = diagnosis
     const plans = resumed.filter(({ group }) => group.set !== '')
     const ids = plans.map(({ group }) => group.set)
     if (ids.length === 0) return ids
-    // All the sets are closed, because slots can pass between them.
-    if (plans.some(({ isComplete }) => !isComplete)) {
+    if (closedGroupsOf(diagnosis).some(id => ids.includes(id))) {
       await this.#arbiters.ask(({ calls }) => calls.changeAccess({ change: 'close', sets: ids }))
     }
     for (const { group, removed } of plans) {
@@ -189,13 +190,21 @@ export class Recovery {
   async #untilServing(setIds: readonly string[]): Promise<void> {
     let stoppedPolls = 0
     const look = async (): Promise<true | undefined> => {
-      const status = clusterStatus(await this.#control.sample({ isFresh: true, isBrief: true }))
+      const sample = await this.#control.sample({ isFresh: true, isBrief: true })
+      const status = clusterStatus(sample)
       const sets = listedSets(status)
       // The nodes answer at slightly different times, so one sample can show a passing state.
       stoppedPolls = sets.some(({ router }) => router.stopped) ? stoppedPolls + 1 : 0
       if (stoppedPolls * pollMs > 1_000) return true
-      const open = sets.filter(({ id, state }) =>
-        setIds.includes(id) ? state !== 'active' && state !== 'draining' : state === 'resuming'
+      // Recovered slots may lack blocks until the sets have relisted, which needs all their leaders.
+      const mayRelist = sets.every(
+        ({ state, router }) => state !== 'lost' && router.leader !== null
+      )
+      const routers = mayRelist ? sample.nodes.flatMap(node => node.status?.routers ?? []) : []
+      const open = sets.filter(
+        ({ id, state }) =>
+          routers.some(({ set, history }) => set === id && history?.isRelisting) ||
+          (setIds.includes(id) ? state !== 'active' && state !== 'draining' : state === 'resuming')
       )
       if (open.length === 0) return stoppedPolls === 0 || undefined
       const down = status.nodes.flatMap(({ id, state }) => (state === 'running' ? [] : id))

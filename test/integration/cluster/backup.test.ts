@@ -192,7 +192,7 @@ it('restores on one spare machine, and devices receive every new message', async
   )
   expect((await restored.status()).mode).toBe('trial')
   await restored.takeOver()
-  await restored.open(original.cluster.control)
+  await restored.open({ backup, former: original.cluster.control })
   // The credential of the original is still valid.
   const { credential } = readSecrets(original.directory)
   await restored.logicClient({ credential }).append({ uid: ann, to: bob, body: 'new' })

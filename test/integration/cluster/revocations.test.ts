@@ -1,250 +1,139 @@
-import { symlinkSync } from 'node:fs'
-import { join } from 'node:path'
 import { Prng } from '@ringset/core/base/prng.ts'
-import { replacedName } from '@ringset/operations/backup/access/replaced-folders.ts'
 import { expect, it } from 'vitest'
+import type { ReplayReport } from '../../../cmd/commands/backups/replay-text.ts'
 import { erase } from '../../support/revocations/grants.ts'
-import { AccessModel, type Plan } from '../../support/revocations/model.ts'
+import { AccessModel } from '../../support/revocations/model.ts'
 import { Site } from '../../support/revocations/site.ts'
 import { isLongRun, sample } from '../../support/sample.ts'
 
-/** Lets users and operators act, takes the data back in time, and opens it. */
+/** Lets users and operators act, takes the data back in time, and checks the result. */
 type Way = (site: Site, model: AccessModel) => Promise<Site>
 
-const open = (site: Site, ...options: string[]) => site.cli.json<Plan>('open', '--yes', ...options)
+const busy = { grants: 0.2, ends: 0.5, reversals: 0.4 }
 
-async function restore(original: Site, backup: string, model: AccessModel): Promise<Site> {
-  const site = await Site.start({ backup, original })
-  await site.cli.json('takeover', '--yes')
-  expect(await model.working(site)).toEqual([])
+async function recover({ cli }: Site, ...options: string[]): Promise<ReplayReport> {
+  const words = ['recover', '--yes', '--deletions', 'replay', ...options]
+  return (await cli.json<{ plans: { replay: ReplayReport }[] }>(...words)).plans.at(-1)!.replay
+}
+
+/** Users go on, and undo some replayed revocations. A second run must then change nothing. */
+async function runAgain(site: Site, model: AccessModel, source: string): Promise<Site> {
+  const chosen = await model.live(site, { reversals: 0.7 })
+  const plan = await recover(site, '--newer', source)
+  expect([plan.revocations, plan.deletions, plan.voidsSignIns]).toEqual([{}, {}, false])
+  await model.check(site, plan, { chosen })
   return site
 }
 
-const restores: Record<string, Way> = {
-  async 'with the folders of the former cluster'(former, model) {
-    const groups = ['passed-on', 'left']
-    for (const group of groups) await former.api.createGroup({ group, owner: 'owner' })
-    const hecklers = Array.from({ length: 1_000 }, (_, i) => `heckler-${i}`)
-    await former.api.updateRoom({ room: 'full', ban: hecklers })
-    const [restored, backup] = [model.phase, await former.backUp()]
-    await former.api.updateRoom({ room: 'full', unban: hecklers, ban: ['latecomer'] })
-    for (const group of groups) {
-      await former.api.addGroupMembers({ group, uids: ['heir'] })
-      await former.api.setGroupRole({ group, uids: ['heir'], role: 'owner' })
-    }
-    await former.api.leaveGroup({ group: 'left', uid: 'owner' })
-    const covered = await model.live(former, 0.2, 0.8)
+/** Set s2 starts from a snapshot. */
+const staleSet: Way = async (site, model) => {
+  const [chosen, snapshot] = [model.now, site.snapshotSet()]
+  const covered = await model.live(site, { ends: 0.8 })
+  const newest = await site.rollSetBack(snapshot)
+  await expect.poll(async () => (await site.test.status()).sets[1]!.state).toBe('fenced')
+  const [unaffected] = await site.test.usersOf('s1', 1)
+  const token = site.test.token(unaffected!)
+  const plan = await recover(site, '--newer', newest)
+  await model.check(site, plan, { chosen, covered, isPartial: true })
+  await site.call('profiles', { uids: [] }, token)
+  return site
+}
+
+const ways: Record<string, Way> = {
+  async 'a restore after a destructive trial'(former, model) {
+    const [chosen, backup] = [model.now, await former.backUp()]
+    const [trial] = await former.restore(backup, { isTrial: true, newer: [former.directory] })
+    await model.live(trial, { ends: 1 })
+    await trial.test.killAll()
+    model.now = chosen
+    await model.live(former, { ...busy, ends: 0.7 })
+    const covered = await model.live(former, { reversals: 0.5 })
     await former.test.killAll()
-    const site = await restore(former, backup, model)
-    const plan = await open(site, '--newer', former.test.directory, '--skip-refused')
-    expect(plan).toMatchObject({
-      refused: ['roomBan of full (TOO_MANY_ROOM_BANS)'],
-      gap: null,
-      voidsSignIns: false
+    const [site, plan] = await former.restore(backup, {
+      newer: [trial.directory, former.directory],
+      whileClosed: async site => expect(await model.working(site)).toEqual([])
     })
-    expect(plan.valid).toHaveProperty('former owners of groups', [
-      'owner of passed-on (later: heir)'
-    ])
-    expect(Object.values(plan.endings)).toContainEqual(['left (later owner: heir)'])
-    const retry = await site.cli.json<Plan>('open', '--again', '--newer', former.test.directory)
-    expect(retry.needLinks).toEqual(expect.arrayContaining(plan.needLinks))
-    expect(plan.auditEntries).toBeGreaterThan(0)
-    await model.check(site, plan, { restored, covered })
-    return site
+    expect(plan).toMatchObject({ gap: null, voidsSignIns: false })
+    await model.check(site, plan, { chosen, covered })
+    return await runAgain(site, model, former.directory)
   },
-  async 'with a later backup'(former, model) {
-    const [restored, backup] = [model.phase, await former.backUp()]
-    const [covered, later] = [await model.live(former, 0.2, 0.4), await former.backUp()]
-    await model.live(former, 0.2, 0.5)
+  async 'a restore with a cut-off'(former, model) {
+    const [chosen, backup] = [model.now, await former.backUp()]
+    const [covered, until] = [await model.live(former, busy), Date.now()]
+    await model.live(former, { ends: 1, reversals: 1 })
     await former.test.killAll()
-    const site = await restore(former, backup, model)
-    // An abandoned attempt has the latest clock, and none of the revocations.
-    const attempt = await Site.start({ backup, original: former })
-    await attempt.test.killAll()
-    const first = await open(site, '--newer', attempt.test.directory)
-    expect(first.gap).not.toBeNull()
-    const plan = await open(site, '--again', '--newer', later, attempt.test.directory)
-    await model.check(
-      site,
-      { ...plan, endings: { ...plan.endings, first: Object.values(first.endings).flat() } },
-      { restored, covered }
-    )
+    const [site, plan] = await former.restore(backup, { newer: [former.directory], until })
+    expect(plan.gap).not.toBeNull()
+    await model.check(site, plan, { chosen, covered })
+    return await runAgain(site, model, former.directory)
+  },
+  async 'a fork'(site, model) {
+    const [common, snapshot] = [model.now, await site.snapshotAll()]
+    const covered = await model.live(site, busy)
+    const abandoned = await site.snapshotAll(snapshot)
+    model.now = common
+    const chosen = await model.live(site, { grants: 1, ends: 0.2, reversals: 0.4 })
+    await model.check(site, await recover(site, '--newer', abandoned), { chosen, covered, common })
     return site
   },
-  async 'after the restore of an older backup'(former, model) {
-    const [uid, group] = ['namesake', 'inherited']
-    await former.api.createGroup({ group, owner: uid })
+  staleSet,
+  async 'a restore with a later backup'(former, model) {
+    const [chosen, backup] = [model.now, await former.backUp()]
+    const [covered, later] = [await model.live(former, busy), await former.backUp()]
+    await model.live(former, busy)
+    await former.test.killAll()
+    const [site, plan] = await former.restore(backup, { newer: [later] })
+    expect(plan.gap).not.toBeNull()
+    await model.check(site, plan, { chosen, covered })
+    return site
+  },
+  async 'a restore of an older backup, and then of a newer one'(former, model) {
     const older = await former.backUp()
-    // Changes within five seconds count as a part of that backup.
-    const forkedMs = Date.now() + 5_000
-    await expect.poll(Date.now).toBeGreaterThan(forkedMs)
-    await former.api.addGroupMembers({ group, uids: ['heir'] })
-    await erase(former, uid)
-    await former.api.unbanUser({ uid, exact: true })
-    await former.api.inviteAccount({ uid })
-    const [restored, backup] = [await model.live(former, 1, 0), await former.backUp()]
-    const covered = await model.live(former, 0, 0.7)
+    const [chosen, backup] = [
+      await model.live(former, { ...busy, grants: 1 }),
+      await former.backUp()
+    ]
+    const covered = await model.live(former, busy)
     await former.test.killAll()
-    const first = await restore(former, older, model)
-    await open(first, '--newer', former.test.directory)
+    const [first] = await former.restore(older, { newer: [former.directory] })
     await first.test.killAll()
-    const site = await restore(former, backup, model)
-    expect((await site.cli.json<Plan>('open', '--newer', first.test.directory)).gap).not.toBeNull()
-    const plan = await open(site, '--newer', first.test.directory, former.test.directory)
+    const [site, plan] = await former.restore(backup, {
+      newer: [first.directory, former.directory]
+    })
     expect(plan.gap).toBeNull()
-    expect(Object.values(plan.endings).flat()).not.toContain(uid)
-    expect((await site.api.getGroup({ group })).owner).toBe('heir')
-    await model.check(site, plan, { restored, covered })
+    await model.check(site, plan, { chosen, covered })
     return site
   },
-  async 'from the backup of a cluster that was still closed'(former, model) {
-    const [restored, backup] = [model.phase, await former.backUp()]
-    const covered = await model.live(former, 0.2, 0.7)
+  async 'a restore after the loss of all machines'(former, model) {
+    const [chosen, backup] = [model.now, await former.backUp()]
+    await model.live(former, busy)
     await former.test.killAll()
-    const replacedAtMs = Date.now()
-    const closed = await restore(former, backup, model)
-    const second = await closed.backUp()
-    await closed.test.killAll()
-    const site = await restore(closed, second, model)
-    // `deploy restore` leaves such copies, and `open` must find them.
-    symlinkSync(former.test.directory, join(site.test.directory, replacedName(replacedAtMs)))
-    symlinkSync(closed.test.directory, join(site.test.directory, replacedName(Date.now())))
-    await model.check(site, await open(site), { restored, covered })
-    return site
-  },
-  async 'after the loss of all machines'(former, model) {
-    const [restored, backup] = [model.phase, await former.backUp()]
-    await model.live(former, 0.2, 0.7)
-    await former.test.killAll()
-    const site = await restore(former, backup, model)
-    await model.check(site, await open(site), { restored, covered: restored })
-    return site
-  },
-  async 'without what an intruder has done'(former, model) {
-    const [restored, backup] = [model.phase, await former.backUp()]
-    const [covered, until] = [await model.live(former, 0.2, 0.5), new Date().toISOString()]
-    await model.live(former, 0.2, 0.5)
-    await former.api.banUser({ uid: 'victim', exact: true })
-    await former.test.killAll()
-    const site = await restore(former, backup, model)
-    const plan = await open(site, '--newer', former.test.directory, '--until', until)
-    await model.check(site, plan, { restored, covered })
-    await site.call('profiles', { uids: [] }, site.test.token('victim'))
-    return site
-  },
-  async 'after a trial beside the former cluster'(former, model) {
-    const [restored, backup] = [model.phase, await former.backUp()]
-    let covered = await model.live(former, 0.2, 0.4)
-    const site = await Site.start({ backup, original: former })
-    expect(await model.working(site)).toEqual([])
-    await model.check(site, await open(site, '--newer', former.test.directory), {
-      restored,
-      covered
-    })
-    covered = await model.live(former, 0.2, 0.6)
-    await site.cli.json('takeover', '--yes')
-    expect(await model.working(site)).toEqual([])
-    await model.check(site, await open(site, '--newer', former.test.directory), {
-      restored,
-      covered
-    })
-    await former.test.killAll()
+    const [site, plan] = await former.restore(backup, {})
+    expect(plan.gap).not.toBeNull()
+    await model.check(site, plan, { chosen })
     return site
   }
 }
 
-/** Set s2 goes back in time, and this command makes its slots serve again. */
-const recovery =
-  (...command: string[]): Way =>
-  async (site, model) => {
-    const [restored, snapshot] = [model.phase, site.snapshotSet()]
-    const covered = await model.live(site, 0.2, 0.8)
-    const newest = await site.rollSetBack(snapshot)
-    await expect.poll(async () => (await site.test.status()).sets[1]!.state).toBe('fenced')
-    const [unaffected] = await site.test.usersOf('s1', 1)
-    const token = site.test.token(unaffected!)
-    await site.cli.json(...command, '--accept-loss')
-    expect(await model.working(site, true)).toEqual([])
-    await site.call('profiles', { uids: [] }, token)
-    await model.check(site, await open(site, '--newer', newest), { restored, covered })
-    await site.call('profiles', { uids: [] }, token)
-    return site
-  }
-
-it.runIf(isLongRun)('a tenant that was isolated after the backup stays isolated', async () => {
-  const former = await Site.start()
-  const backup = await former.backUp()
-  const addTenant = ({ cli }: Site) =>
-    cli.json('tenant', 'add', 'late', '--prefix', 'late-', '--yes')
-  await addTenant(former)
-  await former.cli.json('config', 'set', 'cluster.isolateTenants', 'true', '--yes')
-  await former.api.createGroup({ group: 'late-team', owner: 'late-ann' })
-  await former.test.killAll()
-  const site = await restore(former, backup, new AccessModel(1))
-  await expect(open(site, '--newer', former.test.directory)).rejects.toThrow('tenant add late')
-  await addTenant(site)
-  await open(site, '--newer', former.test.directory)
-  const outsider = site.test.client('eve')
-  await outsider.connect()
-  await expect(outsider.send({ to: 'late-ann' }, 'hi')).rejects.toMatchObject({
-    code: 'OUTSIDE_TENANT'
-  })
-})
-
-it.runIf(isLongRun)('a block holds if only the set of the blocked user goes back', async () => {
-  const site = await Site.start()
-  const [uid] = (await site.test.usersOf('s1', 1)) as [string]
-  const [from] = (await site.test.usersOf('s2', 1)) as [string]
-  const snapshot = site.snapshotSet()
-  await site.api.createGroup({ group: from, owner: from, members: [uid] })
-  await site.api.sendMessage({ from, group: from, text: 'the other set witnesses this' })
-  await site.api.sendMessage({ from, to: uid, text: 'welcome' })
-  await site.api.updateConversation({ uid, to: from, settings: { blocked: true } })
-  const newest = await site.rollSetBack(snapshot)
-  await expect.poll(async () => (await site.test.status()).sets[1]!.state).toBe('fenced')
-  await site.cli.json('resume', '--accept-loss')
-  await open(site, '--newer', newest)
-  await site.api.sendMessage({ from, to: uid, text: 'unwanted' })
-  const { messages } = await site.api.listMessages({ uid, to: from })
-  expect(messages.map(({ text }) => text).filter(Boolean)).toEqual(['welcome'])
-})
-
-it.runIf(isLongRun)(
-  'revocations are repeated after all nodes have gone back',
-  async () => {
-    const model = new AccessModel(1)
-    const former = await Site.start()
-    const backup = await former.backUp()
-    await former.test.killAll()
-    // What was granted after an earlier restore must be compared too.
-    const site = await restore(former, backup, model)
-    await open(site, '--newer', former.test.directory)
-    const [restored, snapshot] = [await model.live(site, 1, 0), await site.snapshotAll()]
-    const covered = await model.live(site, 0.2, 0.8)
-    const newest = await site.snapshotAll(snapshot)
-    await model.check(site, await open(site, '--again', '--newer', newest), { restored, covered })
-  },
-  300_000
-)
-
 it.each(sample([1, 2, 3], 1))(
-  'an access that was ended stays ended: seed %i',
+  'revocations hold, and nothing else is lost: seed %i',
   async seed => {
     const random = new Prng(seed, 'ways')
-    const all = [...Object.values(restores), recovery('resume')]
-    const shuffled = all.map(way => ({ way, rank: random.float() })).sort((a, b) => a.rank - b.rank)
-    const ways = isLongRun ? shuffled.map(({ way }) => way) : all.slice(0, 1)
+    const shuffled = Object.entries(ways)
+      .slice(0, isLongRun ? undefined : 4)
+      .map(way => ({ way, rank: random.float() }))
+      .sort((a, b) => a.rank - b.rank)
     const model = new AccessModel(seed)
     let site = await Site.start()
-    // The recovery is last, because it leaves only one set.
-    for (const way of [...ways, recovery('set', 'recover', 's2')]) {
-      await model.live(site, 1, 0)
-      site = await way(site, model)
+    for (const {
+      way: [name, way]
+    } of shuffled) {
+      await model.live(site, { grants: 1 })
+      site = await way(site, model).catch(cause => Promise.reject(new Error(name, { cause })))
     }
 
     const token = site.test.token('ann')
-    const client = site.test.client('ann', { token })
-    await client.connect()
+    await site.test.client('ann', { token }).connect()
     const backend = site.test.logicClient()
     await site.cli.json('user', 'sign-out', '--all')
     await expect.poll(() => backend.lookup(['ann'])).toMatchObject([{ routes: [] }])
@@ -255,3 +144,98 @@ it.each(sample([1, 2, 3], 1))(
   },
   900_000
 )
+
+it('a replay destroys nothing by itself, and continues after a failure without its source', async () => {
+  const former = await Site.start()
+  const group = 'passed-on'
+  const hecklers = Array.from({ length: 1_000 }, (_, i) => `heckler-${i}`)
+  await former.api.updateRoom({ room: 'full', ban: hecklers })
+  await former.api.createGroup({ group, owner: 'owner' })
+  await former.api.sendMessage({ from: 'erased', to: 'reader', text: 'kept' })
+  await former.cli.json('config', 'set', 'cluster.origins', '["https://ann.test"]')
+  const [token, backup] = [former.test.token('reader'), await former.backUp()]
+  await former.cli.json('config', 'set', 'cluster.origins', '["https://bob.test"]')
+  await former.cli.json('user', 'sign-out', '--all')
+  await former.api.updateRoom({ room: 'full', unban: hecklers, ban: ['latecomer'] })
+  await former.api.addGroupMembers({ group, uids: ['heir'] })
+  await former.api.setGroupRole({ group, uids: ['heir'], role: 'owner' })
+  await former.api.leaveGroup({ group, uid: 'owner' })
+  await erase(former, 'erased')
+  await former.test.killAll()
+
+  const site = await Site.start({ backup, original: former })
+  await site.test.takeOver()
+  const newer = [former.directory]
+  await expect(site.replay(backup, { newer })).rejects.toThrow('--deletions')
+  await expect(site.replay(backup, { newer, deletions: 'skip' })).rejects.toThrow(
+    'TOO_MANY_ROOM_BANS'
+  )
+  const use = (token: string) => site.call('profiles', { uids: [] }, token)
+  await expect(use(site.test.token('reader'))).rejects.toMatchObject({ code: 'SET_UNAVAILABLE' })
+  await site.api.updateRoom({ room: 'full', unban: hecklers })
+  const plan = await site.replay(backup, {})
+  expect(plan).toMatchObject({
+    gap: null,
+    ownerless: [group],
+    differences: ['cluster.origins: ["https://ann.test"] instead of ["https://bob.test"]']
+  })
+
+  expect(JSON.stringify(await site.api.getRoom({ room: 'full' }))).toContain('latecomer')
+  await expect(use(token)).rejects.toMatchObject({ code: 'TOKEN_REVOKED' })
+  await expect(use(site.test.token('erased'))).rejects.toMatchObject({ code: 'BANNED' })
+  await recover(site, '--newer', ...newer)
+  const { messages } = await site.api.listMessages({ uid: 'reader', to: 'erased' })
+  expect(messages).toMatchObject([{ text: 'kept' }])
+
+  const archived = { code: 'GROUP_ARCHIVED' }
+  await expect(
+    site.api.updateGroup({ group, settings: { status: 'active' } })
+  ).rejects.toMatchObject(archived)
+  await site.api.addGroupMembers({ group, uids: ['heir'] })
+  await expect(site.api.sendMessage({ from: 'heir', group, text: 'a' })).rejects.toMatchObject(
+    archived
+  )
+  await site.cli.json('group', 'set-owner', group, 'heir')
+  await site.api.sendMessage({ from: 'heir', group, text: 'a' })
+})
+
+it('a replay spares what another history has created under the same name', async () => {
+  const site = await Site.start()
+  const [group, uid] = ['twin', 'namesake']
+  const create = async (text: string) => {
+    await site.api.createGroup({ group, owner: 'owner', members: ['member'] })
+    await site.api.inviteAccount({ uid })
+    return await site.api.sendMessage({ from: 'ann', to: 'bob', text })
+  }
+  const snapshot = await site.snapshotAll()
+  const { msgid } = await create('abandoned')
+  await site.api.recallMessage({ from: 'ann', to: 'bob', msgid })
+  await site.api.removeGroupMembers({ group, uids: ['member'] })
+  await site.api.dissolveGroup({ group })
+  await erase(site, uid)
+  const abandoned = await site.snapshotAll(snapshot)
+  expect(await create('chosen')).toMatchObject({ msgid })
+  await recover(site, '--newer', abandoned)
+  await site.api.sendMessage({ from: 'member', group, text: 'a' })
+  expect(await site.api.listMessages({ uid: 'bob', to: 'ann' })).toMatchObject({
+    messages: [{ text: 'chosen' }]
+  })
+  expect((await site.api.getErasure({ uid })).state).toBe('none')
+})
+
+it('a block holds if the set of the blocked user goes back, and nothing newer survives', async () => {
+  const site = await Site.start()
+  const [uid] = (await site.test.usersOf('s1', 1)) as [string]
+  const [from] = (await site.test.usersOf('s2', 1)) as [string]
+  const snapshot = site.snapshotSet()
+  await site.api.createGroup({ group: from, owner: from, members: [uid] })
+  await site.api.sendMessage({ from, group: from, text: 'the other set witnesses this' })
+  await site.api.sendMessage({ from, to: uid, text: 'welcome' })
+  await site.api.updateConversation({ uid, to: from, settings: { blocked: true } })
+  await site.rollSetBack(snapshot)
+  await expect.poll(async () => (await site.test.status()).sets[1]!.state).toBe('fenced')
+  await recover(site)
+  await site.api.sendMessage({ from, to: uid, text: 'unwanted' })
+  const { messages } = await site.api.listMessages({ uid, to: from })
+  expect(messages.map(({ text }) => text).filter(Boolean)).toEqual(['welcome'])
+})

@@ -173,7 +173,7 @@ export class Stage {
     const former = await this.#replaceNodes(() =>
       restoreBackup({ backupDirectory, configFile, dataDirectory })
     )
-    await this.cluster.open(former)
+    await this.cluster.open({ backup: backupDirectory, former })
     return former
   }
 

@@ -13,6 +13,10 @@ export interface Grant {
   /** Resolves if the access works. Rejects, or resolves with false, if it does not. */
   use(site: Site): Promise<unknown>
   end(site: Site): Promise<unknown>
+  /** Grants the same access again. */
+  readonly reverse?: ((site: Site) => Promise<unknown>) | undefined
+  /** Whether the things beside it, which its end must not affect, are still there. */
+  isIntact?(site: Site): Promise<boolean>
 }
 
 export interface GrantKind {
@@ -26,8 +30,8 @@ export interface GrantKind {
   readonly inGap?: 'sign-in' | 'link' | 'listed'
   /** The operator observes it, which also works while the cluster is closed. */
   readonly isObserved?: true
-  /** The time of its end is not stored, so `--until` omits it, and the plan must say so. */
-  readonly isUndated?: true
+  /** Its end is not a revocation, so it works again when the data goes back. */
+  readonly reverts?: true
   /** @param name is new. The grant uses it for its user, its group or its key. */
   create(site: Site, name: string): Promise<Grant>
 }
@@ -97,12 +101,14 @@ const tokenOf = async (site: Site, user: string): Promise<string> =>
 /** A user for whom a back end signs new tokens. */
 const userUntil = (
   storedIn: string[],
-  end: (site: Site, uid: string) => Promise<unknown>
+  end: (site: Site, uid: string) => Promise<unknown>,
+  reverse: typeof end
 ): GrantKind => ({
   storedIn,
   create: async (_, uid) => ({
     use: site => useSignIn(site, uid, { token: site.test.token(uid) }),
-    end: site => end(site, uid)
+    end: site => end(site, uid),
+    reverse: site => reverse(site, uid)
   })
 })
 
@@ -111,7 +117,11 @@ const inGroup = (facts: Omit<GrantKind, 'create'>, create: GrantKind['create']):
   ...facts,
   async create(site, group) {
     await site.api.createGroup({ group, owner: 'owner', members: ['member'] })
-    return await create(site, group)
+    const isIntact = async ({ api }: Site) => {
+      const { owner, dissolved, settings } = await api.getGroup({ group })
+      return owner === 'owner' && !dissolved && settings?.status === 'active'
+    }
+    return { isIntact, ...(await create(site, group)) }
   }
 })
 
@@ -213,15 +223,22 @@ const signInKinds: Record<string, GrantKind> = {
 }
 
 const userKinds: Record<string, GrantKind> = {
-  ban: userUntil(['access'], ({ api }, uid) => api.banUser({ uid, exact: true })),
-  deactivation: userUntil(['deactivated', 'record local-deactivation'], ({ api }, uid) =>
-    api.deactivateUser({ uid, exact: true })
+  ban: userUntil(
+    ['access'],
+    ({ api }, uid) => api.banUser({ uid, exact: true }),
+    ({ api }, uid) => api.unbanUser({ uid, exact: true })
+  ),
+  deactivation: userUntil(
+    ['deactivated', 'record local-deactivation'],
+    ({ api }, uid) => api.deactivateUser({ uid, exact: true }),
+    ({ api }, uid) => api.reactivateUser({ uid, exact: true })
   ),
   guest: inGroup({ storedIn: ['record local-guest'] }, async ({ api }, uid) => {
     await api.inviteGuest({ uid, groups: [uid] })
     return {
       use: site => useSignIn(site, uid, { token: site.test.token(uid) }),
-      end: ({ api }) => api.updateGuest({ uid, untilMs: Date.now() + 500, groups: [] })
+      end: ({ api }) => api.updateGuest({ uid, untilMs: Date.now() + 500, groups: [] }),
+      reverse: ({ api }) => api.updateGuest({ uid, untilMs: 0, groups: [] })
     }
   }),
   role: {
@@ -236,7 +253,8 @@ const userKinds: Record<string, GrantKind> = {
           })
           return body.role === 'viewer'
         },
-        end: ({ api }) => api.setAccountRole({ uid, role: 'none' })
+        end: ({ api }) => api.setAccountRole({ uid, role: 'none' }),
+        reverse: ({ api }) => api.setAccountRole({ uid, role: 'viewer' })
       }
     }
   },
@@ -255,7 +273,9 @@ const userKinds: Record<string, GrantKind> = {
           return JSON.stringify(await api.listMessages({ uid, to: 'stranger' })).includes(text)
         },
         end: ({ api }) =>
-          api.updateConversation({ uid, to: 'stranger', settings: { blocked: true } })
+          api.updateConversation({ uid, to: 'stranger', settings: { blocked: true } }),
+        reverse: ({ api }) =>
+          api.updateConversation({ uid, to: 'stranger', settings: { blocked: false } })
       }
     }
   },
@@ -264,7 +284,8 @@ const userKinds: Record<string, GrantKind> = {
     isObserved: true,
     create: async (_, room) => ({
       use: async ({ api }) => !JSON.stringify(await api.getRoom({ room })).includes('heckler'),
-      end: ({ api }) => api.updateRoom({ room, ban: ['heckler'] })
+      end: ({ api }) => api.updateRoom({ room, ban: ['heckler'] }),
+      reverse: ({ api }) => api.updateRoom({ room, unban: ['heckler'] })
     })
   },
   'erased-text': textUntil(erase),
@@ -276,7 +297,8 @@ const userKinds: Record<string, GrantKind> = {
 const groupKinds: Record<string, GrantKind> = {
   membership: inGroup(ofRoster, async (_, group) => ({
     use: site => post(site, group),
-    end: ({ api }) => api.removeGroupMembers({ group, uids: ['member'] })
+    end: ({ api }) => api.removeGroupMembers({ group, uids: ['member'] }),
+    reverse: ({ api }) => api.addGroupMembers({ group, uids: ['member'] })
   })),
   'group-history': inGroup(ofRoster, async (site, uid) => {
     const kept = `${uid}-kept`
@@ -307,7 +329,7 @@ const groupKinds: Record<string, GrantKind> = {
     }
   }),
   'cleared-history': inGroup(
-    { storedIn: ['settings', 'restriction'], isObserved: true, isUndated: true },
+    { storedIn: ['settings', 'restriction'], isObserved: true, reverts: true },
     async ({ api }, group) => {
       const { msgid } = await api.sendMessage({ from: 'owner', group, text: 'a secret' })
       const reader = { uid: 'member', group }
@@ -317,19 +339,23 @@ const groupKinds: Record<string, GrantKind> = {
       }
     }
   ),
-  timer: inGroup({ storedIn: ['timers'], isObserved: true }, async ({ api }, group) => {
-    const uid = group
-    await api.addGroupMembers({ group, uids: [uid] })
-    await api.setGroupRole({ group, uids: [uid], role: 'admin' })
-    return {
-      use: site =>
-        asUser(site, uid, async client => (await client.retention({ group })).maxAgeMs === 0),
-      end: site =>
-        asUser(site, uid, client => client.setRetention({ group }, { maxAgeMs: 86_400_000 }))
+  timer: inGroup(
+    { storedIn: ['timers'], isObserved: true, reverts: true },
+    async ({ api }, group) => {
+      const uid = group
+      await api.addGroupMembers({ group, uids: [uid] })
+      await api.setGroupRole({ group, uids: [uid], role: 'admin' })
+      return {
+        use: site =>
+          asUser(site, uid, async client => (await client.retention({ group })).maxAgeMs === 0),
+        end: site =>
+          asUser(site, uid, client => client.setRetention({ group }, { maxAgeMs: 86_400_000 }))
+      }
     }
-  }),
+  ),
   'group-adds': {
     storedIn: ['privacy'],
+    reverts: true,
     create: async (_, uid) => ({
       use: site => asUser(site, uid, async client => (await client.privacy()).groupAdds !== 'none'),
       end: site => asUser(site, uid, client => client.updatePrivacy({ groupAdds: 'none' }))
@@ -337,6 +363,7 @@ const groupKinds: Record<string, GrantKind> = {
   },
   listing: {
     storedIn: ['record profile'],
+    reverts: true,
     isObserved: true,
     async create({ api }, uid) {
       await api.updateProfile({ uid, isListed: true })
@@ -349,14 +376,39 @@ const groupKinds: Record<string, GrantKind> = {
   },
   dissolution: inGroup(ofRoster, async (_, group) => ({
     use: site => post(site, group),
-    end: ({ api }) => api.dissolveGroup({ group })
+    end: ({ api }) => api.dissolveGroup({ group }),
+    isIntact: async ({ api }) => (await api.getGroup({ group })).memberCount === 2
   })),
+  ownership: inGroup(ofRoster, async (_, group) => ({
+    use: async ({ api }) => (await api.getGroup({ group })).owner === 'owner',
+    async end({ api }) {
+      await api.addGroupMembers({ group, uids: ['heir'] })
+      await api.setGroupRole({ group, uids: ['heir'], role: 'owner' })
+      for (const uid of ['owner', 'member']) await api.leaveGroup({ group, uid })
+    },
+    isIntact: async ({ api }) => !(await api.getGroup({ group })).dissolved
+  })),
+  /** Its group is older than its membership, so two histories can share the group without it. */
+  newcomer: {
+    ...ofRoster,
+    async create({ api }, uid) {
+      const [group, uids] = ['everybody', [uid]]
+      await api.createGroup({ group, owner: 'owner' })
+      await api.addGroupMembers({ group, uids })
+      return {
+        use: ({ api }) => api.sendMessage({ from: uid, group, text: 'a' }),
+        end: ({ api }) => api.leaveGroup({ group, uid }),
+        reverse: ({ api }) => api.addGroupMembers({ group, uids })
+      }
+    }
+  },
   'group-admin': inGroup(ofRoster, async ({ api }, group) => {
     await api.setGroupRole({ group, uids: ['member'], role: 'admin' })
     return {
       use: async ({ api }) =>
         JSON.stringify(await api.listGroupMembers({ group })).includes('"admin"'),
-      end: ({ api }) => api.setGroupRole({ group, uids: ['member'], role: 'member' })
+      end: ({ api }) => api.setGroupRole({ group, uids: ['member'], role: 'member' }),
+      reverse: ({ api }) => api.setGroupRole({ group, uids: ['member'], role: 'admin' })
     }
   }),
   'group-invitation': inGroup(
@@ -418,6 +470,22 @@ const operatorKinds: Record<string, GrantKind> = {
       }
     }
   },
+  'key-scope': {
+    storedIn: ['table apiKeys'],
+    async create({ control }, name) {
+      const scopes = ['tokens', 'accounts:write']
+      const rights = { name, scopes, tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
+      const { secret } = await new KeyOperator(control).create(rights)
+      const has = (scope: string) => async (site: Site) =>
+        JSON.stringify(await site.callApi('get-key', {}, secret)).includes(scope)
+      return {
+        use: has('accounts:write'),
+        end: ({ control }) => new KeyOperator(control).setScopes(name, ['tokens']),
+        reverse: ({ control }) => new KeyOperator(control).setScopes(name, scopes),
+        isIntact: has('tokens')
+      }
+    }
+  },
   'link-of-key': {
     storedIn: ['table apiKeys'],
     inGap: 'link',
@@ -456,6 +524,17 @@ const operatorKinds: Record<string, GrantKind> = {
       }
     }
   },
+  'used-team-link': {
+    storedIn: ['record local-team-link'],
+    inGap: 'link',
+    async create({ api }, user) {
+      const { code } = await api.createTeamLink({ prefix: '', limit: 1 })
+      return {
+        use: site => site.call('team-link', { code }),
+        end: site => site.call('team-link/join', { code, user, name: user, password })
+      }
+    }
+  },
   'listed-viewer': {
     storedIn: ['table settings'],
     inGap: 'listed',
@@ -464,7 +543,8 @@ const operatorKinds: Record<string, GrantKind> = {
       await changeViewers(site, viewers => [...viewers, uid])
       return {
         use: async site => (await viewersOf(site)).includes(uid),
-        end: site => changeViewers(site, viewers => viewers.filter(viewer => viewer !== uid))
+        end: site => changeViewers(site, viewers => viewers.filter(viewer => viewer !== uid)),
+        reverse: site => changeViewers(site, viewers => [...viewers, uid])
       }
     }
   }

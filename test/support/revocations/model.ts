@@ -1,117 +1,113 @@
 import { Prng } from '@ringset/core/base/prng.ts'
 import { expect } from 'vitest'
+import type { ReplayReport } from '../../../cmd/commands/backups/replay-text.ts'
 import { type Grant, type GrantKind, grantKinds } from './grants.ts'
 import type { Site } from './site.ts'
-
-/** The output of `ringset open --json`. */
-export interface Plan {
-  readonly gap: object | null
-  readonly voidsSignIns: boolean
-  readonly endings: Record<string, string[]>
-  readonly omitted: Record<string, string[]>
-  readonly needLinks: string[]
-  readonly valid: Record<string, string[]>
-  readonly auditEntries: number
-}
 
 interface Held {
   readonly name: string
   readonly kind: GrantKind
   readonly grant: Grant
-  /** The numbers of the phases in which it began and ended. */
-  readonly grantedIn: number
-  endedIn?: number
 }
 
-/** Which data has gone back, and what was known at the opening. */
-interface Rollback {
-  /** The last phase whose changes the data has. */
-  readonly restored: number
-  /** The last phase that a newer state covers. */
-  readonly covered: number
+/** One moment of a history: for each grant, the phase that has revoked it, or 0 if it works. */
+export type Moment = ReadonlyMap<Held, number>
+
+/** What a restore or a recovery has to work with. */
+export interface Rollback {
+  readonly chosen: Moment
+  /** The abandoned history at the cut-off, or as far as it survives. Default: nothing does. */
+  readonly covered?: Moment
+  /** The last moment that both share. Default: `chosen`. */
+  readonly common?: Moment
+  /** Only one set has gone back, and the model does not know which grants that stores. */
+  readonly isPartial?: true
 }
 
-/** Who should have access. It knows nothing of how the cluster stores or compares that. */
+/** The probabilities, in one phase, of a new grant of each kind, of its end, and of its return. */
+interface Activity {
+  readonly grants?: number
+  readonly ends?: number
+  readonly reversals?: number
+}
+
+/** Who should have access. It knows nothing of how the cluster stores or replays that. */
 export class AccessModel {
-  /** The number of completed calls of `live`. */
-  phase = 0
+  now: Moment = new Map()
   readonly #random: Prng
-  #held: Held[] = []
+  #phase = 0
 
   constructor(seed: number) {
     this.#random = new Prng(seed, 'revocations')
   }
 
-  /**
-   * One phase of concurrent grants and revocations. Returns its number.
-   * @param grants the probability of a new grant, for each kind.
-   * @param ends the probability that an earlier grant ends.
-   */
-  async live(site: Site, grants: number, ends: number): Promise<number> {
-    const phase = ++this.phase
-    const ending = this.#held.filter(({ endedIn }) => !endedIn && this.#random.float() < ends)
-    const kinds = Object.entries(grantKinds).filter(() => this.#random.float() < grants)
-    const begin = async ([kindName, kind]: [string, GrantKind]): Promise<Held> => {
+  /** One phase of concurrent grants, revocations and reversals. */
+  async live(site: Site, { grants = 0, ends = 0, reversals = 0 }: Activity): Promise<Moment> {
+    const [phase, next] = [++this.#phase, new Map(this.now)]
+    const settle = async (held: Held, endedIn: number): Promise<void> => {
+      const works = async () => (await outcomeOf(site, held)) === 'works'
+      await expect.poll(works, { message: held.name, interval: 300 }).toBe(endedIn === 0)
+      next.set(held, endedIn)
+    }
+    const changes = [...this.now].map(async ([held, endedIn]) => {
+      const change = endedIn === 0 ? held.grant.end : held.grant.reverse
+      if (this.#random.float() >= (endedIn === 0 ? ends : reversals) || !change) return
+      await change(site)
+      await settle(held, endedIn === 0 ? phase : 0)
+    })
+    const additions = Object.entries(grantKinds).map(async ([kindName, kind]) => {
+      if (this.#random.float() >= grants) return
       const name = `p${phase}-${kindName}`
-      const held = { name, kind, grant: await kind.create(site, name), grantedIn: phase }
-      await expect.poll(() => outcomeOf(site, held), { message: name }).toBe('works')
-      return held
-    }
-    const end = async (held: Held): Promise<void> => {
-      await held.grant.end(site)
-      held.endedIn = phase
-      await expect
-        .poll(() => outcomeOf(site, held), { message: held.name, interval: 300 })
-        .not.toBe('works')
-    }
-    const [added] = await Promise.all([Promise.all(kinds.map(begin)), Promise.all(ending.map(end))])
-    this.#held.push(...added)
-    return phase
+      await settle({ name, kind, grant: await kind.create(site, name) }, 0)
+    })
+    await Promise.all([...changes, ...additions])
+    // The order of completion must not decide which grant gets which random number.
+    this.now = new Map([...next].sort(([a], [b]) => (a.name < b.name ? -1 : 1)))
+    return this.now
   }
 
-  /** The names of the credentials that work. @param onlyEnded omits those that have not ended. */
-  async working(site: Site, onlyEnded = false): Promise<string[]> {
-    const tried = this.#held.filter(
-      ({ kind, endedIn }) => !kind.isObserved && (!onlyEnded || endedIn)
-    )
+  /** The names of the credentials that work. */
+  async working(site: Site): Promise<string[]> {
+    const tried = [...this.now.keys()].filter(({ kind }) => !kind.isObserved)
     const outcomes = await Promise.all(tried.map(held => outcomeOf(site, held)))
     return tried.flatMap(({ name }, i) => (outcomes[i] === 'works' ? name : []))
   }
 
-  /** Checks a cluster after its opening, and then adopts the differences that the plan allows. */
-  async check(site: Site, plan: Plan, rollback: Rollback): Promise<void> {
-    const outcomes = await Promise.all(this.#held.map(held => outcomeOf(site, held)))
-    const faults = this.#held.flatMap((held, i) => {
-      const fault = faultOf(held, outcomes[i]!, plan, rollback)
-      return fault === undefined ? [] : `${held.name} ${fault}`
-    })
-    expect(faults).toEqual([])
-    this.#held = this.#held.filter(
-      ({ kind, grantedIn, endedIn }, i) =>
-        grantedIn <= rollback.restored &&
-        !(kind.isUndated && endedIn && outcomes[i] === 'works') &&
-        (endedIn === undefined ? outcomes[i] === 'works' : endedIn <= rollback.covered)
-    )
+  /**
+   * Checks both directions: each revocation that survives holds, and everything else in the chosen
+   * history still works. The model then continues with that history.
+   */
+  async check(site: Site, plan: ReplayReport, rollback: Rollback): Promise<void> {
+    const { chosen, covered, common = chosen, isPartial } = rollback
+    const next = new Map(chosen)
+    const faultOf = async ([held, own]: [Held, number]): Promise<string | undefined> => {
+      const { kind, grant, name } = held
+      const later = covered?.get(held) === common.get(held) ? 0 : (covered?.get(held) ?? 0)
+      const endedIn = own || (kind.reverts ? 0 : later)
+      const outcome = await outcomeOf(site, held)
+      next.set(held, endedIn)
+      if (endedIn !== 0 && outcome === 'works') return 'works again'
+      if (endedIn !== 0)
+        return (await grant.isIntact?.(site)) === false ? 'has lost more' : undefined
+      const isVoided = plan.gap !== null && (kind.inGap === 'sign-in' || kind.inGap === 'link')
+      if (outcome === 'works') {
+        if (plan.gap === null || isPartial) return undefined
+        const isListed = JSON.stringify(plan.remaining).includes(grant.label ?? name)
+        return isVoided || (kind.inGap === 'listed' && !isListed)
+          ? 'does not fail closed'
+          : undefined
+      }
+      next.delete(held)
+      // After any other code, the device would delete its data.
+      if (isVoided && (kind.inGap === 'link' || outcome === 'TOKEN_EXPIRED')) return undefined
+      return isPartial && later !== 0 ? undefined : `is lost, with ${outcome}`
+    }
+    const faults = await Promise.all([...chosen].map(faultOf))
+    expect(
+      [...chosen.keys()].flatMap(({ name }, i) => (faults[i] ? `${name} ${faults[i]}` : []))
+    ).toEqual([])
+    this.now = next
   }
-}
-
-function faultOf(
-  { name, kind, grant, grantedIn, endedIn }: Held,
-  outcome: string,
-  plan: Plan,
-  { restored, covered }: Rollback
-): string | undefined {
-  const isIn = (part: object): boolean => JSON.stringify(part).includes(grant.label ?? name)
-  if (endedIn === undefined) {
-    if (outcome === 'works' || grantedIn > restored || isIn(plan.endings)) return undefined
-    // After any other code, the device would delete its data.
-    const isVoided = kind.inGap === 'sign-in' && plan.voidsSignIns && outcome === 'TOKEN_EXPIRED'
-    return isVoided ? undefined : `is locked out with ${outcome}, and the plan does not say so`
-  }
-  if (outcome !== 'works' || (kind.isUndated && isIn(plan.omitted))) return undefined
-  if (endedIn <= covered || kind.inGap === 'sign-in' || kind.inGap === 'link') return 'works again'
-  if (plan.gap === null) return 'works again, and the plan names no gap'
-  return kind.inGap === 'listed' && !isIn(plan.valid) ? 'works again, and is not listed' : undefined
 }
 
 /** `works`, or the code of the refusal. A timeout proves neither, so it is retried once. */

@@ -1,9 +1,11 @@
 import { cpSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { onTestFinished } from 'vitest'
+import { planReplay, type ReplayOptions } from '../../../cmd/commands/backups/replay.ts'
 import { CommandLine } from '../command-line.ts'
 import { post } from '../entry-harness.ts'
 import { eventually } from '../eventually.ts'
@@ -57,17 +59,43 @@ export class Site {
       configFile,
       JSON.stringify({ ...layout, nodes, entry, directory: { unknownUsers: 'allow' } })
     )
-    const places = [
-      '-c',
-      configFile,
-      '--data',
-      directory,
-      '--secrets',
-      `${from?.original.test.directory}`
-    ]
-    await from?.original.cli.json('restore', from.backup, ...places)
+    if (from !== undefined) {
+      const places = {
+        configFile,
+        dataDirectory: directory,
+        secretsDirectory: from.original.directory
+      }
+      await restoreBackup({ backupDirectory: from.backup, ...places })
+    }
     const entryPort = roles.find(role => role.role === 'entry')!.httpPort!
     return new Site(await TestCluster.startIn(directory, configFile), entryPort, apiPort!)
+  }
+
+  /** Does the steps of `ringset restore` with a backup of this cluster, and keeps the processes. */
+  async restore(
+    backup: string,
+    options: Partial<ReplayOptions> & { isTrial?: true; whileClosed?(site: Site): Promise<void> }
+  ) {
+    const site = await Site.start({ backup, original: this })
+    if (!options.isTrial) await site.test.takeOver()
+    await options.whileClosed?.(site)
+    return [site, await site.replay(backup, { deletions: 'replay', ...options })] as const
+  }
+
+  /** The last step of `ringset restore`. */
+  async replay(backup: string, options: Partial<ReplayOptions>) {
+    const replay = await planReplay({ backup }, [], {
+      data: this.directory,
+      json: true,
+      ...options
+    })
+    await replay.confirm()
+    await replay.run(this.control)
+    return replay.report
+  }
+
+  get directory(): string {
+    return this.test.directory
   }
 
   get control() {

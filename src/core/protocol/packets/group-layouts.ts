@@ -56,7 +56,14 @@ const title = text(groupLimits.titleBytes)
 const description = text(groupLimits.descriptionBytes)
 export const inviteCode = text(groupLimits.inviteBytes)
 
-/** A group has exactly one owner. */
+/**
+ * The `owner` of a group whose owner has lost that role in a replay of revocations. Such a group is
+ * archived until a back end assigns an owner. The empty owner would mean that it is dissolved, and
+ * a name of this form cannot receive a group in any other way.
+ */
+export const noOwner = 'no-owner:bot'
+
+/** A group has exactly one owner, or `noOwner`. */
 export const groupRoles = ['member', 'admin', 'owner'] as const
 export type GroupRole = (typeof groupRoles)[number]
 export const groupRole = oneOf(groupRoles, 'member')

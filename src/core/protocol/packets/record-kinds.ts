@@ -52,9 +52,10 @@ export function recordKey(scope: RecordScope, collection: string, key: string): 
 /** The collection and the key that `recordKey` was given. */
 export function parseRecordKey(stored: string): { collection: string; key: string } {
   const at = stored.indexOf('/', 2)
-  const key = stored
-    .slice(at + 1)
-    .replace(/~(.{4})/g, (_, digits) => String.fromCodePoint(Number.parseInt(digits, 36)))
+  const key = stored.slice(at + 1).replace(/~(.{4})/g, (escaped, digits) => {
+    const codePoint = Number.parseInt(digits, 36)
+    return codePoint >= 0 && codePoint <= 0x10ffff ? String.fromCodePoint(codePoint) : escaped
+  })
   return { collection: stored.slice(2, at), key }
 }
 

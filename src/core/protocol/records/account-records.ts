@@ -41,16 +41,9 @@ const passkey = z.object({
 
 export type Passkey = z.output<typeof passkey>
 
-/** An account keeps the times of this many changes of its credentials, and of its role. */
-export const accountChangesMax = 8
-
 const account = z.looseObject({
   /** Random. Tokens and renewal secrets carry it, so a new one voids them. See `noAccountId`. */
   id: z.string().optional(),
-  /** When the password or the factors have last changed, ascending. `ringset open` needs this. */
-  credentialChangesMs: z.array(z.number()).optional(),
-  /** The same for the role. */
-  roleChangesMs: z.array(z.number()).optional(),
   /** For display, from the invitation or the provider. */
   name: z.string().default(''),
   role: z.enum(userRoles).catch('none'),
@@ -85,15 +78,6 @@ export type Account = z.output<typeof account>
 
 /** The link of an account that needs a new one after a restore. No code matches it. */
 export const voidLink = { hash: 'void', expiresAtMs: 0 } as const
-
-/** Equal for two states of an account if they have the same password and second factors. */
-export const credentialsOf = ({ passwordHash, factors = [], factorSecrets }: Account): string =>
-  JSON.stringify([
-    passwordHash,
-    factorSecrets?.epoch,
-    factorSecrets?.totp?.secret,
-    factors.map(({ id }) => id)
-  ])
 
 const ticketFacts = z.object({
   /** The ticket ends with this password. */
@@ -157,6 +141,13 @@ export const accountRecords = {
     name: 'account',
     atQuota: 'rationed',
     schema: account,
+    credentials: {
+      passwordHash: { title: 'passwords' },
+      solePassword: { title: 'passwords' },
+      factors: { title: 'second factors' },
+      'factorSecrets.recovery': { title: 'recovery codes' },
+      'link.hash': { title: 'invitation and reset links' }
+    },
     access: { read: exporters, fields: ['name', 'role', 'provider', 'createdAtMs', 'factors'] },
     erasure: 'owner',
     export: {
@@ -204,7 +195,13 @@ export const accountRecords = {
     export: 'secret'
   }),
   /** A password that was accepted, while the second factor is missing. */
-  ticket: collection({ name: 'ticket', schema: ticket, erasure: 'owner', export: 'secret' }),
+  ticket: collection({
+    name: 'ticket',
+    schema: ticket,
+    credentials: { challenge: { title: 'unfinished sign-ins', deletes: 'record' } },
+    erasure: 'owner',
+    export: 'secret'
+  }),
   /** The uid by the session at the identity provider. */
   providerSession: collection({
     name: 'provider-session',

@@ -65,7 +65,8 @@ it('the stored keys of the collections do not change', () => {
     u/own-key/
     s/open-alert/
     s/past-alert/
-    s/stopped-task/"
+    s/stopped-task/
+    s/revocation/"
   `)
   expect(new Set(collections.map(({ name }) => name)).size).toBe(collections.length)
 })

@@ -1,3 +1,4 @@
+import { revocationRecords } from '../revocations/revocations.ts'
 import { accountRecords } from './account-records.ts'
 import {
   type AtQuota,
@@ -34,6 +35,7 @@ export const collections = [
   storedSessionRecords,
   indexRecords,
   operatorRecords,
+  revocationRecords,
   ofFeatures
 ].flatMap(group => Object.values<Declaration<unknown>>(group))
 

@@ -27,6 +27,19 @@ export type ExportedRecords<T> = readonly { readonly key: string; readonly value
  */
 export type AtQuota = 'refused' | 'rationed'
 
+/** How a replay treats a revoked secret. */
+export interface CredentialRule {
+  /** The plural by which a plan lists it, such as `bot keys`. */
+  readonly title: string
+  /**
+   * What is deleted: the whole `record`, the top-level `field` of the path, or only that field's
+   * `text`. Accounts have rules of their own.
+   */
+  readonly deletes?: 'record' | 'field' | 'text'
+  /** If revocations may be missing, the plan lists those that still work. */
+  readonly isListed?: boolean
+}
+
 /** All rules of a collection: see docs/internals/records.md. */
 export interface Declaration<T> extends CollectionFormat<T> {
   /**
@@ -47,10 +60,10 @@ export interface Declaration<T> extends CollectionFormat<T> {
    */
   readonly atQuota?: AtQuota
   /**
-   * A record admits somebody, as a key does. After a restore, `ringset open` then reads the
-   * collection from all surviving states, so that it can end such an access again.
+   * The fields with a secret that admits somebody, by a path such as `webhook.secret`. A write that
+   * replaces or deletes such a secret is a revocation, which a restore or a recovery replays.
    */
-  readonly grantsAccess?: boolean
+  readonly credentials?: Readonly<Record<string, CredentialRule>>
   /** Who may use it besides the nodes, by the role in the certificate. By default, no one. */
   readonly access?: {
     readonly read: readonly string[]

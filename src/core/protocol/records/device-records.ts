@@ -69,6 +69,7 @@ export const pushRecords = {
   device: collection({
     name: 'push-subscription',
     schema: subscription,
+    credentials: { address: { title: 'push subscriptions', deletes: 'record' } },
     erasure: 'owner',
     export: 'secret'
   })

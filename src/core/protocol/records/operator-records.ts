@@ -16,7 +16,7 @@ const storedAlert = z.object({
 
 export type Alert = Readonly<z.output<typeof storedAlert>>
 
-export const entrySchema = z.object({
+const entrySchema = z.object({
   /** Its key. Later entries sort first. */
   id: z.string(),
   atMs: z.number(),
@@ -32,9 +32,7 @@ export const entrySchema = z.object({
   text: z.string(),
   /** From 0 to 1, if it is known. */
   share: z.number().optional(),
-  /** The method of the server API, if it changed a user. `ringset open` may have to repeat it. */
-  call: z.object({ method: z.string(), uid: z.string(), role: z.string().optional() }).optional(),
-  /** The entry was copied from a history that a restore or a recovery has abandoned. */
+  /** Version 3.0.0 has copied the entry from an abandoned history. */
   isAbandoned: z.boolean().optional(),
   /** Of an action that can be stopped and continued. */
   action: z.unknown().optional()

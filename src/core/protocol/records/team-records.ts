@@ -30,6 +30,7 @@ export const teamRecords = {
     name: 'local-team-link',
     atQuota: 'rationed',
     schema: teamLink,
+    credentials: { hash: { title: 'team links', deletes: 'record', isListed: true } },
     erasure: 'kept',
     export: 'secret'
   }),

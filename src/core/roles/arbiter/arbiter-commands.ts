@@ -14,10 +14,12 @@ import {
   variant
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from '#protocol/table/api-keys.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import { stableChanges } from '#protocol/table/handlers/stable-changes.ts'
 import { tableLimits } from '#protocol/table/table-rules.ts'
 import { setMark } from '#protocol/witnesses/set-marks.ts'
 import { accessOrder } from './access/access-orders.ts'
+import { loggedRevocations } from './access/table-revocations.ts'
 import { orderField } from './orders.ts'
 import { settingsRevision } from './settings.ts'
 import { resumeOrder } from './witness/resumptions.ts'
@@ -120,7 +122,11 @@ const layouts = {
   /** Like `takeOver`, with the wall clock of the leader: see `withAncestorsReplaced`. */
   takeOverAt: struct({ atMs: uint() }),
   resume: struct({ order: resumeOrder }),
-  access: struct({ order: accessOrder, atMs: uint() })
+  access: struct({ order: accessOrder, atMs: uint() }),
+  /** Logs the revocations of the preceding command, if that has succeeded. It has no result. */
+  logRevocations: struct({ logged: loggedRevocations }),
+  /** Stores the records of another history, which a recovery has replayed or declined. */
+  copyRevocations: struct({ logged: loggedRevocations })
 }
 const numbers = {
   settings: 40,
@@ -137,14 +143,19 @@ const numbers = {
   takeOverAt: 83,
   reject: 84,
   resume: 90,
-  access: 99
+  access: 99,
+  logRevocations: 100,
+  copyRevocations: 101
 }
 const commands = list(variant(layouts, numbers))
 export const commandTypes = Object.keys(layouts)
 export type ArbiterCommand = ValueOf<typeof commands>[number]
 
 /** The feature levels of the commands that version 3.0.0 does not know. */
-export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {}
+export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
+  logRevocations: featureLevels.revocationLog,
+  copyRevocations: featureLevels.revocationLog
+}
 
 /** First byte of every entry. */
 const formatVersion = 1

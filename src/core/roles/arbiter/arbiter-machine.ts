@@ -37,6 +37,7 @@ import {
 } from '#raft/replica/row-format.ts'
 import type { Rows, StateMachine } from '#raft/replica/state-machine.ts'
 import { closedForTakeover, withAccessOrder } from './access/access-orders.ts'
+import { appendRevocations } from './access/table-revocations.ts'
 import { type KeyRefusal, withKey, withoutKey, withScopes } from './api-keys.ts'
 import {
   type AnnouncedProcess,
@@ -150,6 +151,10 @@ export class ArbiterMachine implements StateMachine {
     const epoch = (before?.epoch ?? 0) + 1
     const results: ArbiterResult[] = []
     for (const command of decodeCommands(data)) {
+      if (command.type === 'logRevocations') {
+        if (results.at(-1) === 'done') appendRevocations(command.logged, rows)
+        continue
+      }
       const outcome = applyCommand(table, command, rows, epoch)
       if (typeof outcome === 'string') {
         results.push(outcome)
@@ -184,7 +189,7 @@ export function judgeAnnounce(
 
 function applyCommand(
   table: RoutingTable | undefined,
-  command: ArbiterCommand,
+  command: Exclude<ArbiterCommand, { type: 'logRevocations' }>,
   rows: Rows,
   epoch: number
 ): RoutingTable | ArbiterResult {
@@ -220,6 +225,10 @@ function applyCommand(
   if (command.type === 'access') return withAccessOrder(table, command, epoch)
   if (command.type === 'mark') {
     applyMark(table, command.setId, command.mark, rows)
+    return table
+  }
+  if (command.type === 'copyRevocations') {
+    appendRevocations(command.logged, rows)
     return table
   }
   if (command.type === 'level') {

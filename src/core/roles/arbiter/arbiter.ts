@@ -35,6 +35,7 @@ import {
 import type { Role, RoleEnv } from '#protocol/role.ts'
 import {
   clusterVersionOf,
+  featureLevels,
   hasLevel,
   highestLevel,
   oldestLevel
@@ -49,6 +50,7 @@ import { refoundingIndex } from '#raft/lineage/lineage.ts'
 import type { ProposeOutcome, ReplicaApi } from '#raft/replica/replica-api.ts'
 import type { StateMachine } from '#raft/replica/state-machine.ts'
 import type { RaftMessage } from '#raft/types.ts'
+import { stamped } from './access/table-revocations.ts'
 import { type AnnouncedProcess, commandLevels, encodeCommands } from './arbiter-commands.ts'
 import {
   ArbiterMachine,
@@ -536,7 +538,7 @@ export class Arbiter implements Role {
 
   #proposeBatch(batch: readonly Change[]): void {
     assert(!this.#inFlight, 'an arbiter has at most one proposal in flight')
-    const data = encodeCommands(batch.map(change => change.command))
+    const data = encodeCommands(batch.flatMap(change => this.#commandsOf(change)))
     const refusal = this.#replica.propose(data, outcome => this.#onOutcome(batch, outcome))
     if (refusal === undefined) {
       this.#inFlight = true
@@ -545,6 +547,15 @@ export class Arbiter implements Role {
     }
     const code = refusal === 'overloaded' ? 'OVERLOADED' : 'NOT_LEADER'
     for (const change of batch) this.#callers.refuse(change.caller, code, soonMs)
+  }
+
+  /** The command of a change, and the one that logs its revocations in the same entry. */
+  #commandsOf({ command, accessChanges }: Change): Change['command'][] {
+    const table = this.#table()!
+    const changes = accessChanges?.(table) ?? []
+    if (changes.length === 0 || !hasLevel(table, featureLevels.revocationLog)) return [command]
+    const stamp = { atMs: Math.floor(this.#env.wallMs()), branch: this.#env.random.id48() }
+    return [command, { type: 'logRevocations', logged: stamped(changes, stamp, this.#getRow) }]
   }
 
   #onOutcome(batch: readonly Change[], outcome: ProposeOutcome): void {

@@ -1,7 +1,9 @@
 import { type ErrorCode, errorCodes } from '#base/error-codes/error-codes.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { answer, type PacketHeader } from '#protocol/packets/packet.ts'
+import type { AccessChange } from '#protocol/revocations/revocations.ts'
 import type { RoleEnv } from '#protocol/role.ts'
+import type { RoutingTable } from '#protocol/table/table.ts'
 import type { ReplicaApi } from '#raft/replica/replica-api.ts'
 import type { ArbiterCommand } from './arbiter-commands.ts'
 import type { ArbiterResult } from './arbiter-machine.ts'
@@ -23,6 +25,8 @@ export interface Change {
   /** What is changed, such as a process or a slot. Only the newest change of a subject waits. */
   readonly subject: string
   readonly command: ArbiterCommand
+  /** The permissions that the command changes if it is applied to this table. */
+  accessChanges?(table: RoutingTable): readonly AccessChange[]
   readonly caller: Caller | undefined
 }
 

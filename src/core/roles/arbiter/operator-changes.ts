@@ -2,6 +2,7 @@ import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
+import type { AccessChange, RevocationRecord } from '#protocol/revocations/revocations.ts'
 import type { ApiKey } from '#protocol/table/api-keys.ts'
 import { type Rejection, withRejection } from '#protocol/table/handlers/rejected-versions.ts'
 import type { StableChange } from '#protocol/table/handlers/stable-changes.ts'
@@ -15,6 +16,7 @@ import {
   type SlotMove
 } from '#protocol/table/table.ts'
 import { type AccessOrder, withAccessOrder } from './access/access-orders.ts'
+import { keyChanges, signOutChanges } from './access/table-revocations.ts'
 import { withKey, withoutKey, withScopes } from './api-keys.ts'
 import type { PlacedReplica, SetChange } from './arbiter-commands.ts'
 import { type GetRow, judgePlace } from './arbiter-machine.ts'
@@ -111,10 +113,17 @@ export class OperatorChanges {
     this.#submit(change, table => withRejection(table, command))
   }
 
-  /** Adds the next version of the cluster-wide settings. */
-  changeSettings(revision: SettingsRevision, done: Done): void {
+  /**
+   * Adds the next version of the cluster-wide settings.
+   * @param listed its changes of `accessLists`. They depend on the configuration file too.
+   */
+  changeSettings(
+    revision: SettingsRevision,
+    done: Done,
+    listed: readonly AccessChange[] = []
+  ): void {
     const command = { type: 'settings', revision } as const
-    const change = { subject: 'settings', command, caller: done }
+    const change = { subject: 'settings', command, accessChanges: () => listed, caller: done }
     this.#submit(change, table => withSettings(table, revision))
   }
 
@@ -127,15 +136,25 @@ export class OperatorChanges {
 
   setKeyScopes({ hash, scopes }: Pick<ApiKey, 'hash' | 'scopes'>, done: Done): void {
     const command = { type: 'keyScopes' as const, hash, scopes: [...scopes] }
-    this.#submit({ subject: `key-scopes/${hash}`, command, caller: done }, table =>
+    const accessChanges = (table: RoutingTable) => keyChanges(table, hash, scopes)
+    this.#submit({ subject: `key-scopes/${hash}`, command, accessChanges, caller: done }, table =>
       withScopes(table, command)
     )
   }
 
   revokeKey(hash: string, done: Done): void {
     const command = { type: 'revokeKey', hash } as const
-    const change = { subject: `revoke-key/${hash}`, command, caller: done }
+    const accessChanges = (table: RoutingTable) => keyChanges(table, hash)
+    const change = { subject: `revoke-key/${hash}`, command, accessChanges, caller: done }
     this.#submit(change, table => withoutKey(table, hash))
+  }
+
+  /** Stores revocation records of another history. */
+  copyRevocations(copies: readonly RevocationRecord[], done: Done): void {
+    const records = copies.map(record => JSON.stringify(record))
+    const logged = { atMs: Math.floor(this.#ports.wallMs()), records }
+    const command = { type: 'copyRevocations', logged } as const
+    this.#request(done, () => ({ subject: 'revocations', command, caller: done }))
   }
 
   /** Puts the cluster into production. Its stores must name it as their owner already. */
@@ -156,7 +175,13 @@ export class OperatorChanges {
       order,
       atMs: Math.floor(Math.min(this.#ports.wallMs(), beforeMs))
     } as const
-    const change = { subject: `access/${JSON.stringify(order)}`, command, caller: done }
+    const accessChanges = (table: RoutingTable) => signOutChanges(table, order, command.atMs)
+    const change = {
+      subject: `access/${JSON.stringify(order)}`,
+      command,
+      accessChanges,
+      caller: done
+    }
     this.#submit(change, table => withAccessOrder(table, command, table.epoch + 1))
   }
 

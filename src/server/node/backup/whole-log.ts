@@ -1,9 +1,27 @@
-import { entryKinds, type GroupStore, type Rows, type SnapshotSource } from '@ringset/core/raft'
+import {
+  entryKinds,
+  type GroupStore,
+  type Rows,
+  type SnapshotSource,
+  type StateMachine
+} from '@ringset/core/raft'
 import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
 import { ChunkWriter, readChunk } from '#storage/rows/snapshot-chunk.ts'
 
 const pageBytes = 512 * 1024
-const ignore = (): void => {}
+
+/** A state machine whose effects on connections and other sets are dropped. */
+export function detachedMachine(): RouterMachine {
+  const ignore = (): void => {}
+  return new RouterMachine({
+    appended: ignore,
+    changed: ignore,
+    queued: ignore,
+    registered: ignore,
+    ended: ignore,
+    unregistered: ignore
+  })
+}
 
 /**
  * The rows of a router as they would be after its whole log. A replica without a leader may not
@@ -11,7 +29,9 @@ const ignore = (): void => {}
  * @param source must have been opened in this turn, so that `store` still has the same rows.
  */
 export function withWholeLog(source: SnapshotSource, store: GroupStore): SnapshotSource {
-  const changed = applyTail(store, source.meta.index + 1)
+  const changed = applyTail(store, source.meta.index + 1, detachedMachine(), key =>
+    store.getState(key)
+  )
   const added = [...changed].flatMap(([key, value]) =>
     value ? { key: Buffer.from(key), value } : []
   )
@@ -41,22 +61,19 @@ export function withWholeLog(source: SnapshotSource, store: GroupStore): Snapsho
 }
 
 /** The rows that the entries from `first` on would change; undefined for a deleted one. */
-function applyTail(store: GroupStore, first: number): Map<string, Buffer | undefined> {
+export function applyTail(
+  store: GroupStore,
+  first: number,
+  machine: StateMachine,
+  getRow: Rows['get']
+): Map<string, Buffer | undefined> {
   const changed = new Map<string, Buffer | undefined>()
   const rows: Rows = {
-    get: key => (changed.has(key) ? changed.get(key) : store.getState(key)),
+    get: key => (changed.has(key) ? changed.get(key) : getRow(key)),
     put: (key, value) => changed.set(key, Buffer.isBuffer(value) ? value : value.encode()),
     add: (key, value) => changed.set(key, value),
     delete: key => changed.set(key, undefined)
   }
-  const machine = new RouterMachine({
-    appended: ignore,
-    changed: ignore,
-    queued: ignore,
-    registered: ignore,
-    ended: ignore,
-    unregistered: ignore
-  })
   for (let index = first; index <= store.lastIndex(); ) {
     for (const { kind, data } of store.entries(index, store.lastIndex() + 1, pageBytes)) {
       if (kind === entryKinds.normal) machine.apply(index, data, rows)

@@ -19,7 +19,8 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
     change === 'signOut'
       ? `Sign out all users${tenant ? ` of tenant ${tenant}` : ''}`
       : `${capital(change)} ${sets.map(groupName).join(', ') || 'the cluster'} for users`,
-  repeatRevocations: () => 'Repeat the revocations of an abandoned history',
+  readAccessRows: ({ set }) => `Read the revocations and accounts of ${groupName(set)}`,
+  replayRevocations: () => 'Replay the revocations of an abandoned history',
   takeFileStore: () => 'Take over the store for files',
   setTrace: ({ uid, forMs }) => (forMs > 0 ? `Trace ${uid}` : `End the trace of ${uid}`),
   traceHops: ({ session }) => `Trace the hops of ${session}`,
@@ -59,7 +60,8 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
 /** One command makes many of these calls. */
 const inSteps: readonly CallName[] = [
   'moveSlots',
-  'repeatRevocations',
+  'readAccessRows',
+  'replayRevocations',
   'traceHops',
   'fillArchive',
   'takeArchive',

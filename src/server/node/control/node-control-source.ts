@@ -8,6 +8,7 @@ import type { Database } from '#storage/database.ts'
 import { archiveCalls } from '../backup/archive-calls.ts'
 import type { BackupHandler } from '../backup/backup-handler.ts'
 import { fileCalls } from '../backup/file-calls.ts'
+import { revocationCalls } from '../backup/revocation-calls.ts'
 import { drillCalls } from '../faults/drill-calls.ts'
 import type { History } from '../monitor/history.ts'
 import type { NodeParts } from '../node-parts.ts'
@@ -118,10 +119,7 @@ export function nodeControlSource(
     revokeApiKey: async ({ hash }) => ({ epoch: await changes.revokeKey(hash) }),
     takeOver: async () => ({ epoch: await changes.takeOver() }),
     changeAccess: async request => ({ epoch: await changes.changeAccess(request) }),
-    repeatRevocations: async ({ revocations }) => {
-      const { repeatRevocations } = await import('#services/foundation/users/revocations.ts')
-      return await repeatRevocations(await context(), revocations).then(() => ({}))
-    },
+    ...revocationCalls(parts, roles, { database, table: changes, context }),
     ...drillCalls(parts, steering)
   }
 }

@@ -1,5 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  type AccessChange,
+  accessLists,
+  type ListedItem,
+  listChanges,
+  subjectOfItem
+} from '@ringset/core/protocol/revocations/revocations.ts'
 import type { Setting, Settings } from '@ringset/core/protocol/table/table.ts'
 import { tableLimits, validSettings } from '@ringset/core/protocol/table/table-rules.ts'
 import { commentBytes, type SettingsRevision } from '@ringset/core/roles/arbiter'
@@ -21,7 +28,7 @@ import { refuseDeletion } from './deleting-settings.ts'
 /** The arbiter of this node. Both functions throw unless it leads. */
 interface SettingsStore {
   read(): { readonly settings: Settings; readonly history: readonly SettingsRevision[] }
-  write(revision: SettingsRevision): Promise<void>
+  write(revision: SettingsRevision, listed: readonly AccessChange[]): Promise<void>
 }
 
 /** Reads the settings of this node, and changes those of the cluster at its arbiter. */
@@ -80,8 +87,28 @@ export class SettingsHandler {
     mustTakeEffect(this.#parts, next)
     if (!request.confirmed) refuseDeletion(this.#parts.settings.config, next)
     const atMs = Math.max(0, Math.round(this.#parts.clock.wallMs()))
-    await this.#store.write({ version, values, atMs, comment })
+    const listed = accessLists.flatMap(name => {
+      const subjects = (all: readonly Setting[]) => this.#itemsOf(name, all).map(subjectOfItem)
+      return listChanges({ kind: 'listed', name }, subjects(settings.values), subjects(values))
+    })
+    await this.#store.write({ version, values, atMs, comment }, listed)
     return { version, changed: true }
+  }
+
+  /** Removes an item from one of `accessLists`, if it is there. */
+  async removeListed(name: string, subject: string): Promise<void> {
+    const items = this.#itemsOf(name, this.#store.read().settings.values)
+    const kept = items.filter(item => subjectOfItem(item) !== subject)
+    if (kept.length === items.length) return
+    const set = { [name]: JSON.stringify(kept) }
+    await this.change({ set, unset: [], comment: 'replayed revocation', confirmed: true })
+  }
+
+  #itemsOf(name: string, overrides: readonly Setting[]): ListedItem[] {
+    const json = overrides.find(setting => setting.name === name)?.json
+    return json === undefined
+      ? (valueIn(this.#parts.settings.file, name) as ListedItem[])
+      : JSON.parse(json)
   }
 }
 

@@ -1,6 +1,10 @@
 import { firstWhere } from '@ringset/core/base/collections/lookup.ts'
 import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import type {
+  AccessChange,
+  RevocationRecord
+} from '@ringset/core/protocol/revocations/revocations.ts'
 import { type ApiKey, validApiKey } from '@ringset/core/protocol/table/api-keys.ts'
 import { stableChangesMax } from '@ringset/core/protocol/table/handlers/stable-changes.ts'
 import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
@@ -47,11 +51,11 @@ export class TableHandler {
         if (typeof found === 'string') throw new RingsetError(found)
         return found
       },
-      write: revision => {
+      write: (revision, listed) => {
         const { changes } = this.#leading()
         return this.#changed(
           revision,
-          (change, done) => changes.changeSettings(change, done),
+          (change, done) => changes.changeSettings(change, done, listed),
           () => undefined
         )
       }
@@ -266,6 +270,31 @@ export class TableHandler {
       refusal => (refusal === 'TENANT_UNKNOWN' ? `there is no tenant ${request.tenant}` : undefined)
     )
     return this.#parts.keeper.view().epoch
+  }
+
+  /** Replays a revocation of one of `tableKinds`. */
+  async replay({ kind, name, subject }: AccessChange): Promise<void> {
+    const { apiKeys = [], tenants = [] } = this.#parts.keeper.view().table ?? {}
+    if (kind === 'listed') return await this.settings.removeListed(name, subject)
+    if (kind === 'cutoff') {
+      const tenant = tenants.find(({ prefix }) => prefix === name)?.id
+      // For a tenant that this history lacks, the plan signs all users out instead.
+      if (name !== '' && tenant === undefined) return
+      await this.changeAccess({ change: 'signOut', sets: [], tenant, beforeMs: Number(subject) })
+      return
+    }
+    const [hash = '', lost] = subject.split(' ')
+    const scopes = apiKeys.find(key => key.hash === hash)?.scopes.filter(scope => scope !== lost)
+    if (kind === 'apiKey' || scopes?.length === 0) await this.revokeKey(hash)
+    else if (scopes !== undefined) await this.setKeyScopes({ hash, scopes })
+  }
+
+  async copyRevocations(records: readonly RevocationRecord[]): Promise<void> {
+    await this.#changed(
+      this.#leading().changes,
+      (changes, done) => changes.copyRevocations(records, done),
+      () => undefined
+    )
   }
 
   #leading(): Arbiter {

@@ -5,7 +5,6 @@ import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import type { RecordRequest } from '@ringset/core/protocol/handlers/request-record.ts'
 import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
-import { isUid } from '@ringset/core/protocol/session.ts'
 import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
 import { afterEffect } from '@ringset/core/protocol/work/effects.ts'
 import { prices } from '@ringset/core/protocol/work/work.ts'
@@ -352,10 +351,7 @@ export class Dispatcher {
     const title = this.#auditTitle(method, request, caller)
     if (title === undefined) return await this.#once(call, described, run)
     const { audit, nodeId: node } = this.#options
-    const { uid, role } = request as { uid?: string; role?: string }
-    const isOfUser = uid !== undefined && isUid(uid) && method.audit?.of === 'all'
-    const named = isOfUser && { call: { method: described.localName, uid, role } }
-    const facts = { actor: caller.name, via: caller.via, node, title, ...named }
+    const facts = { actor: caller.name, via: caller.via, node, title }
     return await this.#once(call, described, () => audit.record(facts, run))
   }
 

@@ -182,7 +182,7 @@ export interface ClusterStatus {
   readonly clusterId: string
   /** Only a cluster in production changes other systems. */
   readonly mode: ClusterMode
-  /** What admits no users until `ringset open`; missing if all are admitted. */
+  /** What admits no users until a restore or a recovery ends; missing if all are admitted. */
   readonly closed?: 'cluster' | 'slots' | undefined
   readonly epoch: number
   /** Feature level of the cluster; 0 without a table. */

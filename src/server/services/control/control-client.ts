@@ -89,7 +89,8 @@ const storeCalls: ReadonlySet<CallName> = new Set([
   'writeFile',
   'getFileStore',
   'takeFileStore',
-  'repeatRevocations'
+  'readAccessRows',
+  'replayRevocations'
 ])
 const storeTimeoutMs = 30_000
 /** Longer than the time for which a node retries a request to the routers. */

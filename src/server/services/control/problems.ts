@@ -25,7 +25,7 @@ export function problemsOf({ arbiter, sets, nodes, closed }: ClusterStatus): str
     ...fencedGroups({ arbiter, sets }).map(({ text, remedy }) => `${text}; ${remedy}`),
     ...groups.flatMap(({ name, view }) => (view.leader === null ? `${name}: no leader` : [])),
     ...(nodes.every(({ epoch }) => epoch === 0) ? ['no node has a routing table yet'] : []),
-    ...(closed ? [`${closedTexts[closed]}; run: ringset open`] : []),
+    ...(closed ? [`${closedTexts[closed]}; rerun ringset restore or ringset recover`] : []),
     ...living.flatMap(missingRoles),
     ...living.flatMap(set => unusedRoles(set, nodes)),
     ...nodes.flatMap(({ id, state }) => (state === 'running' ? [] : `node ${id} is ${state}`)),

@@ -113,8 +113,7 @@ function isOfOtherAccount({ accountId, origin }: UserCredential, access: UserAcc
 /** The error for a result of `credentialRefusal`. */
 export function refusalError(code: CredentialRefusal): RingsetError {
   if (code !== 'SET_UNAVAILABLE') return new RingsetError(code)
-  const text =
-    'access is closed after a restore or a recovery, until an operator runs `ringset open`'
+  const text = 'access is closed until a restore or a recovery has finished'
   return new RingsetError(code, text)
 }
 

@@ -36,6 +36,7 @@ import { Notifier } from './notifications/notifier.ts'
 import { Proposals } from './proposals.ts'
 import { Proposer } from './proposer.ts'
 import { RecordRequests } from './records/record-requests.ts'
+import { RevocationStart } from './records/revocation-start.ts'
 import type { Replies } from './replies.ts'
 import { MessagePlans } from './requests/message-plans.ts'
 import { Reads } from './requests/reads.ts'
@@ -129,15 +130,16 @@ export function createLeaderParts(ports: LeaderPorts) {
   const leases = new Leases(shared, ports.transferLeaseMs)
   const sequences = new SequenceAllocator(shared)
   const groups = new GroupRequests(parts, proposals, limits)
-  const { quotas, storage, tenantQuota } = createQuotas(shared)
+  const quotaParts = createQuotas(shared)
+  const { storage, tenantQuota } = quotaParts
   const notifier = new Notifier(shared, ports.transferLeaseMs)
   const plans = new MessagePlans(shared, notifier)
-  const handlers = { leases, sequences, groups, quotas, storage, tenantQuota, plans }
+  const handlers = { leases, sequences, groups, ...quotaParts, plans }
   const requests = new Requests({ ...shared, ...handlers })
   const puller = new GapPuller(parts, routes, proposals)
   const eraser = new Eraser(parts, proposals)
   const indexes = createIndexes(shared)
-  const statistics = { activeUsers: new ActiveUsers(parts) }
+  const activeUsers = new ActiveUsers(parts)
   const online = new OnlineUsers(parts)
   const fencing = createFencing(shared, ports)
   return {
@@ -147,21 +149,20 @@ export function createLeaderParts(ports: LeaderPorts) {
     // Fails the unlogged commands of a term before later parts propose those of the next one.
     proposals,
     ...fencing,
+    revocationStart: new RevocationStart(shared),
     groups,
     online,
-    ...statistics,
+    activeUsers,
     rosters: new RosterUpkeep(shared, groups),
     ...indexes,
-    reads: new Reads({ ...shared, ...indexes, ...statistics, receipts, storage }),
+    reads: new Reads({ ...shared, ...indexes, activeUsers, receipts, storage }),
     // Messages are sent before the notices that refer to them.
     delivery: new Delivery(parts, routes, limits, online),
     notices,
     leases,
     receipts,
     sequences,
-    quotas,
-    storage,
-    tenantQuota,
+    ...quotaParts,
     clock,
     journalLimits,
     policies: new SlotPolicies(shared),

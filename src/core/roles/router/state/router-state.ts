@@ -23,6 +23,7 @@ import { type RecordListener, Records } from './records/records.ts'
 import { Retention } from './retention/retention.ts'
 import { StoredBytes } from './retention/stored-bytes.ts'
 import { TenantBytes } from './retention/tenant-bytes.ts'
+import { RevocationLog } from './revocations/revocation-log.ts'
 import { Rooms } from './rooms/rooms.ts'
 import { RowCatalog } from './rows/row-kind.ts'
 import { StoredKeys } from './rows/stored-keys.ts'
@@ -117,6 +118,7 @@ export class RouterState {
   readonly erasures: Erasures
   readonly records: Records
   readonly permits: Permits
+  readonly revocations: RevocationLog
   readonly orders: StoredOrders
   /** Index of the entry that is being applied, or that was applied last; 0 after a start. */
   index = 0
@@ -164,6 +166,7 @@ export class RouterState {
     this.erasures = new Erasures(catalog, this.ownership)
     this.records = new Records(catalog, this.keys, this.tenantBytes, listener)
     this.permits = new Permits(this.records)
+    this.revocations = new RevocationLog(catalog, this)
     this.orders = new StoredOrders(this)
   }
 

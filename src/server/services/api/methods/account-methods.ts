@@ -174,7 +174,7 @@ export const accountMethods = {
       // Also before, so that a crash cannot leave the old sign-ins.
       if (before?.passwordHash) await asBackend().signOut(uid)
       const link = await accounts.reset(uid, lifetimeMs, secondFactors, guard, creatorOf(call))
-      // After `ringset open`, no sign-in counts. A sign-out would only wipe the user's devices.
+      // A restore has voided all sign-ins. A sign-out would only wipe the user's devices.
       if (before?.link?.hash !== voidLink.hash) await asBackend().signOut(uid)
       return mail({ uid, ...link })
     }

@@ -5,9 +5,7 @@ import type { Clock, Log } from '@ringset/core/base/ports.ts'
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import {
   type Account,
-  accountChangesMax,
   accountRecords,
-  credentialsOf,
   type Passkey,
   type UserRole
 } from '@ringset/core/protocol/records/account-records.ts'
@@ -256,18 +254,11 @@ export class Accounts {
     })
   }
 
-  /** Writes an account. A new one gets its id, and a changed one notes the time of the change. */
+  /** Writes an account. A new one gets its id. */
   #update(uid: string, change: (before?: Account) => Account | Promise<Account>): Promise<Account> {
     return this.#accounts.update(uid, '', async before => {
-      const after = { ...(await change(before)) }
-      if (before === undefined) return { ...after, id: newAccountId() }
-      const withNow = (times: readonly number[] = []): number[] =>
-        [...times, Math.floor(this.#wallMs())].slice(-accountChangesMax)
-      if (after.role !== before.role) after.roleChangesMs = withNow(before.roleChangesMs)
-      if (credentialsOf(after) !== credentialsOf(before)) {
-        after.credentialChangesMs = withNow(before.credentialChangesMs)
-      }
-      return after
+      const after = await change(before)
+      return before === undefined ? { ...after, id: newAccountId() } : after
     })
   }
 

@@ -12,7 +12,7 @@ import { type Collection, type FoundPage, newestFirst } from '../records/collect
 import type { Records } from '../records/records.ts'
 import { ignoreUnavailable, readAvailable } from '../records/sets.ts'
 
-type AuditFacts = Pick<AuditEntry, 'actor' | 'via' | 'node' | 'title' | 'action' | 'call'>
+type AuditFacts = Pick<AuditEntry, 'actor' | 'via' | 'node' | 'title' | 'action'>
 
 /** The owner of the records of the audit log and of the alerts. */
 export const operatorsOwner = 'ringset-operators'

@@ -46,7 +46,7 @@ export class ConnectTokens {
    * its last answer counts; without one, this rejects with the error of the set.
    */
   async refusalOf(credential: UserCredential): Promise<CredentialRefusal | undefined> {
-    // An answer from before `ringset open` must not stay in the cache.
+    // An answer from before the replay of revocations must not stay in the cache.
     if (isClosedTo(this.#options.table().table, credential.uid)) return 'SET_UNAVAILABLE'
     const access = await this.#accessOf(credential.uid)
     return credentialRefusal(credential, this.#options.table().table, access)

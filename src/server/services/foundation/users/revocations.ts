@@ -1,87 +1,155 @@
+/*
+ * Replays revocations with the ordinary operations, so that copies, devices and sinks learn of each
+ * change as usual. Each executor lowers a permission to the level `to` if it is higher, after
+ * checking that this history has the same user, group or message as the one that logged it.
+ */
+
 import { randomInt } from 'node:crypto'
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
-import { blankChange } from '@ringset/core/protocol/packets/group-layouts.ts'
-import { accountRecords, voidLink } from '@ringset/core/protocol/records/account-records.ts'
-import { collections } from '@ringset/core/protocol/records/collections.ts'
-import { pushRecords } from '@ringset/core/protocol/records/device-records.ts'
-import { operatorRecords } from '@ringset/core/protocol/records/operator-records.ts'
-import { type Revocation, revocationSchema } from '@ringset/core/protocol/records/revocations.ts'
+import { ignoring } from '@ringset/core/base/errors.ts'
+import {
+  blankChange,
+  type GroupChange,
+  noOwner
+} from '@ringset/core/protocol/packets/group-layouts.ts'
+import { accountRecords, userRoles } from '@ringset/core/protocol/records/account-records.ts'
 import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
-import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
-import { newAccountId } from '../accounts/accounts.ts'
-import { auditKeepMs, operatorsOwner } from '../audit/audit-log.ts'
+import {
+  type AccessChange,
+  digestOf,
+  guestLevels,
+  newestKeyOf,
+  ownKeyOf,
+  type RevocationRecord,
+  revocationKeepMs,
+  revocationRecords,
+  type slotKinds,
+  standings
+} from '@ringset/core/protocol/revocations/revocations.ts'
+import { groupSession, p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { Deactivations } from './deactivations.ts'
 import { Guests } from './guests.ts'
+import { conversationsOf } from './known-users.ts'
+import { revokeCredential } from './revoked-credentials.ts'
 
-type Executors = {
-  readonly [Step in Revocation as Step['type']]: (
-    step: Step,
-    context: ServiceContext
-  ) => Promise<unknown>
-}
+type SlotKind = (typeof slotKinds)[number]
+type Executor = (change: AccessChange, context: ServiceContext) => Promise<unknown>
 
-/** With these errors, the access that a step would end does not exist. */
-const ifPresent = ignoring(
-  'GROUP_NOT_FOUND',
-  'GROUP_DISSOLVED',
-  'TARGET_NOT_MEMBER',
-  'NOT_MEMBER',
-  'CONVERSATION_EMPTY',
-  'MESSAGE_NOT_FOUND'
-)
+/** With these errors, this history does not have the permission. */
+const ifPresent = ignoring('GROUP_NOT_FOUND', 'GROUP_DISSOLVED', 'NOT_MEMBER', 'MESSAGE_NOT_FOUND')
 
-/**
- * Executes steps of `ringset open`, those with one name in their order. It uses the ordinary
- * operations, so copies, devices and sinks learn of each change as usual.
- * Rejects with USAGE, and with the errors of the sets.
- * @param encoded each step as JSON.
- */
-export async function repeatRevocations(
+/** Applies changes of `slotKinds`, those with one name in order. Rejects with errors of the sets. */
+export async function replayRevocations(
   context: ServiceContext,
-  encoded: readonly string[]
+  changes: readonly AccessChange[]
 ): Promise<void> {
-  if (context.table().table?.closure === undefined)
-    throw new RingsetError('USAGE', 'the cluster is open')
-  const byName = new Map<string, Revocation[]>()
-  for (const step of encoded.map(decode)) getOrInsert(byName, step.name, () => []).push(step)
-  const runInOrder = async (steps: readonly Revocation[]): Promise<void> => {
-    for (const step of steps) await executors[step.type](step as never, context).catch(ifPresent)
+  const byName = new Map<string, AccessChange[]>()
+  for (const change of changes) getOrInsert(byName, change.name, () => []).push(change)
+  const runInOrder = async (ofName: readonly AccessChange[]): Promise<void> => {
+    for (const change of ofName) {
+      if (await isOfErasedUser(change, context)) continue
+      await executors[change.kind as SlotKind](change, context).catch(ifPresent)
+    }
   }
   await Promise.all([...byName.values()].map(runInOrder))
 }
 
-function decode(json: string): Revocation {
-  try {
-    return revocationSchema.parse(JSON.parse(json))
-  } catch (error) {
-    throw new RingsetError('USAGE', 'a revocation is malformed', {}, error)
+/** Adds records of another history to the log. */
+export async function copyRevocations(
+  { records }: ServiceContext,
+  copies: readonly RevocationRecord[]
+): Promise<void> {
+  const log = records.collection(revocationRecords.log)
+  const copy = async (record: RevocationRecord): Promise<void> => {
+    const dueAtMs = record.atMs + revocationKeepMs
+    // Routers log the reversal of a revocation only if they find a record under the first key.
+    if (await log.put(record.name, newestKeyOf(record), record, { dueAtMs, version: 0 })) return
+    await log.put(record.name, ownKeyOf(record), record, { dueAtMs })
   }
+  await Promise.all(copies.map(copy))
 }
 
-const executors: Executors = {
-  async ban({ name }, context) {
-    await new Deactivations(context).keepBanned(name)
-    await context.asBackend().ban(name)
+/** Whether this history has erased the user since, so that the name may be somebody else's. */
+async function isOfErasedUser({ name, erasedAtMs }: AccessChange, { asBackend }: ServiceContext) {
+  if (erasedAtMs === undefined) return false
+  const { state, finishedAtMs = 0 } = await asBackend().erasure(name)
+  return state === 'running' || finishedAtMs > erasedAtMs
+}
+
+/** The group of a change; undefined if this history has another group with that name. */
+async function groupOf({ name, createdAtMs }: AccessChange, { asBackend }: ServiceContext) {
+  const session = groupSession(name)
+  const info = await asBackend().request(name, 'GROUP_INFO', { uid: '', session, invite: '' })
+  const change = (fields: Partial<GroupChange> & Pick<GroupChange, 'action'>, uid = '') =>
+    asBackend().request(name, 'GROUP_CHANGE', {
+      uid,
+      session,
+      id: randomInt(1, 2 ** 48),
+      change: { ...blankChange, ...fields }
+    })
+  return info.createdAtMs === createdAtMs ? { ...info, change } : undefined
+}
+
+const executors: Record<SlotKind, Executor> = {
+  async recall({ name, subject, createdAtMs }, { asBackend }) {
+    const at = subject.lastIndexOf('#')
+    const [session, msgid] = [subject.slice(0, at), Number(subject.slice(at + 1))]
+    // One of two users may have cleared the history, or blocked the other.
+    const parts = parseSession(session)
+    for (const uid of parts.type === 'group' ? [''] : parts.members) {
+      const range = { uid, session, from: msgid, limit: 1, copy: false }
+      const [found] = (await asBackend().request(name, 'HISTORY_READ', range)).messages
+      if (found?.msgid !== msgid || found.atMs !== createdAtMs || found.body.length === 0) continue
+      return await asBackend().recall({ uid: uid && found.from, session, msgid })
+    }
   },
-  deactivate: ({ name }, context) => new Deactivations(context).deactivate(name),
-  erase: ({ name }, { asBackend }) => asBackend().eraseUser(name),
-  signOut: ({ name: uid, ids, beforeMs }, { asBackend }) =>
-    asBackend().request(uid, 'END_SIGN_INS', { uid, ids, beforeMs }),
-  async guest({ name, untilMs, invitedBy, invitedTo }, { records }) {
-    const guests = records.collection(teamRecords.guest)
-    const nowMs = Math.floor(records.wallMs())
-    const before = (await guests.get(name, name))?.value
-    await records.write(name, [
-      guests.putting(name, { sinceMs: nowMs, invitedBy, invitedTo, ...before, untilMs }),
-      records.collection(teamRecords.guestChange).putting('', {}, { dueAtMs: nowMs })
-    ])
+  async invitation(change, context) {
+    const group = await groupOf(change, context)
+    if (group && digestOf(group.invite) === change.subject) await group.change({ action: 'invite' })
   },
-  demote: ({ name, type: _, ...access }, context) => new Guests(context).demote(name, access),
-  block({ name: uid, uid: other }, { asBackend }) {
-    const request = { uid, session: p2pSession(uid, other), patch: { blocked: true } }
+  async membership(change, context) {
+    const [group, uid, standing] = [
+      await groupOf(change, context),
+      change.subject,
+      standings[change.to]
+    ]
+    if (group === undefined) return
+    // The recorded successor may be an intruder, or unknown here, and any other one is a guess.
+    if (group.owner === uid) await group.change({ action: 'role', role: 'owner', uids: [noOwner] })
+    if (standing === 'member') {
+      await group.change({ action: 'role', uids: [uid] }).catch(ignoring('TARGET_NOT_MEMBER'))
+    } else if (standing === 'outsider') await group.change({ action: 'leave' }, uid)
+    else if (standing === 'removed') {
+      await group.change({ action: 'remove', uids: [uid], untilMs: Number.MAX_SAFE_INTEGER })
+    }
+  },
+  dissolution: async (change, context) =>
+    (await groupOf(change, context))?.change({ action: 'dissolve' }),
+  roomBan: ({ name, subject }, { asBackend }) =>
+    asBackend().configureRoom(name, { ban: [subject] }),
+  credential: revokeCredential,
+  linkUses: ({ name, subject, to }, { records }) =>
+    records
+      .collection(teamRecords.link)
+      .update(
+        name,
+        subject,
+        link => link && { ...link, used: Math.max(link.used, link.limit - to) }
+      ),
+  renewal: ({ name, subject, to, used }, { records }) =>
+    records
+      .collection(accountRecords.signIn)
+      .update(name, subject, now => (now && (now.used?.step ?? 0) < -to ? { ...now, used } : now)),
+  role: ({ name, createdAtMs, to }, { records }) =>
+    records.collection(accountRecords.account).update(name, '', account => {
+      const isHigher =
+        account && account.createdAtMs === createdAtMs && userRoles.indexOf(account.role) > to
+      return isHigher ? { ...account, role: userRoles[to] ?? 'none' } : account
+    }),
+  block({ name: uid, subject }, { asBackend }) {
+    const request = { uid, session: p2pSession(uid, subject), patch: { blocked: true } }
     let version = 0
     return compareAndSet(async () => {
       const { settings } = await asBackend().request(uid, 'SETTINGS', { ...request, version })
@@ -89,102 +157,44 @@ const executors: Executors = {
       return settings?.blocked || conflict
     })
   },
-  async privacy({ name: uid, firstMessage, groupAdds }, { asBackend }) {
-    // Nobody else changes them while the user's slot is closed.
-    const { version } = await asBackend().request(uid, 'PRIVACY', { uid, version: 0 })
-    await asBackend().request(uid, 'PRIVACY', { uid, version, firstMessage, groupAdds })
+  signIn: ({ name: uid, subject }, { asBackend }) =>
+    asBackend().request(uid, 'END_SIGN_INS', { uid, ids: [Number(subject)], beforeMs: 0 }),
+  signOut: ({ name: uid, subject }, { asBackend }) =>
+    asBackend().request(uid, 'END_SIGN_INS', { uid, ids: [], beforeMs: Number(subject) }),
+  guest: limitGuest,
+  async ban({ name }, context) {
+    await new Deactivations(context).keepBanned(name)
+    await context.asBackend().ban(name)
   },
-  unlist: ({ name }, { directory }) => directory.update(name, { isListed: false }),
-  async clear({ name: uid, session, clearedTo }, { asBackend }) {
-    const request = { uid, session, patch: { clearedTo } }
-    let version = 0
-    const msgid = await compareAndSet(async () => {
-      const { settings, latest } = await asBackend().request(uid, 'SETTINGS', {
-        ...request,
-        version
-      })
-      version = settings?.version ?? 0
-      const stored = settings?.clearedTo ?? 0
-      return stored >= Math.min(clearedTo, latest) ? stored : conflict
-    })
-    if (msgid > 0) await asBackend().request(uid, 'READ', { uid, session, msgid })
-  },
-  restrict: ({ name, type: _, ...restriction }, { asBackend }) =>
-    asBackend().request(name, 'RESTRICT', restriction),
-  timer: ({ session, maxAgeMs, maxCount }, { asBackend }) =>
-    asBackend().setRetention(session, { maxAgeMs, maxCount }),
-  async lockAccount({ name, withFactors, changesMs }, { records, accounts }) {
-    await records.collection(accountRecords.account).update(name, '', before => {
-      if (before === undefined) return undefined
-      const { passwordHash, ...kept } = before
-      return {
-        ...kept,
-        ...(withFactors && { factors: [], factorSecrets: undefined }),
-        id: newAccountId(),
-        credentialChangesMs: changesMs,
-        link: { ...voidLink, isReset: passwordHash !== undefined || kept.link?.isReset === true }
-      }
-    })
-    // A subscription names only the time of its sign-in, so the new id does not end it.
-    const subscriptions = records.collection(pushRecords.device)
-    for (const ended of withFactors ? [subscriptions, accounts.passkeys] : [subscriptions]) {
-      for await (const { key } of ended.all(name)) await ended.delete(name, key)
-    }
-  },
-  async record({ name, collection, key, fields }, { records }) {
-    const declaration = collections.find(known => known.name === collection)
-    if (declaration === undefined) throw new RingsetError('USAGE', 'the collection is unknown')
-    const stored = records.collection(declaration)
-    if (fields === undefined) return await stored.delete(name, key)
-    return await compareAndSet(async () => {
-      const item = await stored.get(name, key)
-      if (item === undefined) return false
-      const merged = Object.entries({ ...(item.value as object), ...fields })
-      const value = Object.fromEntries(merged.filter(([, field]) => field !== null))
-      return (
-        (await stored.put(name, key, value, { version: item.version, dueAtMs: item.dueAtMs })) ||
-        conflict
-      )
-    })
-  },
-  async leave({ name, uid, isRemoved }, { asBackend }) {
-    const group = asBackend().group(name)
-    // An owner cannot be removed, but passes the group on by leaving.
-    if (!isRemoved || (await group.info()).owner === uid)
-      await asBackend().group(name, { uid }).leave()
-    if (isRemoved) await group.remove([uid])
-  },
-  exclude({ name, uid, untilMs }, { asBackend }) {
-    const change = { ...blankChange, action: 'remove' as const, uids: [uid], untilMs }
-    const request = { uid: '', session: groupSession(name), id: randomInt(1, 2 ** 48), change }
-    return asBackend().request(name, 'GROUP_CHANGE', request)
-  },
-  groupRole({ name, uid, role }, { asBackend }) {
-    const group = asBackend().group(name)
-    return role === 'owner'
-      ? group.setOwner(uid)
-      : group.setRole([uid], role).catch(ignoring('TARGET_IS_OWNER'))
-  },
-  mute: ({ name, uid, untilMs }, { asBackend }) =>
-    asBackend().group(name).mute([uid], { untilMs }).catch(ignoring('TARGET_IS_OWNER')),
-  groupSettings: ({ name, settings }, { asBackend }) => asBackend().group(name).update(settings),
-  groupInvitation: ({ name }, { asBackend }) => asBackend().group(name).revokeInvitation(),
-  dissolve: ({ name }, { asBackend }) => asBackend().group(name).dissolve(),
-  roomBan: ({ name, uids }, { asBackend }) => asBackend().configureRoom(name, { ban: uids }),
-  roomReadOnly: ({ name }, { asBackend }) => asBackend().configureRoom(name, { readOnly: true }),
-  recall: ({ session, msgid, uid }, { asBackend }) => asBackend().recall({ uid, session, msgid }),
-  audit({ entry: { action: _, ...entry } }, { records }) {
-    const log = records.collection(
-      entry.via === 'api' ? operatorRecords.auditOfKeys : operatorRecords.audit
-    )
-    const state = entry.state === 'running' ? 'stopped' : entry.state
-    return records.write(operatorsOwner, [
-      log.putting(
-        entry.id,
-        { ...entry, state, isAbandoned: true },
-        { dueAtMs: entry.atMs + auditKeepMs }
-      ),
-      records.collection(operatorRecords.auditHead).putting('', entry.id)
-    ])
+  deactivation: ({ name }, context) => new Deactivations(context).deactivate(name),
+  async erasure({ name, createdAtMs }, { accounts, asBackend }) {
+    const account = await accounts.get(name)
+    const isNamesake = account && createdAtMs !== undefined && account.createdAtMs !== createdAtMs
+    if (!isNamesake) await asBackend().eraseUser(name)
   }
+}
+
+async function limitGuest({ name, from, to, guest }: AccessChange, context: ServiceContext) {
+  const guests = new Guests(context)
+  const untilMs = to === guestLevels.noExpiry ? 0 : to
+  const stored = await context.records.collection(teamRecords.guest).get(name, name)
+  if (stored !== undefined) {
+    if (to < (stored.value.untilMs || guestLevels.noExpiry)) await guests.setExpiry(name, untilMs)
+    return
+  }
+  // A shorter stay of a guest does not concern a user whom this history has promoted.
+  if (from !== guestLevels.member) return
+  const access = { untilMs, invitedBy: guest?.invitedBy ?? '', groups: [] as string[] }
+  if (guest?.isAddress) return await guests.inviteAddress(name, access)
+  // The memberships that the demotion has ended have records of their own.
+  for await (const { session } of conversationsOf(context, name, true)) {
+    const group = parseSession(session).routingKey
+    const found = await context
+      .asBackend()
+      .group(group)
+      .members({ uids: [name] })
+      .catch(ifPresent)
+    if (found?.length) access.groups.push(group)
+  }
+  await guests.demote(name, access)
 }

@@ -68,8 +68,8 @@ describe.each(['s1', 's2'])('amendments in a session of two with its home in %s'
     const world = new UserWorld()
     const { ann, bob, session } = world.pair(homeSet)
     const sent = [
-      world.message(ann, session, 'secret 1'),
-      world.message(ann, session, 'secret 2', 'edit', 1),
+      world.message(ann, session, 'classified 1'),
+      world.message(ann, session, 'classified 2', 'edit', 1),
       world.message(bob, session, '', 'pin', 1),
       world.message(ann, session, '', 'recall', 1)
     ]
@@ -77,7 +77,9 @@ describe.each(['s1', 's2'])('amendments in a session of two with its home in %s'
     for (const [i, message] of sent.entries()) {
       expect(world.call('APPEND', message)).toMatchObject({ msgid: i + 1, duplicate: true })
     }
-    expect([...world.rowsWith('s1', 'secret'), ...world.rowsWith('s2', 'secret')]).toEqual([])
+    expect([...world.rowsWith('s1', 'classified'), ...world.rowsWith('s2', 'classified')]).toEqual(
+      []
+    )
     const shown = ['(recalled)', '[hidden]', '[pin]', '[recall]']
     expect(world.history(bob, session, true).map(brief)).toEqual(shown)
     expect(world.call('PINS', { uid: bob, session }).msgids).toEqual([])
@@ -88,7 +90,7 @@ describe.each(['s1', 's2'])('amendments in a session of two with its home in %s'
   it('move with a slot, and leave no rows behind', () => {
     const world = new UserWorld()
     const { ann, bob, session } = world.pair(homeSet)
-    world.send(ann, session, 'secret')
+    world.send(ann, session, 'classified')
     world.send(ann, session, 'kept')
     world.send(bob, session, '+', 'reaction', 2)
     world.send(ann, session, '', 'pin', 2)
@@ -96,7 +98,9 @@ describe.each(['s1', 's2'])('amendments in a session of two with its home in %s'
     expect(world.rowsWith('s1', 'amended')).toEqual([])
     world.send(ann, session, '', 'recall', 1)
     world.move(bob, 's1')
-    expect([...world.rowsWith('s1', 'secret'), ...world.rowsWith('s2', 'secret')]).toEqual([])
+    expect([...world.rowsWith('s1', 'classified'), ...world.rowsWith('s2', 'classified')]).toEqual(
+      []
+    )
     const shown = world.history(bob, session, true).slice(0, 2).map(brief)
     expect(shown).toEqual(['(recalled)', 'kept (pinned) +1!'])
   })
@@ -106,9 +110,9 @@ it('an aborted move leaves no copy, which a recall would not reach', () => {
   const world = new UserWorld()
   const { ann, bob, session } = world.pair('s1')
   world.move(bob, 's1')
-  world.send(ann, session, 'secret')
+  world.send(ann, session, 'classified')
   world.abortMove(bob, 's2')
-  expect(world.rowsWith('s2', 'secret')).toHaveLength(1)
+  expect(world.rowsWith('s2', 'classified')).toHaveLength(1)
   world.pass(1_000)
   expect(world.rowsWith('s2', session)).toEqual([])
 })
@@ -177,7 +181,7 @@ describe('amendments in a group', () => {
   it('a former member gets recalls, but no later edits, reactions or pins', () => {
     const { world, owner, ann, bob } = team()
     world.send(ann, session, 'one')
-    world.send(ann, session, 'secret')
+    world.send(ann, session, 'classified')
     world.send(ann, session, 'two', 'edit', 2)
     world.changeGroup(bob, session, { action: 'leave' })
     world.send(ann, session, 'three', 'edit', 2)
@@ -192,7 +196,9 @@ describe('amendments in a group', () => {
     expect(world.call('REACTIONS', { uid: bob, session, msgid: 2, emoji: '+' }).uids).toEqual([])
     expect(world.send(bob, session, '+', 'reaction', 2)).toBe('NOT_MEMBER')
     expect(brief(world.history(ann, session)[1]!)).toBe('three (edited) (pinned) +1!')
-    expect([...world.rowsWith('s1', 'secret'), ...world.rowsWith('s2', 'secret')]).toEqual([])
+    expect([...world.rowsWith('s1', 'classified'), ...world.rowsWith('s2', 'classified')]).toEqual(
+      []
+    )
   })
 
   it('a new member can neither amend nor learn of earlier messages', () => {

@@ -22,10 +22,10 @@ test('an erasure reaches all copies, groups, rooms and settings, also if its lea
     target: target as number
   })
   world.change(bob, 'create', { uids: [ann, dan] })
-  world.send(bob, 'secret edit', header(messageKinds.edit, world.send(bob, 'secret')))
+  world.send(bob, 'classified edit', header(messageKinds.edit, world.send(bob, 'classified')))
   world.send(bob, '👍', header(messageKinds.reaction, world.send(ann, 'kept')))
   for (const [i, uid] of [bob, ann].entries()) {
-    const body = Buffer.from(uid === bob ? 'secret' : 'kept')
+    const body = Buffer.from(uid === bob ? 'classified' : 'kept')
     const message = { uid, deviceId: 'd', clientMsgId: 1, type: 0, header: undefined, body }
     world.get(world.homeKey(direct), 'APPEND', { ...message, session: direct })
     for (const room of [cid, dan]) {
@@ -66,7 +66,7 @@ test('an erasure reaches all copies, groups, rooms and settings, also if its lea
   expect(world.get(cid, 'ROOM_READ', { room: cid }).messages).toMatchObject([{ from: ann }])
   const rows = [...world.nodes.values()].flatMap(({ disk }) => [...disk.rows])
   const keysWith = (text: string) => rows.filter(([, row]) => row.includes(text)).map(([k]) => k)
-  expect(keysWith('secret')).toEqual([])
+  expect(keysWith('classified')).toEqual([])
   expect(keysWith('kept')).not.toEqual([])
 })
 

@@ -27,6 +27,9 @@ export function historyReport(parts: RouterParts, fence: Fence) {
     // The chosen replica is elected before it applies the command that begins the resumption,
     // and it refuses requests until the tick after the command that ends it.
     isResuming: isResuming || isAbandoned(parts) || fence.state === 'resuming',
+    isRelisting:
+      replica.leading() &&
+      (parts.env.table().table?.recovery?.era ?? 0) > history.relistedEra(rows),
     contradictsTable: contradictsTable && replica.leading(),
     counts: isHealthy ? [] : history.branchCounts(rows),
     slots: slots.map(slot => ({ slot, epoch: ownership.slotEpoch(rows, slot) }))

@@ -1,10 +1,11 @@
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
-import type { GroupChange } from '#protocol/packets/group-layouts.ts'
+import { type GroupChange, noOwner } from '#protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import { recordFields } from '#protocol/records/declaration.ts'
 import { groupNameOwner, teamRecords } from '#protocol/records/team-records.ts'
 import { isBotUid, parseSession } from '#protocol/session.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { GroupRows } from '../../state/groups/group-events.ts'
 import { groupNameKey, lastingContent } from '../../state/groups/group-records.ts'
 import { bySuccession, retryLater } from '../../state/groups/group-rules.ts'
@@ -36,8 +37,13 @@ export function* prepareChange(
   if (change.action === 'create' && version === 0) {
     return (yield* nameRefusal(parts, parseSession(session).routingKey)) ?? change
   }
-  // A bot must not become the owner: it cannot manage a group, and cannot transfer it back.
   const isTransfer = change.action === 'role' && change.role === 'owner'
+  if (isTransfer && uid === '' && change.uids[0] === noOwner) {
+    return hasLevel(parts.env.table().table, featureLevels.revocationLog)
+      ? change
+      : 'FEATURE_DISABLED'
+  }
+  // A bot must not become the owner: it cannot manage a group, and cannot transfer it back.
   if (isTransfer && change.uids.some(isBotUid)) return 'FORBIDDEN'
   // A guest must not become the owner either. Only the owner gets this refusal, because it shows
   // who is a guest.

@@ -69,7 +69,7 @@ export class TenantQuota {
     if (quotas === undefined || quotas.length === 0) return false
     const { env, machine, rows } = this.#ports.parts
     const table = env.table().table!
-    // All tenants wait while `ringset open` repeats the revocations, so no quota may refuse those.
+    // All tenants wait while a restore replays the revocations, so no quota may refuse those.
     if (table.closure !== undefined && hasSlot(table, table.closure.slots, slot)) return false
     const tenant = tenantOfSlot(table, slot)
     const quota = quotas.find(one => one.tenant === tenant?.id)

@@ -4,9 +4,11 @@ import type { LastRecovery } from '#protocol/table/table.ts'
 import type { SharedPorts } from '../../leader/shared-ports.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
+import type { RestrictionTask } from '../../state/conversations/restriction-tasks.ts'
 import { introductionId } from '../../state/groups/group-copies.ts'
 import { isPresent } from '../../state/groups/member.ts'
-import { slotPrefix, slotRowName } from '../../state/rows/row-keys.ts'
+import { type SlotRowName, slotPrefix, slotRowName } from '../../state/rows/row-keys.ts'
+import { restrictionOwner, rowOwners } from '../../state/rows/row-owners.ts'
 
 const pageBytes = 16 * 1024
 /** The limit of the commands in flight, and of the members that are examined in one tick. */
@@ -14,16 +16,17 @@ const commandsMax = 256
 const stepsMax = 2_000
 
 type Redirection = CommandOf<'redirect'>
+type Step = Redirection | RestrictionTask
 
 /** The progress of one visit of all sessions. It starts again with each leader. */
 interface Visit {
   readonly recovery: LastRecovery
-  /** The slots that are not read completely, and the last key of the first one. */
-  readonly slots: number[]
+  /** The key prefixes that are not read completely, and the last key of the first one. */
+  readonly prefixes: string[]
   after: string | undefined
   /** The commands for the last page; undefined stands for a step without one. */
-  page: Iterator<Redirection | undefined, void>
-  readonly retries: Redirection[]
+  page: Iterator<Step | undefined, void>
+  readonly retries: Step[]
   /** Reads and commands in flight. */
   open: number
 }
@@ -32,7 +35,8 @@ interface Visit {
  * Repairs users' conversation lists after the recovery of a lost set. The surviving replica may not
  * know the newest conversations of its users, and their new set fetches only those in each user's
  * index. So after each recovery, every set visits the sessions whose home it is, and announces them
- * again to the sets of the affected members.
+ * again to the sets of the affected members. It also sends its users' blocks and cleared
+ * histories again to the recovered slots that enforce them.
  */
 export class Relisting {
   readonly #ports: SharedPorts
@@ -59,7 +63,17 @@ export class Relisting {
     if (this.#visit?.recovery.era !== recovery.era) {
       const { machine, rows } = this.#ports.parts
       const slots = machine.ownership.slotsIn(rows, 'owned')
-      this.#visit = { recovery, slots, after: undefined, page: [].values(), retries: [], open: 0 }
+      const prefixes = ['session', 'settings'].flatMap(kind =>
+        slots.map(slot => `${slotPrefix(slot)}/${kind}`)
+      )
+      this.#visit = {
+        recovery,
+        prefixes,
+        after: undefined,
+        page: [].values(),
+        retries: [],
+        open: 0
+      }
     }
     this.#advance(this.#visit)
     return 0
@@ -76,34 +90,36 @@ export class Relisting {
   }
 
   #advance(visit: Visit): void {
-    for (const retry of visit.retries.splice(0)) this.#propose(visit, retry)
+    for (const retry of visit.retries.splice(0)) this.#take(visit, retry)
     for (let steps = 0; steps < stepsMax; steps++) {
       if (visit.open + visit.retries.length >= commandsMax) return
       const { done, value } = visit.page.next()
-      if (value !== undefined) this.#propose(visit, value)
+      if (value !== undefined) this.#take(visit, value)
       if (!done) continue
       if (visit.open + visit.retries.length > 0) return
-      if (visit.slots.length > 0) this.#read(visit)
+      if (visit.prefixes.length > 0) this.#read(visit)
       else this.#finish(visit)
       return
     }
   }
 
   #read(visit: Visit): void {
-    const prefix = `${slotPrefix(visit.slots[0]!)}/session`
+    const prefix = visit.prefixes[0]!
     const range = { after: visit.after ?? `${prefix}/`, before: `${prefix}0`, maxBytes: pageBytes }
     visit.open++
     this.#ports.parts.readRows(range, ({ rows, more }) => {
       visit.open--
-      const sessions = rows.map(([key]) => slotRowName(key).id)
-      visit.page = this.#redirections(sessions, visit.recovery)
+      visit.page = this.#steps(
+        rows.map(([key]) => slotRowName(key)),
+        visit.recovery
+      )
       visit.after = more ? (rows.at(-1)?.[0] ?? visit.after) : undefined
-      if (!more) visit.slots.shift()
-      if (visit === this.#visit && sessions.length === 0) this.#advance(visit)
+      if (!more) visit.prefixes.shift()
+      if (visit === this.#visit && rows.length === 0) this.#advance(visit)
     })
   }
 
-  *#redirections(sessions: readonly string[], recovery: LastRecovery) {
+  *#steps(found: readonly SlotRowName[], recovery: LastRecovery) {
     const { parts, routes } = this.#ports
     const { env, machine, rows } = parts
     // The table has only the epoch of the last recovery, and this set may have missed an earlier
@@ -115,7 +131,13 @@ export class Relisting {
       const { slot, localMembers, targetSets } = routes.ofItem(session)
       return { slot, session, msgid, localMembers, targetSets }
     }
-    for (const session of sessions) {
+    for (const { kind, id: session, slot: userSlot } of found) {
+      if (kind === 'settings') {
+        const uid = rowOwners.member.nameOf(session)
+        const task = { slot: userSlot, uid, session: session.slice(0, -uid.length - 1) }
+        yield hasMoved(restrictionOwner(task.session, uid)) ? task : undefined
+        continue
+      }
       const { slot, members } = routes.route(session)
       const row = machine.sessions.get(rows, slot, session)
       // A recovered home has lost its outbox, and may have taken the session from a copy.
@@ -131,6 +153,27 @@ export class Relisting {
         yield isDue ? to(introductionId({ uid: member.uid, session }), 0) : undefined
       }
     }
+  }
+
+  #take(visit: Visit, step: Step): void {
+    if ('uid' in step) this.#restrict(visit, step)
+    else this.#propose(visit, step)
+  }
+
+  #restrict(visit: Visit, task: RestrictionTask): void {
+    const { env, calls, machine, rows } = this.#ports.parts
+    const settings = machine.settings.of(rows, task, task.session)
+    if (settings === undefined) return
+    const slot = env.table().slotOf(restrictionOwner(task.session, task.uid))
+    const { setId, slotEpoch } = env.table().owner(slot)!
+    const [{ uid, session }, { version, blocked, clearedTo }] = [task, settings]
+    const restriction = { uid, session, version, blocked, clearedTo }
+    const call = calls.send(setId, 'RESTRICT', restriction, { slot, slotEpoch }, result => {
+      visit.open--
+      if (typeof result === 'string') visit.retries.push(task)
+    })
+    if (call === undefined) visit.retries.push(task)
+    else visit.open++
   }
 
   #propose(visit: Visit, redirection: Redirection): void {

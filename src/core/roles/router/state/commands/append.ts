@@ -47,6 +47,7 @@ import { voided } from '../conversations/amendments.ts'
 import { rosterParts } from '../groups/group-events.ts'
 import { isTooSoon, postRefusal } from '../groups/group-rules.ts'
 import { MessageFiles, releaseFiles } from '../records/message-files.ts'
+import { logRecall } from '../revocations/session-revocations.ts'
 import type { RouterState } from '../router-state.ts'
 import { backEndSender } from '../sessions/dedup.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
@@ -312,6 +313,7 @@ function executeAppend(
   const stored = withLifetime(verdict ? judgedRow(laid, verdict) : laid, state, rows, row, sent)
   applyMessage(state, entry, row, localMembers, msgid, stored)
   attach?.(msgid)
+  if (verdict?.recalled) logRecall(state, entry, row, verdict.recalled)
   if (permit !== undefined) state.permits.use(entry, row, permit, msgid)
   if (kind === messageKinds.content) {
     state.history.count(rows, targetSets.length > 0)

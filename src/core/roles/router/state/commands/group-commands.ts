@@ -2,7 +2,12 @@ import { bool, id48, list, optional, struct, u16, uint, type ValueOf } from '#ba
 import { messageTypes } from '#protocol/content/message-check.ts'
 import { decodeMessage } from '#protocol/content/stored-message.ts'
 import { firstKeyId } from '#protocol/message-key.ts'
-import { encodeGroupEvent, type GroupChange, groupChange } from '#protocol/packets/group-layouts.ts'
+import {
+  encodeGroupEvent,
+  type GroupChange,
+  type GroupEvent,
+  groupChange
+} from '#protocol/packets/group-layouts.ts'
 import { name, type ReadState, session, uid } from '#protocol/packets/layouts.ts'
 import { messageKinds } from '#protocol/packets/message-header.ts'
 import { isGroup } from '#protocol/session.ts'
@@ -22,6 +27,7 @@ import { unpack } from '../groups/packed-members.ts'
 import type { Replacement } from '../groups/replaced-buckets.ts'
 import { GroupParticipant } from '../participants/group-participant.ts'
 import { readStateOf } from '../participants/participant.ts'
+import { watchGroupChange } from '../revocations/session-revocations.ts'
 import type { RouterState } from '../router-state.ts'
 import { keyWindow } from '../sessions/dedup.ts'
 import { emptyState } from '../sessions/session-state.ts'
@@ -290,6 +296,7 @@ function changeGroup(
   if (joins && !introduce(state, entry, row, event.uids, owners)) {
     return commandError('SLOT_SEALED')
   }
+  const logRevocations = watchGroupChange(state, entry, row, change, event)
   updateOutsiders(at, request, event)
   let changed = event !== undefined
   if (event !== undefined) {
@@ -305,14 +312,20 @@ function changeGroup(
     const message = { ...fields, kind: messageKinds.membership, body }
     appendOwnMessage(state, entry, row, message, targetSets)
   } else if (change.action === 'invite') changed = replaceInvitation(state, entry, row, change)
-  const setsListing = ['create', 'update'].includes(change.action) || event?.owner === ''
-  if (setsListing) updateListing(state, entry, row)
+  logRevocations()
+  if (setsListing(change, event)) updateListing(state, entry, row)
   // The id is stored even if nothing has changed, because a late retry must not undo what has
   // happened since.
   dedup.add(seen, clientMsgId, row.latest, keyWindow)
   dedup.save(seen)
   return resultFor(at, uid, { msgid: row.latest, changed })
 }
+
+const setsListing = ({ action }: GroupChange, event: GroupEvent | undefined): boolean =>
+  action === 'create' ||
+  action === 'update' ||
+  event?.owner === '' ||
+  event?.settings.status !== undefined
 
 /** Introduces those of these members whose slots are among `owners`. See `introduce`. */
 function introduceMoved(

@@ -7,11 +7,11 @@ import {
   storedPatchFields
 } from '#protocol/packets/conversation-layouts.ts'
 import { session, uid } from '#protocol/packets/layouts.ts'
+import { granted, revoked } from '#protocol/revocations/revocations.ts'
 import { p2pSession } from '#protocol/session.ts'
-import type { Rows } from '#raft/replica/state-machine.ts'
 import type { RouterState } from '../router-state.ts'
 import { restrictionOwner } from '../rows/row-owners.ts'
-import { commandError, namesIn, owned, ownerCommand } from './command.ts'
+import { type AppliedEntry, commandError, namesIn, owned, ownerCommand } from './command.ts'
 
 const done = { done: true }
 
@@ -39,15 +39,26 @@ const privacyFields = {
 
 function changeSettings(
   state: RouterState,
-  rows: Rows,
+  entry: AppliedEntry,
   change: ValueOf<typeof settingsChange> & { readonly patch: ConversationPatch },
   hasTask: boolean
 ): object {
   const { slot, homeSlot, uid, session } = change
+  const { rows } = entry
+  const wasBlocked = state.settings.of(rows, change, session)?.blocked ?? false
   const era = state.eras.get(rows, slot)
   const outcome = state.settings.change(rows, { slot, uid }, session, change, era)
   if (outcome === 'full') return commandError('TOO_MANY_SETTINGS')
   if (outcome === 'stale') return done
+  const { blocked = wasBlocked } = change.patch
+  if (blocked !== wasBlocked) {
+    const users = { name: uid, subject: restrictionOwner(session, uid) }
+    state.revocations.add(entry, slot, {
+      kind: 'block',
+      ...users,
+      ...(blocked ? revoked : granted)
+    })
+  }
   if (hasTask) state.settings.tasks.set(rows, change, true)
   state.ownChanged(state.sessions.get(rows, homeSlot, session), uid)
   return done
@@ -58,7 +69,7 @@ function settingsCommand(number: number, hasTask: boolean) {
     number,
     names: namesIn.uid,
     layout: settingsChange,
-    apply: (state, change, { rows }) => changeSettings(state, rows, change, hasTask)
+    apply: (state, change, entry) => changeSettings(state, entry, change, hasTask)
   })
 }
 
@@ -77,8 +88,8 @@ export const settingsCommands = {
     number: 210,
     names: namesIn.uid,
     layout: struct({ ...changeFields, notify: notifyLevel, hasTask: bool() }),
-    apply: (state, { notify, hasTask, ...change }, { rows }) =>
-      changeSettings(state, rows, { ...change, patch: { ...change.patch, notify } }, hasTask)
+    apply: (state, { notify, hasTask, ...change }, entry) =>
+      changeSettings(state, entry, { ...change, patch: { ...change.patch, notify } }, hasTask)
   }),
 
   /** Ends a task, because the other slot has the settings of this version. */

@@ -2,6 +2,7 @@ import { bool, id48, oneOf, struct, text, u8, uint, type ValueOf } from '#base/f
 import type { DisconnectReason } from '#protocol/packets/event-kinds.ts'
 import { name, route, signInIds, uid, userChanges } from '#protocol/packets/layouts.ts'
 import { credentialRefusal, isSignedOut } from '#protocol/table/access/credentials.ts'
+import { withRevocationLog } from '../revocations/user-revocations.ts'
 import type { RouterState } from '../router-state.ts'
 import { accountIdOf } from '../users/account-id.ts'
 import {
@@ -116,7 +117,11 @@ export const userCommands = {
       const before = signIns()
       const answer = changeUser(state, entry, fields)
       // A retry closes no connection.
-      if (signIns().length < before.length) state.access.endSignIns(entry.rows, slot, uid, before)
+      if (signIns().length < before.length) {
+        withRevocationLog(state, entry, fields, () =>
+          state.access.endSignIns(entry.rows, slot, uid, before)
+        )
+      }
       return answer
     }
   }),
@@ -172,7 +177,9 @@ function endSignIns(
 ): { connections: number } {
   const { access, presence, listener } = state
   const { rows } = entry
-  access.endSignIns(rows, slot, uid, ids, beforeMs)
+  withRevocationLog(state, entry, { slot, uid }, () =>
+    access.endSignIns(rows, slot, uid, ids, beforeMs)
+  )
   const after = access.of(rows, slot, uid, entry.wallMs)
   const ended = presence
     .routes(rows, slot, uid)
@@ -192,8 +199,10 @@ function changeUser(
   const { slot, uid, change, after } = fields
   const { rows, wallMs } = entry
   const reason = change === 'ban' ? 'banned' : change === 'kick' ? 'kicked' : 'signed-out'
-  const answer = state.access.change(rows, slot, uid, { change, after, wallMs }, () =>
-    disconnect(state, entry, { slot, uid }, reason)
+  const answer = withRevocationLog(state, entry, fields, () =>
+    state.access.change(rows, slot, uid, { change, after, wallMs }, () =>
+      disconnect(state, entry, { slot, uid }, reason)
+    )
   )
   return answer ?? commandError('USER_CHANGED')
 }

@@ -36,6 +36,8 @@ export interface Verdict {
   /** The field `late` of `MessageHeader`. */
   readonly late?: readonly number[] | undefined
   readonly thread?: ThreadLink | undefined
+  /** The message that a recall erases. */
+  readonly recalled?: Message | undefined
 }
 
 /**
@@ -99,6 +101,7 @@ export function judgeAmendment(
     hasEffect,
     late,
     thread,
+    recalled: isRecall && hasEffect ? target : undefined,
     withheld: isTargetWithheld || (withheld && !(isRecall && hasEffect))
   }
 }

@@ -15,6 +15,8 @@ import {
   ownerCommand
 } from '../commands/command.ts'
 import { noBody } from '../conversations/amendments.ts'
+import { logRecall } from '../revocations/session-revocations.ts'
+import { logErasure, withRevocationLog } from '../revocations/user-revocations.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { firstMessage } from '../sessions/timelines.ts'
@@ -40,7 +42,8 @@ export const erasureCommands = {
     number: 111,
     names: namesIn.uid,
     layout: struct({ ...owned, uid, after: uint() }),
-    apply({ access, erasures, journal, presence, listener }, { slot, uid, after }, entry) {
+    apply(state, { slot, uid, after }, entry) {
+      const { access, erasures, journal, presence, listener } = state
       const { rows, wallMs } = entry
       const isRunning = erasures.of(rows, { slot, uid }) !== undefined
       if (access.changes(rows, slot, uid) !== after) {
@@ -52,7 +55,10 @@ export const erasureCommands = {
       const ended = presence.clear(rows, slot, uid)
       listener.ended(ended, 'banned')
       journal.addPresence(entry, { slot, uid }, [], 'banned')
-      access.change(rows, slot, uid, { change: 'ban', after, wallMs }, () => ended.length)
+      withRevocationLog(state, entry, { slot, uid }, () =>
+        access.change(rows, slot, uid, { change: 'ban', after, wallMs }, () => ended.length)
+      )
+      logErasure(state, entry, { slot, uid })
       const beginsAtMs = wallMs + delayMs[ended.length > 0 ? 'connected' : 'offline']
       erasures.put(rows, slot, { uid, beginsAtMs, position: 0 })
       return done
@@ -79,6 +85,7 @@ export const erasureCommands = {
         const fields = { from: uid, clientMsgId: 0, type: messageTypes.text, ...withdrawal }
         const { withheld, thread } = message.header ?? {}
         appendOwnMessage(state, entry, row, { ...fields, withheld, thread }, targetSets)
+        if (isContent(message)) logRecall(state, entry, row, message, uid)
       }
       return { next, latest: row.latest }
     }

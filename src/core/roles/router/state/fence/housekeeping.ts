@@ -21,7 +21,13 @@ const housekeeping: Record<string, readonly CommandName[]> = {
     'reportLostConnections'
   ],
   delivery: ['receipt', 'channelAcked', 'gapRenewed', 'requestPushes'],
-  settings: ['routeEpoch', 'slotPolicies', 'journalLimits', 'configureJournal'],
+  settings: [
+    'routeEpoch',
+    'slotPolicies',
+    'journalLimits',
+    'configureJournal',
+    'startRevocationLog'
+  ],
   counters: ['countRealUsers', 'countTenantBytes'],
   retention: [
     'noteTime',

@@ -13,7 +13,8 @@ import {
   type GroupRole,
   groupLimits,
   groupRoles,
-  isPositional
+  isPositional,
+  noOwner
 } from '#protocol/packets/group-layouts.ts'
 import { messageKinds } from '#protocol/packets/message-header.ts'
 import { isBotUid } from '#protocol/session.ts'
@@ -231,8 +232,14 @@ function changedSettings({ settings }: InfoRow, change: GroupChange): GroupEvent
   return Object.fromEntries(changed)
 }
 
-function update({ info, change }: Context): Draft {
+/** A bot with the name `noOwner` may have created a group, but is its member then. */
+const lacksOwner = ({ info, member }: Context): boolean =>
+  info.owner === noOwner && !isPresent(member(noOwner))
+
+function update(context: Context): Draft {
+  const { info, change } = context
   const settings = changedSettings(info, change)
+  if (settings.status !== undefined && lacksOwner(context)) return 'GROUP_ARCHIVED'
   return Object.keys(settings).length === 0 ? undefined : { settings }
 }
 
@@ -246,7 +253,10 @@ function addRefusal(context: Context): ErrorCode | undefined {
 function add(context: Context, wanted: readonly string[]): Draft {
   const { groups, rows, group, info, member, membersMax = groupLimits.listedMembers } = context
   const uids = wanted.filter(uid => !isPresent(member(uid)))
-  if (uids.length > 0 && info.settings.status === 'archived') return 'GROUP_ARCHIVED'
+  // The next owner may have to be added first.
+  const isArchived =
+    info.settings.status === 'archived' && !(context.uid === '' && lacksOwner(context))
+  if (uids.length > 0 && isArchived) return 'GROUP_ARCHIVED'
   const lacksRoom = (uid: string): boolean =>
     info.isLarge
       ? groups.bucket(rows, group, bucketOf(uid)).length >= bucketBytesMax
@@ -294,13 +304,25 @@ export function bySuccession(a: Member, b: Member): number {
   return order || Number(a.uid > b.uid) - Number(a.uid < b.uid)
 }
 
-function changeRole({ uids, info, change: { role }, member }: Context, rank: number): Draft {
+function changeRole(context: Context, rank: number): Draft {
+  const { uids, info, member } = context
+  const { role } = context.change
   // A transfer to the present owner changes nothing and is no error, so that the former owner may
   // retry the request.
   if (role === 'owner' && uids[0] === info.owner) return undefined
   if (rank < ownerRank) return 'NOT_OWNER'
+  if (role === 'owner' && uids[0] === noOwner) {
+    return { uids: [info.owner], role: 'admin', owner: noOwner, settings: { status: 'archived' } }
+  }
   if (uids.some(uid => !isPresent(member(uid)))) return 'TARGET_NOT_MEMBER'
-  if (role === 'owner') return { uids, role, owner: uids[0]! }
+  if (role === 'owner') {
+    return {
+      uids,
+      role,
+      owner: uids[0]!,
+      settings: lacksOwner(context) ? { status: 'active' } : {}
+    }
+  }
   if (uids.includes(info.owner)) return 'TARGET_IS_OWNER'
   return ofUsers(
     uids.filter(uid => member(uid)!.role !== role),

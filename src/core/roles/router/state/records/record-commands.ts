@@ -4,7 +4,14 @@ import { encodeValue, keyIn } from '#protocol/records/declaration.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
 import { partitionOf } from '#protocol/statistics/set-figures.ts'
 import { featureLevels } from '#protocol/table/feature-level.ts'
-import { type AppliedEntry, commandError, owned, ownerCommand } from '../commands/command.ts'
+import {
+  type AppliedEntry,
+  command,
+  commandError,
+  owned,
+  ownerCommand
+} from '../commands/command.ts'
+import { loggedSecrets } from '../revocations/revocation-log.ts'
 import type { RouterState } from '../router-state.ts'
 import { countedFilesKey } from '../statistics/file-bytes.ts'
 import { followGuestRecord } from '../users/guests.ts'
@@ -40,6 +47,17 @@ export const recordCommands = {
     names: ({ owner }) => [owner],
     layout: countedWrite,
     apply: applyCountedWrite
+  }),
+
+  /** From this entry on, commands log their revocations, including those of these secrets. */
+  startRevocationLog: command({
+    number: 125,
+    level: featureLevels.revocationLog,
+    layout: loggedSecrets,
+    apply({ revocations }, { secrets }, { rows }) {
+      revocations.start(rows, secrets)
+      return {}
+    }
   })
 }
 
@@ -53,7 +71,9 @@ function applyCountedWrite(
 }
 
 function applyWrite(state: RouterState, write: Write, entry: AppliedEntry): { isApplied: boolean } {
-  const isApplied = state.records.write(entry, write)
+  const isApplied = state.revocations.watch(entry, write, write.changes, () =>
+    state.records.write(entry, write)
+  )
   if (isApplied) {
     followGuestRecord(state, entry, write)
     followFileUsage(state, entry, write)

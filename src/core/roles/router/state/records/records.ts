@@ -6,6 +6,8 @@ import {
   recordContent,
   type StoredRecord
 } from '#protocol/packets/record-kinds.ts'
+import { keyIn } from '#protocol/records/declaration.ts'
+import { revocationRecords } from '#protocol/revocations/revocations.ts'
 import { decodeRow, encodeRow, storedRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { TenantBytes } from '../retention/tenant-bytes.ts'
@@ -192,7 +194,8 @@ export class Records {
     const rowKey = recordRowPrefix(at, key) + recordSeparator
     const row = content && encodeRow(recordRows, { version, content })
     this.#reindex(rows, rowKey, row)
-    if (this.#tenantBytes.isCounting(rows)) {
+    // A deletion adds to the revocation log, but must bring its tenant below the quota.
+    if (this.#tenantBytes.isCounting(rows) && !key.startsWith(keyIn(revocationRecords.log))) {
       const sizeOf = (stored?: Buffer) => (stored === undefined ? 0 : rowKey.length + stored.length)
       this.#tenantBytes.change(rows, at.slot, sizeOf(row) - sizeOf(rows.get(rowKey)))
     }

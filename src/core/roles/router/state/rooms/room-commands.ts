@@ -6,6 +6,7 @@ import {
   roomLimits,
   roomPublication
 } from '#protocol/packets/room-kinds.ts'
+import { listChanges } from '#protocol/revocations/revocations.ts'
 import { commandError, owned, ownerCommand } from '../commands/command.ts'
 
 /** The result of `roomPublish`. */
@@ -44,7 +45,8 @@ export const roomCommands = {
     number: 73,
     names: ({ room }) => [room],
     layout: struct({ ...owned, ...roomChange }),
-    apply({ rooms, eras }, change, { rows, wallMs }) {
+    apply({ rooms, eras, revocations }, change, entry) {
+      const { rows, wallMs } = entry
       const { slot, room } = change
       const request = { ...change, uid: '' }
       const before = rooms.settings(rows, slot, room)
@@ -53,6 +55,10 @@ export const roomCommands = {
       for (const uid of change.unban) banned.delete(uid)
       if (banned.size > roomLimits.bannedUsers) return commandError('TOO_MANY_ROOM_BANS')
       const { id } = rooms.accept(rows, request, wallMs, eras.get(rows, slot))
+      // This list names those without the permission, so its states are passed in reverse.
+      for (const one of listChanges({ kind: 'roomBan', name: room }, [...banned], before.banned)) {
+        revocations.add(entry, slot, one)
+      }
       const { keep = before.keep, readOnly = before.readOnly } = change
       return rooms.configure(rows, slot, room, { id, keep, readOnly, banned: [...banned] })
     }

@@ -1,0 +1,142 @@
+/* The part of a restore's or a recovery's plan that concerns revocations. */
+
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { userRoles } from '@ringset/core/protocol/records/account-records.ts'
+import {
+  type AccessChange,
+  type RevocationKind,
+  standings
+} from '@ringset/core/protocol/revocations/revocations.ts'
+import { isDeletion } from '@ringset/operations/backup/revocations/missed-revocations.ts'
+import {
+  holderOf,
+  type ReplayPlan,
+  ruleOf
+} from '@ringset/operations/backup/revocations/replay-plan.ts'
+import type { RevocationReplay } from '@ringset/operations/backup/revocations/revocations.ts'
+
+type Lists = Readonly<Record<string, readonly string[]>>
+
+/** A longer list is cut. The JSON output has all items. */
+const shownItemsMax = 30
+
+/** The heading and the item with which a plan lists a change. */
+const descriptions: Record<RevocationKind, (change: AccessChange) => [string, string]> = {
+  apiKey: ({ name }) => ['API keys', name],
+  keyScope: ({ name, subject }) => ['API key scopes', `${subject.split(' ')[1]} of ${name}`],
+  listed: ({ name, subject }) => [name, subject],
+  cutoff: ({ name }) => ['sign-outs', name === '' ? 'all users' : `all users with prefix ${name}`],
+  recall: ({ subject }) => ['recalled messages', subject],
+  invitation: ({ name }) => ['group invitations', name],
+  membership: ({ name, subject, to }) =>
+    to < standings.indexOf('member')
+      ? ['memberships', `${subject} in ${name}`]
+      : ['group roles', `${subject} in ${name} (now ${standings[to]})`],
+  dissolution: ({ name }) => ['dissolved groups', name],
+  roomBan: ({ name, subject }) => ['room bans', `${subject} in ${name}`],
+  credential: change => [ruleOf(change)?.title ?? 'credentials', holderOf(change)],
+  linkUses: ({ subject, to }) => ['uses of team links', `${subject} (${to} left)`],
+  renewal: ({ name }) => ['replaced renewal secrets', name],
+  role: ({ name, to }) => ['roles', `${name} (now ${userRoles[to]})`],
+  block: ({ name, subject }) => ['blocks', `${subject} by ${name}`],
+  signIn: ({ name }) => ['sign-outs', name],
+  signOut: ({ name }) => ['sign-outs', name],
+  guest: ({ name }) => ['guest limits', name],
+  ban: ({ name }) => ['bans', name],
+  deactivation: ({ name }) => ['deactivations', name],
+  erasure: ({ name }) => ['erased users, with all their messages', name]
+}
+
+export function listsOf(changes: readonly AccessChange[]): Lists {
+  const lists = new Map<string, Set<string>>()
+  for (const change of changes) {
+    const [heading, item] = descriptions[change.kind](change)
+    getOrInsert(lists, heading, () => new Set()).add(item)
+  }
+  return Object.fromEntries([...lists].map(([heading, items]) => [heading, [...items].sort()]))
+}
+
+export function replayReport({ sources, ignored, choices }: RevocationReplay, plan: ReplayPlan) {
+  const { gap = null, effective, voidsSignIns, ownerless, needLinks, remaining, differences } = plan
+  return {
+    sources: [...new Set(sources.map(({ source }) => source))],
+    ignored: [...new Set(ignored)],
+    choices,
+    gap,
+    voidsSignIns,
+    revocations: listsOf(effective.filter(change => !isDeletion(change))),
+    deletions: listsOf(effective.filter(isDeletion)),
+    precautions: listsOf(plan.precautions),
+    declined: listsOf(plan.declined),
+    ownerless,
+    needLinks,
+    remaining,
+    differences
+  }
+}
+
+export type ReplayReport = ReturnType<typeof replayReport>
+
+function shortList(items: readonly string[]): string {
+  const more = items.length - shownItemsMax
+  return (
+    items.slice(0, shownItemsMax).join(', ') + (more > 0 ? `, and ${more} more (see --json)` : '')
+  )
+}
+
+export function section(title: string, lists: Lists | readonly string[]): string[] {
+  const items = Array.isArray(lists)
+    ? lists
+    : Object.entries(lists as Lists).map(([name, all]) => `${name}: ${shortList(all)}`)
+  return items.length === 0 ? [] : ['', title, ...items.map(item => `  - ${item}`)]
+}
+
+const paragraph = (isShown: boolean, text: string): string[] => (isShown ? ['', text] : [])
+
+export function replayLines(report: ReplayReport, linksFile: string | undefined): string[] {
+  const { choices, gap, sources } = report
+  const since = gap?.sinceMs === undefined ? '' : ` after ${new Date(gap.sinceMs).toISOString()}`
+  const deletions = {
+    replay: 'Deletions to replay. They are permanent:',
+    skip: 'Deletions to skip:',
+    ask: 'Deletions, which you confirm separately:'
+  }
+  return [
+    ...section('Revocations are read from:', sources),
+    ...section('Not used as a source:', report.ignored),
+    ...section('Revocations to replay:', report.revocations),
+    ...section(deletions[choices.deletions ?? 'ask'], report.deletions),
+    ...section('Not replayed, because of the cut-off or an earlier choice:', report.declined),
+    ...paragraph(
+      gap !== null,
+      `Revocations${since} may be missing, because ${gap?.reason}. If data directories or a later backup survive elsewhere, name them with --newer.${choices.resetPasswords ? '' : ' Passwords that were changed in that period work again, unless you add --reset-passwords.'}`
+    ),
+    ...section('Revoked as a precaution:', report.precautions),
+    ...paragraph(report.voidsSignIns, 'The affected users must sign in again.'),
+    ...section(
+      'These will have access, beside those in the configuration file. Revoke what should not:',
+      report.remaining
+    ),
+    ...followUpLines(report, linksFile),
+    '',
+    'Everything else reverts with the data: later accounts, members and unbans, and settings, timers, mutes, privacy choices and cleared histories.',
+    ...section('These cluster settings differ:', report.differences)
+  ]
+}
+
+/** What the operator has to do afterwards. */
+export function followUpLines(
+  { ownerless, needLinks }: Pick<ReplayPlan, 'ownerless' | 'needLinks'>,
+  linksFile: string | undefined
+): string[] {
+  return [
+    ...paragraph(
+      ownerless.length > 0,
+      `These groups lose their owner, and are archived until you run \`ringset group set-owner GROUP USER\`: ${shortList(ownerless)}.`
+    ),
+    ...paragraph(
+      needLinks.length > 0,
+      `These users need a new link ${linksFile ? `from ${linksFile}` : '(--links FILE, or `ringset user reset USER`)'}: ${shortList(needLinks)}.`
+    )
+  ]
+}

@@ -1,0 +1,179 @@
+/*
+ * The revocation log.
+ *
+ * Data that goes back in time grants access that was revoked since. Comparing it with newer data
+ * cannot tell "revoked" from "not created yet". So the Raft entry that revokes something also
+ * writes a record of that, and a recovery replays the records that its data lacks.
+ *
+ * A record says that one *permission* has changed from one level to another. A lower level means
+ * less access, so `to < from` is a revocation. A record with `to > from` is never replayed. It only
+ * shows that an earlier revocation was reversed, fully or in part.
+ *
+ * Invariants:
+ * - A replay only lowers a level, so it is idempotent and grants nothing.
+ * - A record contains no secret and no message content.
+ */
+
+import { z } from 'zod'
+import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
+import { generationSchema } from '../records/account-records.ts'
+import { collection } from '../records/declaration.ts'
+
+/** Records are kept, and can be replayed, for this time. */
+export const revocationKeepMs = 90 * 24 * 3_600_000
+
+/**
+ * The kinds of permissions in the routing table, whose records the arbiters store.
+ *
+ * | kind | name | subject |
+ * |---|---|---|
+ * | `apiKey` | the key | its hash |
+ * | `keyScope` | the key | its hash, a space, and the scope |
+ * | `listed` | one of `accessLists` | the item |
+ * | `cutoff` | a tenant's prefix; empty for all users | earlier sign-ins than this time |
+ */
+export const tableKinds = ['apiKey', 'keyScope', 'listed', 'cutoff'] as const
+
+/**
+ * The kinds whose records are stored in the slot of their name, in the order of their replay.
+ * Groups precede users, because a deactivation or an erasure would pass on or dissolve the groups
+ * that the user still owns. Unless noted, the levels are 1 (granted) and 0 (revoked).
+ *
+ * | kind | name | subject | levels |
+ * |---|---|---|---|
+ * | `recall` | the routing key | the session, `#`, and the msgid | |
+ * | `invitation` | the group | the digest of the code | |
+ * | `membership` | the group | the user | an index of `standings` |
+ * | `roomBan` | the room | the user | |
+ * | `credential` | the record's owner | the digest of the secret | |
+ * | `linkUses` | the team link's owner | its id | the remaining uses |
+ * | `renewal` | the user | the sign-in | minus the step of its oldest valid renewal secret |
+ * | `role` | the user | | an index of `userRoles` |
+ * | `block` | the user | the blocked user | |
+ * | `signIn` | the user | the sign-in | |
+ * | `signOut` | the user | earlier sign-ins than this time | |
+ * | `guest` | the user | | the time of expiry, or one of `guestLevels` |
+ */
+export const slotKinds = [
+  'recall',
+  'invitation',
+  'membership',
+  'dissolution',
+  'roomBan',
+  'credential',
+  'linkUses',
+  'renewal',
+  'role',
+  'block',
+  'signIn',
+  'signOut',
+  'guest',
+  'ban',
+  'deactivation',
+  'erasure'
+] as const
+
+export const revocationKinds = [...tableKinds, ...slotKinds] as const
+export type RevocationKind = (typeof revocationKinds)[number]
+
+/** The levels of a user in a group. Unlike an outsider, a removed user cannot join. */
+export const standings = ['removed', 'outsider', 'member', 'admin', 'owner'] as const
+
+/** The levels of the kind `guest` that are above any time of expiry. */
+export const guestLevels = { noExpiry: 2 ** 53 - 2, member: 2 ** 53 - 1 } as const
+
+export const accessChange = z.object({
+  kind: z.enum(revocationKinds),
+  name: z.string(),
+  subject: z.string(),
+  from: z.number(),
+  to: z.number(),
+  /**
+   * When the group, account or message was created. Another history may have given its name or its
+   * msgid to something else, which a replay must not touch.
+   */
+  createdAtMs: z.number().optional(),
+  /** When the previous holder of a user's name was erased; 0 if there was none. */
+  erasedAtMs: z.number().optional(),
+  /** For `credential`: where the secret is stored. */
+  place: z.object({ collection: z.string(), key: z.string(), path: z.string() }).optional(),
+  /** For `recall`: the user whose erasure has caused it. */
+  erasureOf: z.string().optional(),
+  /** For `renewal`: the new value of `StoredSignIn.used`. */
+  used: generationSchema.optional(),
+  /** For `guest`. `isAddress`: the name is an invited e-mail address. */
+  guest: z.object({ invitedBy: z.string(), isAddress: z.boolean() }).optional()
+})
+
+/** A change of the level of one permission. */
+export type AccessChange = z.output<typeof accessChange>
+
+export const revocationRecord = accessChange.extend({
+  /** The leader's wall clock. */
+  atMs: z.number(),
+  /** Orders the records of one permission, even if the clock was set back. */
+  sequence: z.number(),
+  /** Random for each leader, so that the records of two histories differ. */
+  branch: z.number(),
+  /** A recovery has copied the record, and the operator chose not to replay it. */
+  isDeclined: z.boolean().optional()
+})
+
+export type RevocationRecord = z.output<typeof revocationRecord>
+
+export const revocationRecords = {
+  /** The keys are `newestKeyOf` and `ownKeyOf`. */
+  log: collection({
+    name: 'revocation',
+    schema: revocationRecord,
+    erasure: 'kept',
+    export: 'operational'
+  })
+}
+
+/** The levels of a change that revokes, or grants, a permission with only two levels. */
+export const revoked = { from: 1, to: 0 } as const
+export const granted = { from: 0, to: 1 } as const
+
+/** Recognises a value. With 32 bits, it does not help to guess a secret. */
+export const digestOf = (value: unknown): string =>
+  hashValue(extendHash(emptyHash, JSON.stringify(value))).toString(36)
+
+/** Equal for all changes of one permission. */
+export const permissionOf = (change: Omit<AccessChange, 'from' | 'to'>): string =>
+  JSON.stringify([change.kind, change.name, change.subject, change.createdAtMs])
+
+/** Identifies a record, and its copies, among all histories. */
+export const recordIdOf = (record: RevocationRecord): string =>
+  `${permissionOf(record)} ${record.sequence} ${record.branch}`
+
+/** The key of a permission's newest record. Permissions may share it without harm. */
+export const newestKeyOf = (change: AccessChange): string =>
+  `${change.kind}/${digestOf(permissionOf(change))}`
+
+/** The key of a record that is not the newest. */
+export const ownKeyOf = (record: RevocationRecord): string =>
+  `${newestKeyOf(record)}/${record.sequence}-${record.branch}`
+
+export const isOfTable = ({ kind }: AccessChange): boolean => tableKinds.some(one => one === kind)
+
+/** The settings whose items are permissions. All other settings revert with the data. */
+export const accessLists = ['entry.administrators', 'entry.viewers', 'events.webhooks'] as const
+
+/** An item of one of `accessLists`: a uid or a webhook. */
+export type ListedItem = string | { readonly id: string; readonly record: string }
+
+export const subjectOfItem = (item: ListedItem): string =>
+  typeof item === 'string' ? item : `${item.id} (${item.record})`
+
+/** The changes of one write to a list in which each subject is a permission. */
+export function listChanges(
+  { kind, name }: Pick<AccessChange, 'kind' | 'name'>,
+  before: readonly string[],
+  after: readonly string[]
+): AccessChange[] {
+  const [had, has] = [new Set(before), new Set(after)]
+  return [...new Set([...before, ...after])]
+    .filter(subject => had.has(subject) !== has.has(subject))
+    .map(subject => ({ kind, name, subject, ...(had.has(subject) ? revoked : granted) }))
+}

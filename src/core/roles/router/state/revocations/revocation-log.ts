@@ -1,0 +1,127 @@
+import { list, struct, text } from '#base/fields.ts'
+import { parseRecordKey, type RecordChange, recordLimits } from '#protocol/packets/record-kinds.ts'
+import { encodeValue, keyIn, recordFields } from '#protocol/records/declaration.ts'
+import {
+  holdsPermissions,
+  recordChanges,
+  type SecretField
+} from '#protocol/revocations/record-permissions.ts'
+import {
+  type AccessChange,
+  newestKeyOf,
+  ownKeyOf,
+  type RevocationRecord,
+  revocationKeepMs,
+  revocationRecords
+} from '#protocol/revocations/revocations.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import type { Branches } from '../branches.ts'
+import type { Erasures } from '../erasure/erasures.ts'
+import type { RecordOwner, Records } from '../records/records.ts'
+import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { GroupTable, type RowReader } from '../rows/row-table.ts'
+
+export const loggedSecrets = struct({
+  secrets: list(struct({ collection: text(64), path: text(64) }))
+})
+
+/** A set has this row from the entry on that starts its log. */
+export const revocationLogRow = 'revocation-log'
+
+/** These kinds concern whoever holds a name, so their records say which holder that was. */
+const kindsOfHolder = new Set(['block', 'guest', 'ban', 'deactivation', 'erasure'])
+
+interface Entry {
+  readonly rows: Rows
+  readonly wallMs: number
+}
+
+interface Tables {
+  readonly records: Records
+  readonly branches: Branches
+  readonly erasures: Erasures
+}
+
+const { log } = revocationRecords
+
+/**
+ * A set's part of the revocation log (protocol/revocations/revocations.ts). Its entries are
+ * ordinary records, so they move with their slots, are in backups, and expire.
+ */
+export class RevocationLog {
+  readonly #tables: Tables
+  readonly #rules: GroupTable<Row & { secrets: SecretField[] }>
+
+  constructor(catalog: RowCatalog, tables: Tables) {
+    this.#tables = tables
+    this.#rules = new GroupTable<Row & { secrets: SecretField[] }>(catalog, {
+      name: revocationLogRow,
+      version: 1,
+      extraBytes: row => 128 * row.secrets.length,
+      blank: key => ({ key, dirty: false, secrets: [] }),
+      ...storedAs(loggedSecrets)
+    })
+  }
+
+  /** The fields of records whose replacement is logged. Empty until the log has started. */
+  secrets(rows: RowReader): readonly SecretField[] {
+    return this.#rules.ofGroup(rows).secrets
+  }
+
+  start(rows: RowReader, secrets: SecretField[]): void {
+    this.#rules.touch(Object.assign(this.#rules.ofGroup(rows), { secrets }))
+  }
+
+  /**
+   * Logs a change in the entry that makes it. A grant is logged only if it follows a revocation.
+   * @param slot that of `change.name`. The set must own it.
+   */
+  add(entry: Entry, slot: number, change: AccessChange): void {
+    const { rows, wallMs: atMs } = entry
+    if (change.from === change.to || this.secrets(rows).length === 0) return
+    const { records, branches, erasures } = this.#tables
+    const [at, key] = [{ slot, owner: change.name }, keyIn(log, newestKeyOf(change))]
+    const stored = records.get(rows, at, key)
+    const previous = stored && (recordFields(log, stored.value) as RevocationRecord | undefined)
+    if (previous === undefined && change.to > change.from) return
+    // Each renewal of a token covers the earlier ones, and they are too frequent to keep.
+    if (previous !== undefined && change.kind !== 'renewal') {
+      records.put(entry, at, keyIn(log, ownKeyOf(previous)), stored)
+    }
+    const value = encodeValue({
+      ...change,
+      erasedAtMs: kindsOfHolder.has(change.kind)
+        ? erasures.finishedAtMs(rows, { slot, uid: change.name })
+        : undefined,
+      atMs,
+      sequence: Math.max(atMs, (previous?.sequence ?? 0) + 1),
+      branch: branches.current(rows) ?? 0
+    } satisfies RevocationRecord)
+    // Only a malformed record of a service can cause such a value, which could not be decoded.
+    if (value.length > recordLimits.valueBytes) return
+    records.put(entry, at, key, { value, dueAtMs: atMs + revocationKeepMs, isTask: false })
+  }
+
+  /** Runs `write`, which may apply these changes of records, and logs what it has revoked. */
+  watch<T>(entry: Entry, at: RecordOwner, changes: readonly RecordChange[], write: () => T): T {
+    const secrets = this.secrets(entry.rows)
+    const keys = [...new Set(changes.map(({ key }) => key))].filter(key =>
+      holdsPermissions(key.split('/', 2)[1] ?? '', secrets)
+    )
+    const read = (key: string) => {
+      const stored = this.#tables.records.get(entry.rows, at, key)
+      // A record expires in every history, so its deletion after that is no revocation.
+      const isLive = stored && (stored.dueAtMs === 0 || stored.dueAtMs > entry.wallMs)
+      return isLive ? recordFields(log, stored.value) : undefined
+    }
+    const before = keys.map(read)
+    const result = write()
+    for (const [i, key] of keys.entries()) {
+      const place = { owner: at.owner, ...parseRecordKey(key) }
+      for (const change of recordChanges(place, [before[i], read(key)], secrets)) {
+        this.add(entry, at.slot, change)
+      }
+    }
+    return result
+  }
+}

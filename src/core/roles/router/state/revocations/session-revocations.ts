@@ -1,0 +1,72 @@
+/* What the home of a conversation adds to the revocation log. */
+
+import type { GroupChange, GroupEvent } from '#protocol/packets/group-layouts.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
+import { digestOf, listChanges, revoked, standings } from '#protocol/revocations/revocations.ts'
+import { parseSession } from '#protocol/session.ts'
+import type { AppliedEntry } from '../commands/command.ts'
+import { exclusionOf } from '../groups/group-rules.ts'
+import type { GroupRef } from '../groups/groups.ts'
+import { isPresent } from '../groups/member.ts'
+import type { RouterState } from '../router-state.ts'
+
+/** @param erasureOf the user whose erasure recalls the message, if that is the cause. */
+export function logRecall(
+  { revocations }: RouterState,
+  entry: AppliedEntry,
+  { slot, session }: GroupRef,
+  { msgid, atMs: createdAtMs }: Message,
+  erasureOf?: string
+): void {
+  const message = {
+    name: parseSession(session).routingKey,
+    subject: `${session}#${msgid}`,
+    createdAtMs
+  }
+  revocations.add(entry, slot, { kind: 'recall', ...message, erasureOf, ...revoked })
+}
+
+/**
+ * Call this before an accepted change of a group is applied, and the result after it.
+ * A group that ends because its last member leaves logs only that departure: in another history, it
+ * may have more members.
+ */
+export function watchGroupChange(
+  { groups, revocations }: RouterState,
+  entry: AppliedEntry,
+  group: GroupRef,
+  change: GroupChange,
+  event: GroupEvent | undefined
+): () => void {
+  const { rows, wallMs } = entry
+  if (change.action === 'create') return () => {}
+  const { owner, createdAtMs } = groups.info(rows, group)
+  const ofGroup = { name: parseSession(group.session).routingKey, createdAtMs }
+  if (event?.action === 'dissolve') {
+    const dissolution = { kind: 'dissolution', subject: '', ...ofGroup, ...revoked } as const
+    return () => revocations.add(entry, group.slot, dissolution)
+  }
+  const levelOf = (uid: string): number => {
+    const member = groups.member(rows, group, uid)
+    if (isPresent(member)) return standings.indexOf(member!.role)
+    const isRemoved = exclusionOf({ groups, rows, group }, uid, wallMs) === 'MEMBER_REMOVED'
+    return standings.indexOf(isRemoved ? 'removed' : 'outsider')
+  }
+  const invitations = (): string[] =>
+    change.action === 'invite'
+      ? [groups.home(rows, group).invite].filter(Boolean).map(digestOf)
+      : []
+  const owners = event === undefined || event.owner === owner ? [] : [owner, event.owner]
+  // The removal of a former member has no event.
+  const uids = change.action === 'remove' ? change.uids : [...(event?.uids ?? []), ...owners]
+  const [levels, invited] = [new Map(uids.map(uid => [uid, levelOf(uid)])), invitations()]
+  return () => {
+    for (const [subject, from] of levels) {
+      const to = levelOf(subject)
+      revocations.add(entry, group.slot, { kind: 'membership', ...ofGroup, subject, from, to })
+    }
+    for (const one of listChanges({ kind: 'invitation', ...ofGroup }, invited, invitations())) {
+      revocations.add(entry, group.slot, { ...one, ...ofGroup })
+    }
+  }
+}

@@ -1,0 +1,48 @@
+/* What the set of a user adds to the revocation log. */
+
+import { accountRecords } from '#protocol/records/account-records.ts'
+import { keyIn, recordFields } from '#protocol/records/declaration.ts'
+import { teamRecords } from '#protocol/records/team-records.ts'
+import { granted, type RevocationKind, revoked } from '#protocol/revocations/revocations.ts'
+import type { AppliedEntry } from '../commands/command.ts'
+import type { UserRef } from '../conversations/user-settings.ts'
+import type { RouterState } from '../router-state.ts'
+
+/** Runs a change of a user's `Access` row, and logs its ban, unban and sign-outs. */
+export function withRevocationLog<T>(
+  { access, records, revocations }: RouterState,
+  entry: AppliedEntry,
+  { slot, uid: name }: UserRef,
+  change: () => T
+): T {
+  const { rows, wallMs } = entry
+  const log = (kind: RevocationKind, subject: string, isRevoked = true): void =>
+    revocations.add(entry, slot, { kind, name, subject, ...(isRevoked ? revoked : granted) })
+  const before = access.of(rows, slot, name, wallMs)
+  const result = change()
+  const { bannedSinceMs, notBeforeMs, endedSignIns = [] } = access.of(rows, slot, name, wallMs)
+  if (notBeforeMs > before.notBeforeMs) log('signOut', `${notBeforeMs}`)
+  const endedEarlier = new Set(before.endedSignIns)
+  for (const id of endedSignIns) if (!endedEarlier.has(id)) log('signIn', `${id}`)
+  if (bannedSinceMs === before.bannedSinceMs) return result
+  // The ban that enforces a deactivation must not be replayed as one that outlasts it.
+  const deactivation = records.get(
+    rows,
+    { slot, owner: name },
+    keyIn(teamRecords.deactivation, name)
+  )
+  if (deactivation === undefined) log('ban', '', bannedSinceMs > 0)
+  return result
+}
+
+export function logErasure(
+  { records, revocations }: RouterState,
+  entry: AppliedEntry,
+  { slot, uid: name }: UserRef
+): void {
+  const account = records.get(entry.rows, { slot, owner: name }, keyIn(accountRecords.account))
+  const createdAtMs = account && recordFields(accountRecords.account, account.value)?.createdAtMs
+  revocations.add(entry, slot, { kind: 'erasure', name, subject: '', createdAtMs, ...revoked })
+  // The user stays locked out even if the operator declines to replay the erasure itself.
+  revocations.add(entry, slot, { kind: 'ban', name, subject: '', ...revoked })
+}

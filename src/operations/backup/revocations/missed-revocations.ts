@@ -1,0 +1,99 @@
+/*
+ * Selects the revocations that a recovery replays. It compares only the ids of records, and never
+ * two states. A record is replayed if
+ * - the chosen history lacks it. A replay copies all records, so a second run finds none;
+ * - it is not after the operator's cut-off, and no earlier recovery has declined it;
+ * - no history that contains it has reversed it before the cut-off.
+ */
+
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import {
+  permissionOf,
+  type RevocationKind,
+  type RevocationRecord,
+  recordIdOf,
+  revocationKinds
+} from '@ringset/core/protocol/revocations/revocations.ts'
+
+type Log = readonly RevocationRecord[]
+
+export interface Selection {
+  /** Wall clock. Older records are ignored, because the chosen history may have deleted its own. */
+  readonly sinceMs: number
+  /** Wall clock: the cut-off. It replaces the choices of earlier recoveries among the sources. */
+  readonly untilMs?: number | undefined
+}
+
+export interface MissedRevocations {
+  /** One for each permission, in the order of their replay. `to` is the level that remains. */
+  readonly due: Log
+  /** The revocations after the cut-off, and those that an earlier recovery has declined. */
+  readonly declined: Log
+  /** All records that the chosen history lacks, as it should store them. */
+  readonly copies: Log
+}
+
+const deletionKinds: readonly RevocationKind[] = ['recall', 'dissolution', 'erasure']
+
+/** Whether a replay deletes data, and so needs a confirmation of its own. */
+export const isDeletion = ({ kind }: { kind: RevocationKind }): boolean =>
+  deletionKinds.includes(kind)
+
+const isRevocation = ({ from, to }: RevocationRecord): boolean => to < from
+
+export function missedRevocations(
+  chosen: readonly Log[],
+  sources: readonly Log[],
+  { sinceMs, untilMs }: Selection
+): MissedRevocations {
+  const own = new Map(chosen.flat().map(record => [recordIdOf(record), record]))
+  const decided = [...own.values(), ...(untilMs === undefined ? sources.flat() : [])]
+  const declinedIds = new Set(decided.filter(record => record.isDeclined).map(recordIdOf))
+  const counts = (record: RevocationRecord): boolean =>
+    record.atMs <= (untilMs ?? Infinity) && !declinedIds.has(recordIdOf(record))
+  const lacking = new Map<string, RevocationRecord>()
+  for (const record of sources.flat()) {
+    const id = recordIdOf(record)
+    if (own.has(id) || record.atMs < sinceMs) continue
+    lacking.set(id, { ...record, isDeclined: counts(record) ? undefined : true })
+  }
+  const regained = regainedLevels(sources.map(log => log.filter(counts)))
+  const due = new Map<string, RevocationRecord>()
+  for (const [id, record] of lacking) {
+    const to = regained.get(id) ?? record.from
+    if (to >= record.from) continue
+    const other = due.get(permissionOf(record))
+    const lowest = other !== undefined && other.to <= to ? other : { ...record, to }
+    due.set(permissionOf(record), {
+      ...lowest,
+      from: Math.max(record.from, other?.from ?? -Infinity)
+    })
+  }
+  const rankOf = ({ kind }: RevocationRecord): number => revocationKinds.indexOf(kind)
+  const copies = [...lacking.values()].sort((a, b) => rankOf(a) - rankOf(b))
+  // The replay of an erasure includes its recalls.
+  const erased = new Set(copies.flatMap(({ kind, name }) => (kind === 'erasure' ? name : [])))
+  const isOwnStep = ({ erasureOf = '' }: RevocationRecord): boolean => !erased.has(erasureOf)
+  return {
+    due: [...due.values()].filter(isOwnStep).sort((a, b) => rankOf(a) - rankOf(b)),
+    declined: copies.filter(
+      record => record.isDeclined && isRevocation(record) && isOwnStep(record)
+    ),
+    copies
+  }
+}
+
+/** By the id of a record: the highest level of its permission since then, in any log that has it. */
+function regainedLevels(logs: readonly Log[]): Map<string, number> {
+  const regained = new Map<string, number>()
+  for (const log of logs) {
+    const highest = new Map<string, { level: number }>()
+    for (const record of log.toSorted((a, b) => b.sequence - a.sequence)) {
+      const later = getOrInsert(highest, permissionOf(record), () => ({ level: -Infinity }))
+      const id = recordIdOf(record)
+      regained.set(id, Math.max(record.to, later.level, regained.get(id) ?? -Infinity))
+      if (!isRevocation(record)) later.level = Math.max(later.level, record.to)
+    }
+  }
+  return regained
+}

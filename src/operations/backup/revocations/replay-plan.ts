@@ -1,0 +1,288 @@
+/*
+ * What `ringset restore` and `ringset recover` do before they admit users. This file does no I/O.
+ *
+ * The recorded revocations that the chosen history lacks are replayed. For a period that no log
+ * covers, the plan fails closed: it voids what users can easily replace, which are sign-ins and
+ * single-use links, and lists the remaining credentials for the operator.
+ */
+
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { noOwner } from '@ringset/core/protocol/packets/group-layouts.ts'
+import {
+  type Account,
+  accountRecords,
+  userRoles,
+  voidLink
+} from '@ringset/core/protocol/records/account-records.ts'
+import { collections } from '@ringset/core/protocol/records/collections.ts'
+import {
+  type Permission,
+  permissionsIn
+} from '@ringset/core/protocol/revocations/record-permissions.ts'
+import {
+  type AccessChange,
+  accessLists,
+  type ListedItem,
+  permissionOf,
+  type RevocationRecord,
+  revocationKeepMs,
+  revoked,
+  subjectOfItem
+} from '@ringset/core/protocol/revocations/revocations.ts'
+import { ancestorsOf, familyOf, modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { type ChosenData, type History, isUnexpired } from './history.ts'
+import { isDeletion, type MissedRevocations, missedRevocations } from './missed-revocations.ts'
+
+/** What the operator has decided. */
+export interface ReplayChoices {
+  /** Wall clock: later records are not replayed. */
+  readonly untilMs?: number | undefined
+  /** Whether recalls, dissolutions and erasures are replayed. */
+  readonly deletions?: 'replay' | 'skip' | undefined
+  /** The sources may have been forged, so they cover no period. */
+  readonly isBreakIn?: boolean | undefined
+  /** Whose passwords are deleted as a precaution. */
+  readonly resetPasswords?: 'administrators' | 'all' | undefined
+}
+
+/** A period whose revocations are unknown. `sinceMs` is missing if its start is unknown too. */
+export interface Gap {
+  readonly sinceMs?: number | undefined
+  readonly reason: string
+}
+
+export interface ReplayInput extends ReplayChoices {
+  readonly chosen: ChosenData
+  readonly sources: readonly History[]
+  readonly gap: Gap | undefined
+  /** Whether the data of a name has gone back in time; undefined stands for the routing table. */
+  hasReverted(name: string | undefined): boolean
+  /** The known values of `accessLists`. */
+  readonly lists: ReadonlyMap<string, unknown>
+}
+
+export interface ReplayPlan extends MissedRevocations {
+  readonly gap: Gap | undefined
+  /** Those of `due` that may change the chosen history. */
+  readonly effective: readonly RevocationRecord[]
+  /** Credentials that are deleted without a record, because of the gap or on request. */
+  readonly precautions: readonly AccessChange[]
+  /** Whether all earlier sign-ins in the reverted data become void. */
+  readonly voidsSignIns: boolean
+  /** The groups that lose their owner. */
+  readonly ownerless: readonly string[]
+  /** The users who cannot sign in until they get a new link. */
+  readonly needLinks: readonly string[]
+  /** With a gap: the credentials and roles that work afterwards, by their kind. */
+  readonly remaining: Readonly<Record<string, readonly string[]>>
+  /** The settings and tenants that differ in a source. They keep their values. */
+  readonly differences: readonly string[]
+}
+
+export function planOf(input: ReplayInput): ReplayPlan {
+  const { chosen, sources, gap, untilMs } = input
+  const sinceMs = Date.now() - revocationKeepMs
+  const missed = missedRevocations(
+    chosen.logs,
+    sources.flatMap(({ logs }) => logs),
+    { sinceMs, untilMs }
+  )
+  const held = chosen.records.flatMap(record =>
+    permissionsIn(record, record.value).map(permission => ({ ...permission, record }))
+  )
+  const mayApply = applicability(chosen, held)
+  const effective = missed.due.filter(mayApply)
+  const reverted = held.filter(({ name }) => input.hasReverted(name))
+  const precautions = reverted
+    .filter(one => isPrecaution(one, input))
+    .map(({ kind, name, subject, place }) => ({ kind, name, subject, place, ...revoked }))
+  const changes = [...effective, ...precautions]
+  // An interrupted run may have taken the role away already.
+  const isOfOwner = ({ kind, name, subject }: AccessChange): boolean =>
+    kind === 'membership' && [subject, noOwner].includes(chosen.groups.get(name)!.owner)
+  const prefixes = ['', ...chosen.table.tenants.map(({ prefix }) => prefix)]
+  return {
+    ...missed,
+    declined: missed.declined.filter(mayApply),
+    gap,
+    effective,
+    precautions,
+    voidsSignIns:
+      gap !== undefined ||
+      effective.some(({ kind, name }) => kind === 'cutoff' && !prefixes.includes(name)) ||
+      // An identity provider accepts only the newest refresh token of a sign-in.
+      reverted.some(({ kind, record }) => kind === 'role' && record.value.provider !== undefined),
+    ownerless: [...new Set(effective.filter(isOfOwner).map(({ name }) => name))],
+    needLinks: usersWithoutPassword(held, changes),
+    remaining: gap === undefined ? {} : remainingAccess(input, reverted, changes),
+    differences: [...new Set(sources.flatMap(({ table }) => differences(chosen.table, table)))]
+  }
+}
+
+/**
+ * The period since a backup that the sources do not cover. They cover all of it only if they
+ * include the last state of the backup's cluster, and of each known cluster that succeeded it.
+ */
+export function gapAfter(
+  backup: History,
+  sources: readonly History[],
+  { untilMs, isBreakIn }: ReplayChoices
+): Gap | undefined {
+  const { table, backupAtMs: sinceMs = 0 } = backup
+  if (isBreakIn) return { sinceMs, reason: 'an intruder may have tampered with them' }
+  if (!backup.isRecording) return { sinceMs, reason: 'the backup precedes cluster version 4.0' }
+  if (sinceMs < Date.now() - revocationKeepMs)
+    return { sinceMs, reason: 'their records have expired' }
+  if (table.closure !== undefined || modeOf(table) !== 'production') {
+    return { reason: 'the backup is of a cluster that was not serving in production' }
+  }
+  const isVoided = (of: RoutingTable) =>
+    of.cutoffs?.some(one => one.isVoid && one.beforeMs > sinceMs)
+  if (sources.some(({ table }) => isVoided(table))) {
+    return { sinceMs, reason: 'a later recovery may have lost some' }
+  }
+  const statesOf = (id: string) => [backup, ...sources].filter(one => one.table.clusterId === id)
+  const isBehind = (one: History, other: History): boolean =>
+    Object.entries(other.indexes).some(([set, index]) => (one.indexes[set] ?? index) < index)
+  const isLast = (one: History): boolean =>
+    one.isComplete &&
+    one.backupAtMs === undefined &&
+    !statesOf(one.table.clusterId).some(other => isBehind(one, other))
+  const lasts = [...new Set([backup, ...sources].flatMap(({ table }) => familyOf(table)))]
+    .filter(id => !ancestorsOf(table).includes(id))
+    .map(id => statesOf(id).find(isLast)?.table)
+  if (lasts.includes(undefined) || lasts.every(last => modeOf(last!) === 'replaced')) {
+    const coveredMs = Math.max(...statesOf(table.clusterId).map(one => one.backupAtMs ?? 0))
+    return {
+      sinceMs: Math.min(coveredMs, untilMs ?? Infinity),
+      reason: 'the last state of the former cluster is missing'
+    }
+  }
+  return untilMs === undefined ? undefined : { sinceMs: untilMs, reason: 'that is the cut-off' }
+}
+
+/** How the collection of a `credential` declares it. */
+export const ruleOf = ({ place }: Pick<AccessChange, 'place'>) =>
+  place && collections.find(({ name }) => name === place.collection)?.credentials?.[place.path]
+
+type Held = Permission & { readonly record: ChosenData['records'][number] }
+
+/** Returns a filter for the changes that have an effect, as far as the rows that were read show. */
+function applicability({ table, groups, logs }: ChosenData, held: readonly Held[]) {
+  const levels = new Map(held.map(permission => [permissionOf(permission), permission.level]))
+  const deletionOf = (change: AccessChange): string =>
+    `${permissionOf(change)} ${change.erasedAtMs}`
+  const deleted = new Set(
+    logs
+      .flat()
+      .filter(one => isDeletion(one) && !one.isDeclined)
+      .map(deletionOf)
+  )
+  return (change: AccessChange): boolean => {
+    const { kind, name, subject, createdAtMs, to } = change
+    if (isDeletion(change) && deleted.has(deletionOf(change))) return false
+    if (['membership', 'invitation', 'dissolution'].includes(kind)) {
+      return groups.get(name)?.createdAtMs === createdAtMs
+    }
+    if (['credential', 'linkUses', 'renewal', 'role'].includes(kind)) {
+      return to < (levels.get(permissionOf(change)) ?? to)
+    }
+    const isOfKey = kind === 'apiKey' || kind === 'keyScope'
+    return !isOfKey || (table.apiKeys ?? []).some(({ hash }) => subject.startsWith(hash))
+  }
+}
+
+function itemsOf({ lists }: ReplayInput, name: string): string[] {
+  return ((lists.get(name) ?? []) as ListedItem[]).map(subjectOfItem)
+}
+
+function isPrecaution({ name, place, record }: Held, input: ReplayInput): boolean {
+  const { gap, resetPasswords } = input
+  const { role, link, limit, used } = record.value as Account
+  if (place?.path === 'passwordHash') {
+    const isListed = () => accessLists.some(list => itemsOf(input, list).includes(name))
+    return (
+      resetPasswords === 'all' || (resetPasswords !== undefined && (role !== 'none' || isListed()))
+    )
+  }
+  if (gap === undefined || place === undefined) return false
+  if (place.path === 'link.hash') return link!.expiresAtMs > Date.now()
+  return place.collection === accountRecords.ticket.name || Number(limit) - Number(used) === 1
+}
+
+function usersWithoutPassword(held: readonly Held[], changes: readonly AccessChange[]): string[] {
+  const lost = new Set(changes.map(permissionOf))
+  const lockedOut = new Set(
+    changes.flatMap(({ kind, name }) => (kind === 'ban' || kind === 'deactivation' ? name : []))
+  )
+  const keepFactors = new Set(
+    held.flatMap(one =>
+      one.place?.path === 'factors' && !lost.has(permissionOf(one)) ? one.name : []
+    )
+  )
+  const users = held.flatMap(one => {
+    const { name, place, record } = one
+    if (place?.collection !== accountRecords.account.name || lockedOut.has(name)) return []
+    // An interrupted run may have deleted the password already.
+    if ((record.value as Account).link?.hash === voidLink.hash) return name
+    const isMinor =
+      place.path === 'factorSecrets.recovery' || (place.path === 'factors' && keepFactors.has(name))
+    return lost.has(permissionOf(one)) && !isMinor ? name : []
+  })
+  return [...new Set(users)].sort()
+}
+
+function remainingAccess(
+  input: ReplayInput,
+  held: readonly Held[],
+  changes: readonly AccessChange[]
+): ReplayPlan['remaining'] {
+  const { table, groups } = input.chosen
+  const lowered = new Map(changes.map(change => [permissionOf(change), change.to]))
+  const remaining = new Map<string, string[]>()
+  const add = (title: string, item: string) => getOrInsert(remaining, title, () => []).push(item)
+  for (const one of held) {
+    const [level, rule] = [lowered.get(permissionOf(one)) ?? one.level, ruleOf(one)]
+    if (level > 0 && one.kind === 'role') add(`${userRoles[level]}s`, one.name)
+    if (level > 0 && rule?.isListed) add(rule.title, holderOf(one))
+  }
+  const uninviting = new Set(
+    changes.flatMap(({ kind, name }) => (kind === 'invitation' ? name : []))
+  )
+  for (const [name, { hasInvitation }] of groups) {
+    if (hasInvitation && input.hasReverted(name) && !uninviting.has(name))
+      add('group invitations', name)
+  }
+  if (!input.hasReverted(undefined)) return Object.fromEntries(remaining)
+  for (const { name, hash: subject, expiresAtMs } of table.apiKeys ?? []) {
+    const isRevoked = lowered.has(permissionOf({ kind: 'apiKey', name, subject }))
+    if (!isRevoked && isUnexpired(expiresAtMs)) add('API keys', name)
+  }
+  for (const name of accessLists) {
+    for (const subject of itemsOf(input, name)) {
+      if (!lowered.has(permissionOf({ kind: 'listed', name, subject }))) add(name, subject)
+    }
+  }
+  return Object.fromEntries(remaining)
+}
+
+/** Names a `credential` for operators. */
+export function holderOf({ name, place }: Pick<AccessChange, 'name' | 'place'>): string {
+  const key = place?.key || name
+  return name.endsWith(key) ? key : `${name} (${key})`
+}
+
+function differences(own: RoutingTable, other: RoutingTable): string[] {
+  const valuesOf = ({ settings, tenants }: RoutingTable) =>
+    new Map([
+      ...(settings?.values ?? []).map(({ name, json }) => [name, json] as const),
+      ...tenants.map(({ id, prefix }) => [`tenant ${id}`, `prefix ${prefix}`] as const)
+    ])
+  const [kept, lost] = [valuesOf(own), valuesOf(other)]
+  return [...new Set([...kept.keys(), ...lost.keys()])]
+    .filter(name => kept.get(name) !== lost.get(name))
+    .map(
+      name => `${name}: ${kept.get(name) ?? 'not set'} instead of ${lost.get(name) ?? 'not set'}`
+    )
+}

@@ -1,0 +1,319 @@
+/*
+ * The last step of a restore or a recovery: it replays revocations, and then admits users.
+ *
+ * The operator sees a plan before anything changes, and the repair may then destroy the sources.
+ * So their records and the operator's choices are saved in a file first. The run makes its plan
+ * again from the repaired cluster. Each change is idempotent, and the closure ends last, so a run
+ * that was interrupted can be repeated.
+ */
+
+import { existsSync, mkdirSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { isFinalRefusal, RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import { type AccessChange, permissionOf } from '@ringset/core/protocol/revocations/revocations.ts'
+import { hasSlot, isClosed, isClosedTo } from '@ringset/core/protocol/table/access/access-rules.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { familyOf, modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { replaceFile } from '@ringset/server/config/whole-file.ts'
+import { ArbiterCalls } from '@ringset/server/services/control/arbiter-calls.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { SettingsOperator } from '../../operators/settings-operator.ts'
+import { type ChosenData, chosenDataOf, type History } from './history.ts'
+import { isDeletion } from './missed-revocations.ts'
+import { type Gap, gapAfter, planOf, type ReplayChoices, type ReplayPlan } from './replay-plan.ts'
+import { nodeFoldersIn, readBackup, readNodeFolders, readReplicas, readRunning } from './sources.ts'
+
+const itemsPerCall = 50
+const pollMs = 500
+/** How long a run waits for the leader of a group. */
+const leaderWaitMs = 60_000
+
+/** The history that continues. */
+export type ChosenHistory =
+  | { readonly backup: string }
+  | {
+      readonly control: ClusterControl
+      /**
+       * For each group that is being repaired, the node whose replica continues. The key is a set
+       * id, or '' for the arbiters. All running replicas of these groups are sources.
+       */
+      readonly survivors: ReadonlyMap<string, string>
+      /** The groups that the repair closes, because they lose data. */
+      readonly closing?: readonly string[]
+    }
+
+/** A running cluster, a backup, or a directory with the data of stopped nodes. */
+export type Source = ClusterControl | string
+
+interface Saved {
+  /** Identifies the chosen history. The choices do not apply to another one. */
+  readonly chosenId: string
+  readonly choices: ReplayChoices
+  readonly sources: readonly History[]
+}
+
+/** The file that exists while a confirmed replay is unfinished. */
+export const savedReplayIn = (directory: string): string => join(directory, 'revocations.json')
+
+/** One replay, from its plan to its run. */
+export class RevocationReplay {
+  readonly sources: History[] = []
+  /** The sources that are not used, with the reasons. */
+  readonly ignored: string[] = []
+  choices: ReplayChoices
+  readonly chosen: ChosenData
+  readonly #closing: readonly string[]
+  readonly #file: string
+
+  private constructor(
+    chosen: ChosenData,
+    closing: readonly string[],
+    directory: string,
+    choices: ReplayChoices
+  ) {
+    this.chosen = chosen
+    this.#closing = closing
+    this.#file = savedReplayIn(directory)
+    const saved: Saved | undefined = JSON.parse(textOf(this.#file) ?? 'null') ?? undefined
+    const given = Object.entries(choices).filter(([, value]) => value !== undefined)
+    const ids = [
+      this.#chosenId,
+      `${chosen.table.origin?.clusterId} ${chosen.table.origin?.backupAtMs}`
+    ]
+    this.choices = {
+      ...(saved && ids.includes(saved.chosenId) && saved.choices),
+      ...Object.fromEntries(given)
+    }
+    for (const source of saved?.sources ?? []) this.#add(source)
+  }
+
+  /**
+   * Reads the chosen history, and what an interrupted run has saved.
+   * @param directory where `save` writes.
+   */
+  static async begin(
+    of: ChosenHistory,
+    directory: string,
+    choices: ReplayChoices = {}
+  ): Promise<RevocationReplay> {
+    if ('backup' in of) {
+      return new RevocationReplay(
+        chosenDataOf(...(await readBackup(of.backup))),
+        [''],
+        directory,
+        choices
+      )
+    }
+    const chosen = chosenDataOf(...(await readRunning(of.control, of.survivors)))
+    // A replaced cluster is closed when it takes its stores back.
+    const closing = of.closing ?? (modeOf(chosen.table) === 'replaced' ? [''] : [])
+    const replay = new RevocationReplay(chosen, closing, directory, choices)
+    for (const one of await readReplicas(of.control, [...of.survivors.keys()], chosen.table))
+      replay.#add(one)
+    return replay
+  }
+
+  /**
+   * Reads further sources.
+   * @param areRequired rejects if one is unreadable or unrelated, instead of ignoring it.
+   */
+  async read(sources: readonly Source[], areRequired = false): Promise<void> {
+    const onFailure = (name: string, error: unknown): void => {
+      if (areRequired) throw error
+      this.ignored.push(`${name}: ${reasonOf(error)}`)
+    }
+    const [histories, folders]: [History[], string[]] = [[], []]
+    for (const source of sources) {
+      try {
+        if (typeof source !== 'string') histories.push((await readRunning(source))[0])
+        else if (existsSync(join(source, 'manifest.json')))
+          histories.push((await readBackup(source))[0])
+        else if (nodeFoldersIn(source).length > 0) folders.push(...nodeFoldersIn(source))
+        else throw new RingsetError('USAGE', `${source} is neither a backup nor a data directory`)
+      } catch (error) {
+        onFailure(typeof source === 'string' ? source : 'the running cluster', error)
+      }
+    }
+    for (const history of [...histories, ...(await readNodeFolders(folders, onFailure))]) {
+      if (this.#add(history) || !areRequired) continue
+      throw new RingsetError('WRONG_CLUSTER', `${history.source} is not related to this cluster`)
+    }
+  }
+
+  /** @returns false if the history is of an unrelated cluster. */
+  #add(history: History): boolean {
+    const [own, { table, source }] = [this.chosen.table, history]
+    if (!familyOf(table).some(id => familyOf(own).includes(id))) return false
+    // A trial may only repair itself.
+    const isItself = table.clusterId === own.clusterId && modeOf(own) === 'trial'
+    if (modeOf(table) === 'trial' && !isItself) this.ignored.push(`${source}: it is a trial`)
+    else this.sources.push(history)
+    return true
+  }
+
+  get #chosenId(): string {
+    return `${this.chosen.table.clusterId} ${this.chosen.backupAtMs}`
+  }
+
+  /** What a run would do, as far as that is known before the repair. */
+  plan(): ReplayPlan {
+    const { settings } = this.chosen.table
+    const lists = new Map(settings?.values.map(({ name, json }) => [name, JSON.parse(json)]))
+    return this.#planFor(this.chosen, this.#closing, lists)
+  }
+
+  #planFor(
+    chosen: ChosenData,
+    closing: readonly string[],
+    lists: Map<string, unknown>
+  ): ReplayPlan {
+    const { table } = chosen
+    const owners = ownersOf(table.runs)
+    const hasReverted = (name: string | undefined): boolean =>
+      closing.includes('') ||
+      isClosed(table) ||
+      (name !== undefined &&
+        (isClosedTo(table, name) || closing.includes(owners[slotOfKey(name, table)]!)))
+    const gap = closing.length > 0 || table.closure ? this.#gap(table) : undefined
+    return planOf({ ...this.choices, chosen, sources: this.sources, gap, hasReverted, lists })
+  }
+
+  #gap({ closure }: RoutingTable): Gap | undefined {
+    if (this.chosen.backupAtMs !== undefined)
+      return gapAfter(this.chosen, this.sources, this.choices)
+    return { sinceMs: closure?.sinceMs, reason: 'a replica that is gone may have had more' }
+  }
+
+  /** Keeps the sources and the choices until `forget`, for a rerun. */
+  save(): void {
+    const saved: Saved = { chosenId: this.#chosenId, choices: this.choices, sources: this.sources }
+    mkdirSync(dirname(this.#file), { recursive: true, mode: 0o700 })
+    replaceFile(this.#file, JSON.stringify(saved))
+  }
+
+  forget(): void {
+    rmSync(this.#file, { force: true })
+  }
+
+  /**
+   * Replays the revocations in the repaired cluster, and ends its closure. Rejects with
+   * SET_UNAVAILABLE, with PLAN_UNCONFIRMED, and with whatever the callbacks throw.
+   */
+  async run(control: ClusterControl, hooks: RunHooks = {}): Promise<ReplayPlan> {
+    const { onProgress = () => {} } = hooks
+    const arbiters = new ArbiterCalls(control, leaderWaitMs)
+    const present = await readClosedSlots(control, onProgress)
+    const { settings } = await new SettingsOperator(control).get()
+    const plan = this.#planFor(present, [], new Map(settings.map(one => [one.name, one.value])))
+    if (plan.copies.length > 0 && !hasLevel(present.table, featureLevels.revocationLog)) {
+      throw new RingsetError('FEATURE_DISABLED', 'replaying revocations needs a finalized upgrade')
+    }
+    await hooks.onPlan?.(plan)
+    const isSkipped = (change: AccessChange): boolean =>
+      isDeletion(change) && this.choices.deletions !== 'replay'
+    const listed = new Set(plan.effective)
+    // The plan may not know all that a change affects, but it has shown each deletion.
+    const changes = plan.due.filter(one => !isDeletion(one) || (listed.has(one) && !isSkipped(one)))
+    const refused = new Map<AccessChange, string>()
+    for (const [batch, done] of batchesOf([...plan.precautions, ...changes])) {
+      onProgress(`${done} of ${plan.precautions.length + changes.length} revocations are replayed`)
+      await apply(control, batch, refused)
+    }
+    if (refused.size > 0) hooks.onRefused?.(refused)
+    for (const { name: uid } of changes.filter(({ kind }) => kind === 'erasure')) {
+      onProgress(`erasing ${uid}`)
+      const isDone = async () => (await control.api.getErasure({ uid })).state !== 'running'
+      await waitUntil(isDone, { intervalMs: pollMs })
+    }
+    // A refused revocation stays missing, so that a later run can replay it.
+    const open = new Set([...refused.keys()].map(permissionOf))
+    const declines = this.choices.deletions === 'skip'
+    for (const [batch] of batchesOf(plan.copies.filter(one => !open.has(permissionOf(one))))) {
+      const records = batch.map(one =>
+        JSON.stringify(declines && isDeletion(one) ? { ...one, isDeclined: true } : one)
+      )
+      await arbiters.ask(({ calls }) => calls.replayRevocations({ changes: [], records }))
+    }
+    const { closure } = present.table
+    if (closure === undefined) return plan
+    const command = {
+      change: 'open',
+      sets: [],
+      epoch: closure.epoch,
+      voidsSignIns: plan.voidsSignIns
+    }
+    const { epoch } = await arbiters.ask(({ calls }) => calls.changeAccess(command))
+    await arbiters.spread(epoch)
+    if ((await arbiters.table(epoch)).closure === undefined) return plan
+    throw new RingsetError(
+      'PLAN_UNCONFIRMED',
+      'more data was closed meanwhile: run `ringset recover`'
+    )
+  }
+}
+
+interface RunHooks {
+  /** Sees the final plan before it runs, and may still decide about its deletions. */
+  onPlan?(plan: ReplayPlan): Promise<void>
+  /** Gets the changes that the cluster has refused, with the error codes. Throws to stay closed. */
+  onRefused?(refused: ReadonlyMap<AccessChange, string>): void
+  onProgress?(text: string): void
+}
+
+/** Reads the cluster as soon as each closed slot is at rest in a set with a leader. */
+async function readClosedSlots(
+  control: ClusterControl,
+  onProgress: (text: string) => void
+): Promise<ChosenData> {
+  const attempt = async (): Promise<ChosenData | undefined> => {
+    const read = await readRunning(control)
+    const [{ table, indexes }] = read
+    const moving = new Set(table.moves.map(({ slot }) => slot))
+    const isAwaited = (set: string, slot: number): boolean =>
+      hasSlot(table, table.closure?.slots, slot) && (moving.has(slot) || !(set in indexes))
+    if (table.closure === undefined || ('' in indexes && !ownersOf(table.runs).some(isAwaited)))
+      return chosenDataOf(...read)
+    onProgress('waiting for leaders and slot moves')
+    return undefined
+  }
+  const present = await waitUntil(attempt, { timeoutMs: leaderWaitMs, intervalMs: pollMs })
+  if (present !== undefined) return present
+  throw new RingsetError(
+    'SET_UNAVAILABLE',
+    'a group has no leader, or slots are moving: see `ringset status`'
+  )
+}
+
+/** Yields batches of one kind each, with the number of items before each. */
+function* batchesOf<T extends AccessChange>(items: readonly T[]): Generator<[T[], number]> {
+  for (let done = 0; done < items.length; ) {
+    const next = items.slice(done, done + itemsPerCall)
+    const end = next.findIndex(({ kind }) => kind !== next[0]!.kind)
+    const batch = end < 0 ? next : next.slice(0, end)
+    yield [batch, done]
+    done += batch.length
+  }
+}
+
+/** A refusal, such as that of a full list of bans, does not stop the other changes. */
+async function apply(
+  control: ClusterControl,
+  batch: readonly AccessChange[],
+  refused: Map<AccessChange, string>
+): Promise<void> {
+  try {
+    const request = { changes: batch.map(change => JSON.stringify(change)), records: [] }
+    await new ArbiterCalls(control, leaderWaitMs).ask(({ calls }) =>
+      calls.replayRevocations(request)
+    )
+  } catch (error) {
+    if (!isFinalRefusal(error)) throw error
+    if (batch.length === 1) refused.set(batch[0]!, error.code)
+    else for (const change of batch) await apply(control, [change], refused)
+  }
+}

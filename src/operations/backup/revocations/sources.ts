@@ -1,0 +1,198 @@
+/* Reads revocation logs from backups, running clusters and data directories. It changes nothing. */
+
+import { constants, cpSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { isAccessRow, readAccessRows } from '@ringset/server/node/backup/access-rows.ts'
+import { arbiterGroup, routerGroup } from '@ringset/server/node/sole-groups.ts'
+import { cachedTableIn } from '@ringset/server/node/table-cache.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
+import { type Database, openDatabase } from '@ringset/server/storage'
+import { BackupReader, groupFileName } from '../backup-folder.ts'
+import { repeated, unanswered } from '../cut.ts'
+import { tableIn } from '../verify-backup.ts'
+import { type History, historyOf, type ReplicaData, readPages } from './history.ts'
+
+/** A history, and the rows from which it was read. */
+export type HistoryWithRows = readonly [History, readonly ReplicaData[]]
+
+/** Rejects with BACKUP_INCOMPLETE and BACKUP_DAMAGED. */
+export async function readBackup(directory: string): Promise<HistoryWithRows> {
+  const reader = new BackupReader(directory)
+  const { groups, atMs: backupAtMs } = reader.manifest
+  const replicas: ReplicaData[] = []
+  for (const { set, index } of groups) {
+    const rows = new Map<string, Buffer>()
+    for await (const chunk of reader.chunks(set)) {
+      for (const [key, value] of reader.rows(groupFileName(set), chunk)) {
+        // The value is a view of the whole chunk.
+        if (isAccessRow(set, key)) rows.set(key, Buffer.from(value))
+      }
+    }
+    replicas.push({ set, lastIndex: index, rows })
+  }
+  const [table] = tablesIn(replicas)
+  if (table === undefined)
+    throw new RingsetError('BACKUP_INCOMPLETE', `${directory} has no routing table`)
+  const source = `the backup of ${new Date(backupAtMs).toISOString()}`
+  return [historyOf({ source, table, isComplete: true, backupAtMs }, replicas), replicas]
+}
+
+/**
+ * Reads one replica of each group that has a leader or a survivor. Rejects with NO_TABLE.
+ * @param survivors the node to read instead of the leader, by the id of its set.
+ */
+export async function readRunning(
+  control: ClusterControl,
+  survivors: ReadonlyMap<string, string> = new Map()
+): Promise<HistoryWithRows> {
+  const sample = await control.sample({ isFresh: true })
+  const { table } = sample
+  if (table === undefined)
+    throw new RingsetError('NO_TABLE', 'no node responds with a routing table')
+  const status = clusterStatus(sample)
+  const leaders = listedSets(status).map(({ id, router }) => [id, router.leader] as const)
+  // Before the upgrade is finalized, a node may not know the call, and has no records either.
+  const mayFail = !hasLevel(table, featureLevels.revocationLog) && table.closure === undefined
+  const replicas: ReplicaData[] = []
+  for (const [set, node] of new Map([['', status.arbiter.leader], ...leaders, ...survivors])) {
+    if (node === null) continue
+    const read = readReplica(control, node, set)
+    const replica = await (mayFail ? read.catch(() => undefined) : read)
+    if (replica !== undefined) replicas.push(replica)
+  }
+  // A slot that moves between two reads may be in neither.
+  const isComplete = replicas.length > table.sets.length && table.moves.length === 0
+  const source = `the running cluster ${table.clusterId}`
+  return [
+    historyOf({ source, table: tablesIn(replicas)[0] ?? table, isComplete }, replicas),
+    replicas
+  ]
+}
+
+/** Reads each running node's replicas of these groups, before a recovery replaces them. */
+export async function readReplicas(
+  control: ClusterControl,
+  sets: readonly string[],
+  table: RoutingTable
+): Promise<History[]> {
+  const histories: History[] = []
+  for (const { id, status } of (await control.sample()).nodes) {
+    const replicas: ReplicaData[] = []
+    for (const set of status === undefined ? [] : sets) {
+      const replica = await readReplica(control, id, set).catch(ignoring('UNSUPPORTED'))
+      if (replica !== undefined) replicas.push(replica)
+    }
+    const facts = { source: `node ${id}`, table: tablesIn(replicas)[0] ?? table, isComplete: false }
+    if (replicas.length > 0) histories.push(historyOf(facts, replicas))
+  }
+  return histories
+}
+
+function readReplica(control: ClusterControl, node: string, set: string): Promise<ReplicaData> {
+  const { calls } = control.node(node)
+  return readPages(set, after =>
+    repeated(() => calls.readAccessRows({ set, after }), unanswered, undefined)
+  )
+}
+
+const tablesIn = (replicas: readonly ReplicaData[]): RoutingTable[] =>
+  replicas.flatMap(({ set, rows }) => (set === '' && tableIn(rows)) || [])
+
+/** The directories of nodes in a path, which is one itself, contains them, or is a data directory. */
+export function nodeFoldersIn(path: string): string[] {
+  const isOfNode = (folder: string): boolean => existsSync(join(folder, 'db', 'meta'))
+  if (isOfNode(path)) return [path]
+  const parent = existsSync(join(path, 'nodes')) ? join(path, 'nodes') : path
+  return readdirSync(parent)
+    .map(name => join(parent, name))
+    .filter(isOfNode)
+}
+
+/**
+ * Reads the directories of stopped nodes, and returns one history for each cluster.
+ * @param onFailure gets each directory that cannot be read, and may throw.
+ */
+export async function readNodeFolders(
+  folders: readonly string[],
+  onFailure: (folder: string, error: unknown) => void
+): Promise<History[]> {
+  const cached = new Map(folders.map(folder => [folder, cachedTableIn(folder)]))
+  const tables = [...cached.values()].filter(table => table !== undefined)
+  const clusterIds = new Set(tables.map(({ clusterId }) => clusterId))
+  const sets = ['', ...new Set(tables.flatMap(({ sets }) => sets.map(({ id }) => id)))]
+  const nodes: { folder: string; clusterId: string; node: string; replicas: ReplicaData[] }[] = []
+  for (const [folder, table] of cached) {
+    try {
+      // A directory without a routing table can be assigned only if the others are of one cluster.
+      const { clusterId } = table ?? (clusterIds.size === 1 ? tables[0]! : {})
+      if (clusterId === undefined)
+        throw new RingsetError('NO_TABLE', `${folder} has no routing table`)
+      nodes.push({ folder, clusterId, ...(await readDatabase(folder, sets)) })
+    } catch (error) {
+      onFailure(folder, error)
+    }
+  }
+  return [...new Set(nodes.map(({ clusterId }) => clusterId))].map(id => {
+    const own = nodes.filter(({ clusterId }) => clusterId === id)
+    const replicas = own.flatMap(({ replicas }) => replicas)
+    const known = [...tables.filter(({ clusterId }) => clusterId === id), ...tablesIn(replicas)]
+    const table = known.reduce((a, b) => (b.epoch > a.epoch ? b : a))
+    // Each committed entry is in a majority of the logs.
+    const hasMajority = (set: string, members: readonly unknown[]): boolean => {
+      const holders = own.filter(({ replicas }) => replicas.some(one => one.set === set))
+      return 2 * new Set(holders.map(({ node }) => node)).size > members.length
+    }
+    const isComplete =
+      hasMajority('', table.arbiters) && table.sets.every(set => hasMajority(set.id, set.routers))
+    const names = [...new Set(own.map(({ folder }) => basename(folder)))].join(', ')
+    return historyOf(
+      { source: `the data of ${names} in cluster ${id}`, table, isComplete },
+      replicas
+    )
+  })
+}
+
+/** Opening a database changes it, and this one may be evidence, so it works on a copy. */
+async function readDatabase(folder: string, sets: readonly string[]) {
+  // /tmp is often in memory.
+  const directory = mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', 'ringset-folders-'))
+  let database: Database | undefined
+  let node = ''
+  const read = async (onFatal: (error: RingsetError) => void): Promise<ReplicaData[]> => {
+    cpSync(join(folder, 'db'), directory, { recursive: true, mode: constants.COPYFILE_FICLONE })
+    const options = { directory, log: silentLog, metrics: noMetrics, onFatal }
+    const open = () => openDatabase({ ...options, clusterNodeIdentity: node })
+    database = await open().catch(error => {
+      if (error.code !== 'WRONG_CLUSTER') throw error
+      // A database opens only for its own node, and its refusal names that node.
+      node = error.facts.found
+      return open()
+    })
+    const replicas: ReplicaData[] = []
+    for (const set of sets) {
+      const store = await database.group(set === '' ? arbiterGroup : routerGroup(set))
+      const { applied, quarantine } = store.recovered
+      if (store.lastIndex() === 0 || quarantine !== undefined) continue
+      const rows = { getRow: store.getState.bind(store), readRows: store.readRange.bind(store) }
+      replicas.push(
+        await readPages(set, after => readAccessRows({ set, store, applied, ...rows }, after))
+      )
+    }
+    return replicas
+  }
+  try {
+    // After a failure of the disk, a database calls only `onFatal`.
+    const replicas = await new Promise<ReplicaData[]>((resolve, reject) =>
+      read(reject).then(resolve, reject)
+    )
+    return { node, replicas }
+  } finally {
+    await database?.close()
+    rmSync(directory, { recursive: true, force: true })
+  }
+}

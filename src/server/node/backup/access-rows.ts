@@ -1,0 +1,79 @@
+/*
+ * Reads what a replay of revocations needs from one replica: its revocation log, and the rows that
+ * hold credentials. Nodes use it for their running replicas, and the CLI for data directories.
+ */
+
+import { holdsPermissions } from '@ringset/core/protocol/revocations/record-permissions.ts'
+import { revocationRecords } from '@ringset/core/protocol/revocations/revocations.ts'
+import type { GroupStore, RowPage } from '@ringset/core/raft'
+import { ArbiterMachine, revocationRows, tableRow } from '@ringset/core/roles/arbiter'
+import { recordSeparator } from '@ringset/core/roles/router/state/records/records.ts'
+import { revocationLogRow } from '@ringset/core/roles/router/state/revocations/revocation-log.ts'
+import type { ResponseOf } from '#services/control/control-source.ts'
+import { applyTail, detachedMachine } from './whole-log.ts'
+
+const readBytes = 64 * 1024
+const readsPerPage = 64
+/** Sorts after all keys. */
+const keysEnd = '\x7f'
+/** The kinds of a router's rows that may be wanted, in the order of their keys. */
+const routerKinds = ['group-home', 'group-info', 'record', revocationLogRow]
+
+/** A replica whose rows have the entries of `store` up to `applied`. */
+export interface ReplicaRows {
+  /** Empty for the arbiters. */
+  readonly set: string
+  readonly store: GroupStore
+  readonly applied: number
+  readonly getRow: GroupStore['getState']
+  readonly readRows: GroupStore['readRange']
+}
+
+/** @param set empty for the arbiters. */
+export function isAccessRow(set: string, key: string): boolean {
+  if (set === '') return key === tableRow || key.startsWith(`${revocationRows.name}/`)
+  const kind = key.split('/', 2)[1]!
+  if (kind !== 'record') return routerKinds.includes(kind)
+  const collection = key.split(recordSeparator)[1]!.split('/')[1]!
+  return collection === revocationRecords.log.name || holdsPermissions(collection)
+}
+
+/** Reads a page. If a key occurs twice, the first value counts; an empty one is a deleted row. */
+export async function readAccessRows(
+  replica: ReplicaRows,
+  after: string
+): Promise<ResponseOf<'readAccessRows'>> {
+  const { set, store } = replica
+  const lastIndex = store.lastIndex()
+  const rows: RowPage['rows'][number][] = after === '' ? [...unappliedRows(replica)] : []
+  let next = after
+  for (let reads = 0; reads < readsPerPage; reads++) {
+    const range = { after: next, before: keysEnd, maxBytes: readBytes, isContinued: next !== '' }
+    const page = await new Promise<RowPage>(done => replica.readRows(range, done))
+    rows.push(...page.rows)
+    next = page.more ? skipUnwanted(set, page.rows.at(-1)![0]) : ''
+    if (next === '') break
+  }
+  const wanted = rows.filter(([key]) => isAccessRow(set, key))
+  return { keys: wanted.map(row => row[0]), values: wanted.map(row => row[1]), next, lastIndex }
+}
+
+/** Where a scan continues after a key, so that it does not read the messages. */
+function skipUnwanted(set: string, key: string): string {
+  const [prefix, kind = ''] = key.split('/', 2)
+  if (set === '' || routerKinds.includes(kind)) return key
+  // A scan excludes its bound, and a row of the whole group may have no id.
+  const bounds = routerKinds.map(wanted => `${prefix}/${wanted}`)
+  const next = bounds.find(bound => `${bound}/` > key)?.slice(0, -1) ?? `${prefix}0`
+  return next > key ? next : key
+}
+
+/**
+ * The rows that the rest of the log would change. A replica may not know that its last entries were
+ * committed and acknowledged.
+ */
+function unappliedRows({ set, store, applied, getRow }: ReplicaRows): Map<string, Buffer> {
+  const machine = set === '' ? new ArbiterMachine() : detachedMachine()
+  const changed = applyTail(store, applied + 1, machine, getRow)
+  return new Map([...changed].map(([key, value = Buffer.alloc(0)]) => [key, value]))
+}
