@@ -37,12 +37,8 @@ export interface SetReport extends CarriedSlots {
 
 export interface Leaving {
   readonly startMs: number
-  /** The command that continues after an interruption. */
-  readonly again: string
   /** Undefined if the table no longer lists the set. */
   readonly carried: CarriedSlots | undefined
-  /** Advice on the folders of its nodes. */
-  readonly folders: string
   /** Removes the nodes of the set from the machines of a deployment. */
   readonly uninstall?: (() => Promise<void>) | undefined
 }
@@ -51,7 +47,7 @@ export interface Leaving {
 export async function leaveCluster(
   { target, deployed, slowOperator, work, endProgress }: SetScene,
   id: string,
-  { startMs, again, carried, folders, uninstall }: Leaving,
+  { startMs, carried, uninstall }: Leaving,
   { json }: JsonOptions
 ): Promise<void> {
   const report = (): SetReport => {
@@ -65,7 +61,7 @@ export async function leaveCluster(
       endProgress()
       if (json) printJson({ ...report(), removed: false })
       else print(`set ${id} is not removed yet, ${movedText(report())}`)
-      sayWhatIsLeft(report(), work.signal, again)
+      sayWhatIsLeft(report(), work.signal, `ringset set remove ${id}`)
       process.exitCode = exitCodes.refused
       return
     }
@@ -81,7 +77,7 @@ export async function leaveCluster(
   if (json) printJson({ ...report(), removed: true })
   else {
     print(`set ${id} is removed, ${movedText(report())}`)
-    if (retired !== undefined) stoppedLines(retired, folders).forEach(print)
+    if (retired !== undefined) stoppedLines(retired).forEach(print)
     else if (uninstall === undefined) print(rest)
   }
   if (retired !== undefined && retired.shared.length > 0) {
@@ -95,14 +91,16 @@ export function nodesToStop({ target }: SetScene, id: string): string[] {
   return nodesOf(target.config(), id).map(node => node.id)
 }
 
-function stoppedLines({ stopped }: RetiredSet, folders: string): string[] {
+function stoppedLines({ stopped }: RetiredSet): string[] {
   const named = (stuck: boolean): string =>
     stopped
       .filter(({ how }) => (how === 'stuck') === stuck)
       .map(({ id }) => id)
       .join(', ')
   return [
-    ...(named(false) === '' ? [] : [`stopped: ${named(false)}; ${folders}`]),
+    ...(named(false) === ''
+      ? []
+      : [`stopped: ${named(false)}; their folders are no longer needed`]),
     ...(named(true) === '' ? [] : [`still running after SIGKILL: ${named(true)}`])
   ]
 }

@@ -27,7 +27,7 @@ describe('the simulation', () => {
   })
 
   it('resumes sets after nodes went back in time', () => {
-    const swarm = mutantNamed('forks-unmerged').world!
+    const swarm = mutantNamed('copies-uncompared').world!
     const verdict = simulate({ seed: 2, faultMs, swarm })
     expect(verdict.text).toBeUndefined()
     expect(Object.keys(verdict.marks).join()).toContain('group stopped')

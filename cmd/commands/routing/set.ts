@@ -253,10 +253,8 @@ async function removeSet(scene: SetScene, id: string, options: SetOptions): Prom
     return
   }
   const carried = known ? await slowOperator.drain(id, work) : undefined
-  const again = `ringset set remove ${id}`
-  const folders = 'their folders are no longer needed'
   const uninstall = change && (() => deployed!.run(change))
-  await leaveCluster(scene, id, { startMs, again, carried, folders, uninstall }, options)
+  await leaveCluster(scene, id, { startMs, carried, uninstall }, options)
   if (deployed) forgetSetId(dataFolder(options.data), id)
 }
 

@@ -8,7 +8,7 @@ import {
 } from '@ringset/core/protocol/packets/message-header.ts'
 import { timelineKey, timelineRow } from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import { expect, it } from 'vitest'
-import { compare, type Source } from './dropped-messages.ts'
+import { compare, hasText, type Source } from './dropped-messages.ts'
 
 /** `2b` has the msgid 2 in the history b. */
 function message(name: string, header: Partial<MessageHeader> = {}, text = name): Message {
@@ -89,6 +89,12 @@ it.each<[string, Source[], string]>([
     'withheld 2c'
   ]
 ])('finds the dropped messages of %s', async (_, sources, expected) => {
-  const dropped = await compare(sources, () => 's1')
+  const dropped = (await compare(sources, () => 's1')).filter(hasText)
   expect(dropped.map(it => (it.mayExport ? it.message.body : 'withheld')).join(' ')).toBe(expected)
+})
+
+it('finds a conflict without any text, which also rules out the retirement of a set', async () => {
+  const reaction = message('2b', { kind: messageKinds.reaction, target: 1 })
+  const dropped = await compare([home('1a', '2a'), copy('1a', reaction)], () => 's1')
+  expect(dropped.map(hasText)).toEqual([false])
 })

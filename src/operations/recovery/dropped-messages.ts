@@ -26,12 +26,17 @@ import { readChunk } from '@ringset/server/storage'
 import { close, download } from '#backup/cut.ts'
 import { type Diagnosis, survivorsOf } from './diagnosis.ts'
 
-/** A content message or an edit that the repaired cluster will not have. */
+/** A message of any kind that the repaired cluster will not have. */
 export interface DroppedMessage {
   readonly session: string
   readonly message: Message
   /** False if any history has recalled or erased it, or if it has a timer. */
   readonly mayExport: boolean
+}
+
+/** Whether a user has written it: content or an edit, and no reaction or change of a group. */
+export function hasText({ message }: DroppedMessage): boolean {
+  return !isBreak(message) && (isContent(message) || message.header?.kind === messageKinds.edit)
 }
 
 /** One replica of a set. */
@@ -197,7 +202,7 @@ export class SessionComparison {
       for (const message of this.#suffixes[at]!) {
         const identity = identityOf(message)
         const edited = message.header?.kind === messageKinds.edit ? message.header.target : 0
-        if (seen.has(identity) || isBreak(message) || !(isContent(message) || edited)) continue
+        if (seen.has(identity)) continue
         seen.add(identity)
         const mayExport = !this.#withheld.has(identity) && !this.#withheld.has(edited)
         yield { session: this.session, message, mayExport }

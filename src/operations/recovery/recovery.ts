@@ -31,14 +31,14 @@ import {
   settledSample,
   survivorsOf
 } from './diagnosis.ts'
-import { type DroppedMessage, findDropped } from './dropped-messages.ts'
+import { type DroppedMessage, findDropped, hasText } from './dropped-messages.ts'
 import { arbiterOrderOf, resumeOrderOf } from './resume-plan.ts'
 
 /** The repairs of a cluster, and what they cost. */
 export interface RepairPlan extends Diagnosis {
   /** The groups for which the operator must still choose a history. */
   readonly undecided: readonly string[]
-  /** The messages that the repair deletes. Empty while a group is undecided. */
+  /** The messages with text that the repair deletes. Empty while a group is undecided. */
   readonly dropped: readonly DroppedMessage[]
 }
 
@@ -90,7 +90,7 @@ export class Recovery {
     // Only a set that continues in place can make other sets drop their copies.
     if (dropped.length > 0)
       found = await diagnose(this.#control, found.sample, this.#choices, false)
-    return { ...found, undecided, dropped }
+    return { ...found, undecided, dropped: dropped.filter(hasText) }
   }
 
   /**
@@ -98,7 +98,7 @@ export class Recovery {
    * @returns false if the cluster has changed, so that it needs a further plan.
    */
   async repair(plan: RepairPlan): Promise<boolean> {
-    const mayRetire = plan.dropped.length === 0
+    const mayRetire = plan.retired.some(({ lost }) => !lost)
     const sample = await this.#control.sample({ isFresh: true, isBrief: true })
     let present = await diagnose(this.#control, sample, this.#choices, mayRetire)
     const survivor = survivorsOf(plan).get('')

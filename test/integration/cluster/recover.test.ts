@@ -95,6 +95,9 @@ it('two of three machines go back in time, halt, and resume with one history', a
   expect((await ringset(test, 'recover', '--yes')).text).toContain('Nothing to recover')
   expect((await test.newestTable()).apiKeys?.map(({ name }) => name)).toEqual(['chosen'])
   for (const group of ['old', 'new']) await api.sendMessage({ from: bob, group, text: 'still in' })
+  for (const uid of [bannedOnNewest, bannedOnOlder, staysBanned]) {
+    await expect(test.client(uid).connect()).rejects.toMatchObject({ code: 'BANNED' })
+  }
   await expect.poll(() => resets, { timeout }).toBe(1)
 
   // The other two have the chosen history on their disks, and their votes.

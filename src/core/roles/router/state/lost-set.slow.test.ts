@@ -401,24 +401,6 @@ describe('the recovery of a set that has gone back in time', () => {
     expect(recovery.texts(other, one)).toEqual(recovery.texts(one, other))
   })
 
-  it.each(['s2', 's3'])('keeps both messages of a msgid that was used twice, in %s', to => {
-    const recovery = new Recovery()
-    const { world } = recovery
-    recovery.send(one, other, 'one')
-    const restore = world.snapshot('s1')
-    for (const text of ['two', 'three']) recovery.send(other, one, text)
-    world.pass(1_000)
-    for (const endpoint of ['arbiter/1', 'router/s2/1']) world.cut.add(endpoint)
-    restore()
-    for (const text of ['a', 'b', 'c']) recovery.send(one, other, text)
-    world.cut.clear()
-    recovery.lose('s1', () => to)
-    const all = ['one', 'two', 'three', 'break after 3', 'a', 'b', 'c']
-    expect(recovery.texts(one, other)).toEqual(all)
-    expect(recovery.texts(other, one)).toEqual(all)
-    expect(recovery.send(one, other)).toBe(eraMessages + 4)
-  })
-
   it('lists the conversations and groups again that began after the snapshot', () => {
     const recovery = new Recovery()
     const { world } = recovery

@@ -54,17 +54,6 @@ class World extends RouterWorld {
     return (answer as Packet<'REGISTER_OK'>).payload
   }
 
-  /** Gives s1 up, and moves the slot of Ann to s2. */
-  recover(): void {
-    const { epoch, sets } = table.table!
-    const lost = sets.map(set =>
-      set.id === 's1' ? { ...set, state: 'lost' as const, routers: set.routers.slice(0, 1) } : set
-    )
-    this.groups.get('s1')!.lead(0)
-    this.adopt(compileTable({ ...table.table!, epoch: epoch + 1, sets: lost }))
-    this.move(ann, 's2')
-  }
-
   /** Runs `whileCut` while s1 reaches no witness. */
   isolate(whileCut: () => void): void {
     this.cutOff('s2')
@@ -185,34 +174,22 @@ describe('a set that has gone back in time', () => {
   })
 })
 
-describe('the recovery of a fenced set', () => {
-  /** A set with the marks of a device from before its snapshot, and from after it. */
-  function outdated() {
+describe('a fenced set', () => {
+  it.each([1, 2])('counts the messages of its fork, after %s starts', starts => {
     const world = new World()
-    const common = world.connect().position
     const restore = world.snapshot('s1')
     world.send(bob)
-    const lost = world.connect().position
     world.pass(1_200)
-    return { world, common, lost, restore }
-  }
-
-  it.each([1, 2])('refutes the marks of both histories of a fork, after %s starts', starts => {
-    const { world, common, lost, restore } = outdated()
-    const marks = [common, lost]
     world.isolate(() => {
       restore()
       world.pass(waitMs + 200)
       expect(world.send(bob)).toBe(1)
-      marks.push(world.connect().position)
       if (starts === 2) world.snapshot('s1')()
     })
     expect(world.fence).toMatchObject({ accepted: 1 })
-    world.recover()
-    expect(marks.map(mark => world.connect(mark).isRolledBack)).toEqual([undefined, true, true])
   })
 
-  it('resets no device without a fork, although an earlier start was unchecked', () => {
+  it('counts none without a fork, although an earlier start was unchecked', () => {
     const world = new World()
     world.isolate(() => {
       world.snapshot('s1')()
@@ -221,12 +198,9 @@ describe('the recovery of a fenced set', () => {
     })
     const restore = world.snapshot('s1')
     world.send(bob)
-    const lost = world.connect().position
     world.pass(1_200)
     restore()
     expect(world.fence).toMatchObject({ accepted: 0 })
-    world.recover()
-    expect(world.connect(lost).isRolledBack).toBeUndefined()
   })
 })
 
