@@ -1,3 +1,5 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import {
   existsSync,
   mkdirSync,
@@ -9,10 +11,12 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { quoted } from '@ringset/operations/deploy/templates.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { readJournal } from '@ringset/operations/restore/journal.ts'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
+import { builtProgram } from '../../support/test-cluster.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'ringset-restore-'))
 const data = join(folder, 'data')
@@ -129,6 +133,23 @@ it('needs only the repository and the key, and does not bring back a retired sec
   expect(secrets()).toEqual(before)
   expect(secrets()).not.toContain(retired)
   expect(await notes()).toEqual(['kept'])
+})
+
+it('replays a revocation that is made while the plan awaits its confirmation', async () => {
+  for (const name of ['valid-key', 'leaked-key'])
+    await cli.json('key', 'create', name, '--scope', 'messages:read')
+  const words = [builtProgram, 'restore', await backUp(), ...fromRepository, '--data', data]
+  // `script` gives the command a terminal, so that it asks.
+  const line = [process.execPath, ...words].map(quoted).join(' ')
+  const terminal = spawn('script', ['-qefc', line, 'terminal.txt'], { cwd: folder })
+  onTestFinished(() => void terminal.kill())
+  await expect.poll(() => read('terminal.txt'), { timeout: 60_000 }).toContain('Proceed?')
+  await cli.json('key', 'revoke', 'leaked-key')
+  terminal.stdin.write('y\n')
+  const [code] = await once(terminal, 'exit')
+  expect(code, read('terminal.txt')).toBe(0)
+  expect(read('terminal.txt')).toContain('is serving')
+  expect((await cli.run('key', 'list')).stdout.match(/\w+-key/g)).toEqual(['valid-key'])
 })
 
 it('after a break-in, the old secret, certificates and recovery key are useless', async () => {
