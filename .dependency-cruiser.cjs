@@ -512,6 +512,7 @@ const homes = {
     'operations/console/api',
     'operations/deploy',
     'operations/machines',
+    'operations/restore',
     'core/protocol',
     'operations/console',
     'server/services/foundation/audit',

@@ -231,7 +231,7 @@ async function confirm(
   if (!options.json) {
     printText(`${clean(title)}:`)
     for (const [i, step] of plan.steps.entries()) printText(`  ${i + 1}. ${clean(step)}`)
-    for (const line of ['', ...(replay?.lines ?? [])]) printText(line)
+    for (const line of [...(replay?.lines ?? []), '']) printText(line)
     for (const text of plan.warnings) printText(`${paint('warning', 'yellow')}: ${clean(text)}`)
   }
   const isConfirmed = options.yes || (isInteractive(options) && (await askYesOrNo('Proceed?')))
