@@ -1,4 +1,5 @@
 import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { relationOf } from '@ringset/core/raft'
 import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
 import { slotPrefix } from '@ringset/core/roles/router/state/rows/row-keys.ts'
 import { withRollback, withTimeTravel } from '../../src/verify/sim/swarm.ts'
@@ -70,10 +71,13 @@ export const rollbackMutants: readonly Mutant[] = [
     tamper: () => ({
       replica: replica => {
         const step = replica.step.bind(replica)
-        replica.step = ({ lineage, ...message }) =>
-          step(
-            lineage ? { ...message, lineage: { ...lineage, lastChangeIndex: undefined } } : message
-          )
+        replica.step = message => {
+          if (message.lineage === undefined) return step(message)
+          const lineage = { ...message.lineage, lastChangeIndex: undefined }
+          const isFork = relationOf(replica.lineage(), lineage) === 'diverged'
+          const wantsAnswer = message.type !== 'lineage' || message.wantsAnswer
+          step(isFork ? { ...message, type: 'lineage', wantsAnswer, lineage } : message)
+        }
         return replica
       }
     })
