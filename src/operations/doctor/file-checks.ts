@@ -64,7 +64,6 @@ export async function storedFileChecks(
 ): Promise<Finding[]> {
   const ids = nodes.filter(({ status }) => status?.entries.length).map(({ id }) => id)
   if (ids.length === 0) return []
-  // Older versions lack the call.
   const { files = [] } = await control
     .node(ids[0]!)
     .calls.sampleFiles({})

@@ -50,8 +50,8 @@ export function timeLeftMs(
 }
 
 /**
- * The moves with their sizes. A set that is lost, does not answer or has an older version gives
- * none. A follower measures if there is one, so that the leader's users do not wait.
+ * The moves with their sizes. A set that is lost or does not answer gives none.
+ * A follower measures if there is one, so that the leader's users do not wait.
  */
 export async function withSizes(
   moves: readonly PlannedMove[],

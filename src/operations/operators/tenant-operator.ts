@@ -239,10 +239,7 @@ export class TenantOperator {
     const joins = !exists(table) && exists(next)
     const leaves = exists(table) && !exists(next)
     const namingSettings = tenantSettings.filter(name => {
-      // A node of an earlier version lacks the later settings.
-      const entries: { tenant?: string }[] = settings.some(one => one.name === name)
-        ? setting(name)
-        : []
+      const entries: { tenant?: string }[] = setting(name)
       return entries.some(({ tenant }) => tenant === id)
     })
     const idleSettings = [

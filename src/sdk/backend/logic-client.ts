@@ -629,7 +629,7 @@ export class LogicClient extends BackendCalls {
   /**
    * Makes this client an instance that runs handlers for the requests of users: see
    * docs/build/handlers.md. Resolves when the gateways have accepted it. Call it once.
-   * @throws API_KEY_INVALID, API_KEY_EXPIRED, SCOPE_MISSING, FEATURE_DISABLED, UNREACHABLE
+   * @throws API_KEY_INVALID, API_KEY_EXPIRED, SCOPE_MISSING, UNREACHABLE
    * @example
    * ```ts
    * await logic.serve({ 'orders.list': ({ uid }) => [`an order of ${uid}`] })

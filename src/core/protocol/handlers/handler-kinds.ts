@@ -85,7 +85,7 @@ const outcomes = [
 ] as const
 
 /**
- * The cause of an outcome. An older gateway reads only the outcome.
+ * The cause of an outcome.
  * - `user`, with `busy`: the user has as many running handlers as one user may have.
  * - `full`, with `busy`: the instance has no room. Another one may take the request.
  * - `later`, with `busy`: the handler has said that it has done nothing, or earlier ones hang.

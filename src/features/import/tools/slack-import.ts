@@ -252,9 +252,7 @@ class SlackImport {
         .map(({ isGuest = false, botId: _, ...user }) => ({
           ...user,
           uid: this.#chosenUid(user),
-          guest: isGuest || undefined,
-          // An older node would create an ordinary member, which the dry run has shown.
-          deactivated: user.deactivated || (isGuest && this.#users.get(user.id)?.role !== 'guest')
+          guest: isGuest || undefined
         }))
       const answer = await retried(
         () => api.importUsers({ source: 'slack', prefix, users, dryRun }),

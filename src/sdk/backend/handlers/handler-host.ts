@@ -234,7 +234,6 @@ export class HandlerHost {
 
 function refusalOf({ code: number, text }: PayloadOf<'ERROR'>): RingsetError {
   const code = errorCodeOf(number)
-  if (code === 'UNKNOWN_KIND') return new RingsetError('FEATURE_DISABLED')
   if (code !== 'FORBIDDEN') return new RingsetError(code, text)
   return new RingsetError('API_KEY_INVALID', 'with this credential, `serve` needs an API key')
 }

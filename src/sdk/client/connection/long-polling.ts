@@ -158,7 +158,7 @@ class PollingClientTransport implements Transport {
   /** The offset up to which the waiting request for data carries the written bytes. */
   #carriedBytes = 0
   #isSending = false
-  /** An older gateway or a proxy may refuse GET. The connection then uses only POST. */
+  /** A proxy may refuse GET. The connection then uses only POST. */
   #get: 'untried' | 'works' | 'refused' = 'untried'
   #endPause = (): void => {}
   #state: 'open' | 'ending' | 'closed' = 'open'

@@ -108,7 +108,7 @@ export class Preferences {
       this.#learn(stored)
       if (stored.userLevel?.notify === notify) return
     }
-    throw new RingsetError('FEATURE_DISABLED')
+    throw new RingsetError('OVERLOADED')
   }
 
   /** Answers and notices may arrive in any order. */

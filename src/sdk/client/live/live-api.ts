@@ -369,7 +369,6 @@ export interface ConversationCalls {
 
   /**
    * Changes it on all devices. With `mentions`, conversations of two still have the level `all`.
-   * @throws FEATURE_DISABLED
    */
   setNotifyLevel(level: NotifyLevel, options?: CallOptions): Promise<void>
 

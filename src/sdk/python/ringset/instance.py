@@ -307,7 +307,7 @@ def _refusal(frame: Frame) -> RingsetError:
     error = packets.read_error(Reader(frame.payload)).error
     if error.code == "FORBIDDEN":
         return RingsetError("API_KEY_INVALID", "with this credential, `serve` needs an API key")
-    return RingsetError("FEATURE_DISABLED") if error.code == "UNKNOWN_KIND" else error
+    return error
 
 
 async def _until(is_reached: Callable[[], bool], timeout_s: float) -> None:

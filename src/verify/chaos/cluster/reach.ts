@@ -79,7 +79,7 @@ async function remoteConfig(control: ClusterControl): Promise<ClusterConfig> {
   const config = reportedConfig(await control.sample())
   const all = await Promise.all(config.nodes.map(({ id }) => settingsOf(control.node(id))))
   const { limits, presence, raft, entry, sets: known } = all[0]!
-  const sets = config.sets.map(set => known?.find(({ id }) => id === set.id) ?? set)
+  const sets = config.sets.map(set => known.find(({ id }) => id === set.id) ?? set)
   const nodes = config.nodes.map((node, i) => ({ ...node, zone: all[i]!.zone }))
   return { ...config, limits, presence, raft, entry: { ...config.entry, ...entry }, nodes, sets }
 }
