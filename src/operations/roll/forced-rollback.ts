@@ -21,7 +21,7 @@ import { mustAllowRollback, runsRelease } from './upgrade.ts'
 
 const pollMs = 200
 
-/** Why the cluster is too damaged for a rolling restart; undefined if it is not, or heals in time. */
+/** Why the cluster is too damaged for a rolling restart; undefined if it is healthy in time. */
 export async function lastingDamage(
   control: ClusterControl,
   timeoutMs: number

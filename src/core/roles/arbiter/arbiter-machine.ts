@@ -9,7 +9,8 @@
  *
  * Invariants:
  * - The *epoch*, the table's version number, is assigned here. An entry that changes the table
- *   raises it by one, however many commands it has; only a recovery and a second arbiter skip epochs.
+ *   raises it by one, however many commands it has; only a recovery and a second arbiter skip
+ *   epochs.
  * - An entry that leaves the table as it was creates no epoch.
  * - A replica throws rather than encode a table with a feature level that it does not know.
  */

@@ -593,7 +593,7 @@ export class Arbiter implements Role {
     }
   }
 
-  /** Continues above the tables that the log lacks, if they differ only in the state of processes. */
+  /** Continues above the tables that the log lacks, if they differ only in process states. */
   #skipIdleTables(): void {
     const own = this.#table()
     const { table, encoded } = this.#options.keeper.view()
