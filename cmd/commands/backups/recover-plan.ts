@@ -1,6 +1,5 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import { tableLines } from '@ringset/operations/cli/terminal.ts'
-import { isBeyond, type RecoveryPlan } from '@ringset/operations/operators/set-recovery.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import type { ArbiterRecoveryPlan } from '@ringset/operations/recovery/arbiter-recovery.ts'
 import { isDamaged } from '@ringset/operations/recovery/diagnosis.ts'
@@ -14,7 +13,7 @@ export function planReport(plan: RepairPlan, exportFile: string | undefined, rep
   return {
     arbiters: arbiters && { source: arbiters.source, replicas: arbiters.arbiters },
     resumed: resumed.map(summaryOf),
-    retired,
+    retired: retired.map(summaryOf),
     droppedMessages: dropped.length,
     exportedMessages: dropped.filter(({ mayExport }) => mayExport).length,
     exportFile,
@@ -29,8 +28,11 @@ export function planLines(plan: RepairPlan, exportFile: string | undefined): str
     ...(isDamaged(plan) ? [] : ['No group is damaged.']),
     ...plan.learners.map(id => `Arbiter ${id} becomes a voter.`),
     ...(arbiters ? arbiterLines(arbiters) : []),
-    ...resumed.flatMap(one => resumedLines(one, undecided.length === 0)),
-    ...retired.flatMap(retiredLines)
+    ...resumed.flatMap(one => [
+      ...groupLines(one),
+      ...(undecided.length > 0 ? [''] : lossLines(one))
+    ]),
+    ...retired.flatMap(one => [...groupLines(one), ...retiredLines(one)])
   ]
   const hasSets = retired.length > 0 || resumed.some(({ group }) => group.set !== '')
   if (undecided.length > 0 || !hasSets) return lines
@@ -71,15 +73,14 @@ function stateOf({ raft, lineage, router }: Copy): string {
   return lineage.needsHealing ? 'has lost data' : ''
 }
 
-function resumedLines(plan: GroupPlan, isDecided: boolean): string[] {
+function groupLines(plan: GroupPlan): string[] {
   const isSet = plan.group.set !== ''
   const rows = summaryOf(plan).copies.map(({ replica, node, lastIndex, messages, state }) => {
     return [replica, node, lastIndex, isSet ? messages : '', state]
   })
   return [
     stoppedText(plan.group),
-    ...tableLines(['replica', 'node', 'last entry', isSet ? 'messages' : '', ''], rows),
-    ...(isDecided ? lossLines(plan) : [''])
+    ...tableLines(['replica', 'node', 'last entry', isSet ? 'messages' : '', ''], rows)
   ]
 }
 
@@ -101,31 +102,15 @@ function lossLines(plan: GroupPlan): string[] {
   )
 }
 
-function retiredLines({ set, lost, survivor, others, moves, missingSlots }: RecoveryPlan) {
-  const rows = [survivor, ...others].map(({ replica, node, lastIndex, state }) => {
-    return [replica, node, state === 'unreachable' ? '' : lastIndex, state]
-  })
-  const targets = [...new Set(moves.map(({ to }) => to))].join(', ')
-  const silent = others.flatMap(({ state, node }) => (state === 'unreachable' ? node : []))
-  const newer = others.find(other => other.state === 'damaged' && isBeyond(other, survivor))
-  return [
-    lost ? `set ${set} is being retired` : `set ${set} has lost its majority`,
-    ...tableLines(['replica', 'node', 'last entry', ''], rows),
-    ...bullets(
-      moves.length > 0 &&
-        `The data on ${survivor.node} moves to ${targets} (${counted(moves.length, 'slot')}).`,
-      'The set is removed permanently, and its name cannot be reused.',
-      survivor.lastIndex === 0
-        ? 'All its data is lost, except for the copies of conversations in other sets.'
-        : `Messages and other changes that neither ${survivor.node} nor another set has are lost.`,
-      survivor.state === 'damaged' && `${survivor.node} is damaged: some of its data is missing.`,
-      !lost &&
-        newer !== undefined &&
-        `${newer.node} is damaged, but has newer entries. To read it instead, add --from ${set}=${newer.node}.`,
-      missingText(missingSlots),
-      silent.length > 0 && removalText(silent)
-    )
-  ]
+function retiredLines({ chosen, silent, missingSlots }: GroupPlan): string[] {
+  const { nodeId } = chosen!.node
+  return bullets(
+    `The data on ${nodeId} moves to other sets. The set is removed, and its name cannot be reused.`,
+    `Messages and other changes that neither ${nodeId} nor another set has are lost.`,
+    chosen!.raft.damaged && `${nodeId} is damaged: some of its data is missing.`,
+    missingText(missingSlots),
+    silent.length > 0 && removalText(silent)
+  )
 }
 
 function arbiterLines({ source, arbiters, silent, table }: ArbiterRecoveryPlan): string[] {

@@ -102,7 +102,7 @@ async function recover(
     if (file !== undefined) exportDropped(file, plan.dropped)
     const isRepaired = await recovery.repair(plan)
     line.end()
-    for (const { set } of plan.retired) retired.add(set)
+    for (const { group } of plan.retired) retired.add(group.set)
     if (!isRepaired) {
       note('The state of the cluster has changed, so it needs a new plan.')
       continue

@@ -10,11 +10,9 @@ import {
   pollMs,
   type TableCluster
 } from '@ringset/server/services/control/arbiter-calls.ts'
-import { clusterStatus, type SetView } from '@ringset/server/services/control/cluster-status.ts'
 import type { Callable, RequestOf } from '@ringset/server/services/control/control-source.ts'
 import type { PlannedMove } from './move-sizes.ts'
 import { outboxWait, remainsOf } from './move-waits.ts'
-import { type RecoveryPlan, ReplicaReports } from './set-recovery.ts'
 import type { MoveReport } from './slot-operator.ts'
 import {
   batchesAtOnce,
@@ -63,7 +61,6 @@ export interface SetWork extends MovePace {
  */
 export class SetOperator {
   readonly #cluster: SetCluster
-  readonly #timeoutMs: number
   readonly #arbiters: ArbiterCalls<ReturnType<SetCluster['node']>>
   readonly #slots: SlotOperator
 
@@ -73,7 +70,6 @@ export class SetOperator {
    */
   constructor(cluster: SetCluster, timeoutMs = operatorTimeoutMs, over?: AbortSignal) {
     this.#cluster = cluster
-    this.#timeoutMs = timeoutMs
     this.#arbiters = new ArbiterCalls(cluster, timeoutMs, over)
     this.#slots = new SlotOperator(cluster, timeoutMs, over)
   }
@@ -140,42 +136,16 @@ export class SetOperator {
   }
 
   /**
-   * The plan for the recovery of a set that has lost its majority. It waits until the
-   * timeout: a node may respond late, and replicas need time to elect a leader after their start.
-   * Throws the errors of `planDrain`, and SET_ALIVE, NODE_UNKNOWN, NO_SURVIVOR, REPLICA_UNKNOWN,
-   * REPLICA_DOWN, SURVIVOR_BEHIND, SET_LOST.
-   *
-   * @param from the number of the replica to read; undefined: the one with the most data.
-   */
-  async planRecovery(id: string, from?: number): Promise<RecoveryPlan> {
-    const table = await this.table()
-    mustLeave(table, id)
-    const set = table.sets.find(set => set.id === id)!
-    const reports = new ReplicaReports(set)
-    let others: SetView[] = []
-    const collect = async (): Promise<undefined> => {
-      const sample = await this.#cluster.sample()
-      reports.add(sample)
-      others = clusterStatus(sample).sets.filter(other => other.id !== id)
-    }
-    await waitUntil(collect, { timeoutMs: this.#timeoutMs, intervalMs: pollMs })
-    const avoided = others.flatMap(other =>
-      ['unavailable', 'fenced', 'resuming'].includes(other.state) ? other.id : []
-    )
-    const open = withClosed(table, avoided)
-    mustLeave(open, id)
-    const facts = { set: id, lost: set.state === 'lost', avoided }
-    const chosen = reports.choose(from)
-    const missingSlots = reports.missingSlots(chosen.survivor.replica, table)
-    return { ...facts, ...chosen, missingSlots, moves: drainOf(open, id) }
-  }
-
-  /**
    * Marks the set as lost, permanently: data that the surviving replica lacks is lost. Then moves
    * its slots to the other sets, which read the data from that replica. May be repeated.
+   * @param avoided the other sets that do not serve. They get no slots.
    */
-  async recover(plan: RecoveryPlan, work: SetWork = {}): Promise<CarriedSlots> {
-    const { set, survivor, avoided } = plan
+  async retire(
+    set: string,
+    survivor: { replica: number; node: string; appliedAtMs: number | undefined },
+    avoided: readonly string[],
+    work: SetWork = {}
+  ): Promise<CarriedSlots> {
     const routers = [{ replica: survivor.replica, node: survivor.node, address: '' }]
     await this.#change({ set, change: 'lose', zone: '', weightHundredths: 0, routers })
     // The slots serve nobody until they have moved, so the closure is in time.
@@ -289,6 +259,11 @@ function withClosed(table: RoutingTable, ids: readonly string[]): RoutingTable {
   return { ...table, sets: table.sets.map(set => (ids.includes(set.id) ? closed(set) : set)) }
 }
 
+/** Whether other sets than the `avoided` ones can take all slots of a set. */
+export function canLeave(table: RoutingTable, id: string, avoided: readonly string[]): boolean {
+  return leaveRefusal(withClosed(table, avoided), id) === undefined
+}
+
 function fillOf(table: RoutingTable, id: string): PlannedMove[] {
   const asActive = table.sets.map(set =>
     set.id === id ? { ...set, state: 'active' as const } : set
@@ -310,24 +285,30 @@ function drainOf(table: RoutingTable, id: string): PlannedMove[] {
 }
 
 function mustLeave(table: RoutingTable, id: string): void {
+  const refusal = leaveRefusal(table, id)
+  if (refusal !== undefined) throw refusal
+}
+
+function leaveRefusal(table: RoutingTable, id: string): RingsetError | undefined {
   const known = table.sets.map(set => set.id)
   if (!known.includes(id)) {
     const text = `there is no set ${id}; the sets are ${known.join(', ')}`
-    throw new RingsetError('SET_UNKNOWN', text, { set: id })
+    return new RingsetError('SET_UNKNOWN', text, { set: id })
   }
   if (sharedSets(table).every(set => set.id === id)) {
-    throw new RingsetError('LAST_SET', `${id} is the last set that accepts slots`, { set: id })
+    return new RingsetError('LAST_SET', `${id} is the last set that accepts slots`, { set: id })
   }
   const placement = table.placements?.find(({ sets }) => sets.includes(id))
   if (placement !== undefined) {
     const text = `${placementText(placement)}; \`ringset tenant move\` changes that`
-    throw new RingsetError('SET_PINNED', text, { set: id })
+    return new RingsetError('SET_PINNED', text, { set: id })
   }
   const pins = table.pins.filter(({ setId }) => setId === id)
   if (pins.length > 0) {
     const text = `${pins.length} pins select set ${id}, such as ${pinName(pins[0]!)}`
-    throw new RingsetError('SET_PINNED', text, { set: id })
+    return new RingsetError('SET_PINNED', text, { set: id })
   }
+  return undefined
 }
 
 function whatIsLeft(view: Parameters<typeof remainsOf>[0]): string {

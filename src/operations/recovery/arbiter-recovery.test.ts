@@ -41,8 +41,6 @@ describe('the plan for a recovery of the arbiters', () => {
   })
 
   it.each<[string, (Said | undefined)[], string?]>([
-    ['ARBITERS_ALIVE', [{}, {}, undefined]],
-    ['ARBITERS_ALIVE', [{ leader: 2 }, undefined, undefined]],
     ['TABLE_LOST', [{ routeEpoch: 10 }, undefined, undefined]],
     ['SURVIVOR_BEHIND', [empty, {}, undefined], 'n1'],
     ['NO_ARBITER', [undefined, undefined, undefined, { membership: 'removed' }]]

@@ -8,7 +8,6 @@ import type {
   ReplicaStatus
 } from '@ringset/server/services/control/control-source.ts'
 import { arbiterGroup, type OperatedCluster, ReplicaOperator } from '#operators/replica-operator.ts'
-import { isSound, mustHaveOneHistory, votersAmong } from '#operators/set-recovery.ts'
 
 /** An arbiter, and what a recovery does with it. */
 export interface ArbiterFate {
@@ -52,7 +51,7 @@ const catchUpMs = 20_000
 const pollMs = 200
 
 /**
- * Chooses the arbiter that continues the group. Throws NO_TABLE, WRONG_CLUSTER, ARBITERS_ALIVE,
+ * Chooses the arbiter that continues a group without a majority. Throws NO_TABLE, WRONG_CLUSTER,
  * TABLE_LOST, NO_ARBITER, SURVIVOR_BEHIND.
  * @param nodeId the node of that arbiter. Default: the one with the most committed entries.
  */
@@ -67,11 +66,6 @@ export function planArbiterRecovery(sample: ClusterSample, nodeId?: string): Arb
   const listed = responders.filter(({ raft }) =>
     table.arbiters.some(({ replicaId }) => replicaId === raft.replica)
   )
-  mustHaveOneHistory(
-    'the arbiters',
-    listed.map(({ raft }) => raft)
-  )
-  mustBeLost(listed)
   mustHaveNewestTable(answered, table)
   const unused = responders.filter(
     responder => !listed.includes(responder) && responder.raft.lastIndex === 0
@@ -127,18 +121,6 @@ function mustBeOneCluster(answered: readonly NodeStatus[], table: RoutingTable):
   if (other === undefined) return
   const text = `node ${other.nodeId} belongs to cluster ${other.clusterId}, not ${table.clusterId}`
   throw new RingsetError('WRONG_CLUSTER', text, { node: other.nodeId })
-}
-
-function mustBeLost(listed: readonly Responder[]): void {
-  if (listed.some(({ stateLost }) => stateLost)) return
-  const sound = listed.filter(({ raft }) => isSound(raft))
-  const led = sound.find(({ raft }) => raft.leader !== 0 && raft.membership === 'voter')
-  if (led !== undefined) {
-    throw new RingsetError('ARBITERS_ALIVE', `arbiter ${led.raft.leader} leads the arbiters`)
-  }
-  const { count, total } = votersAmong(sound.map(({ raft }) => raft))
-  if (2 * count <= total) return
-  throw new RingsetError('ARBITERS_ALIVE', `${count} of the ${total} voting arbiters respond`)
 }
 
 /** An older table would give slots to sets that have already handed them over. */

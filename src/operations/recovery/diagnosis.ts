@@ -1,4 +1,4 @@
-import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type {
@@ -6,9 +6,8 @@ import type {
   ClusterSample
 } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
-import { stoppedGroups } from '@ringset/server/services/control/histories.ts'
-import { SetOperator } from '#operators/set-operator.ts'
-import type { RecoveryPlan } from '#operators/set-recovery.ts'
+import { type StoppedGroup, stoppedGroups } from '@ringset/server/services/control/histories.ts'
+import { canLeave } from '#operators/set-operator.ts'
 import { type ArbiterRecoveryPlan, planArbiterRecovery } from './arbiter-recovery.ts'
 import { type GroupPlan, namedNodes, planResume } from './resume-plan.ts'
 
@@ -31,11 +30,13 @@ export interface Diagnosis {
   /** The groups that continue in place, beginning with the arbiters. */
   readonly resumed: readonly GroupPlan[]
   /** The sets whose slots move to other sets. */
-  readonly retired: readonly RecoveryPlan[]
+  readonly retired: readonly GroupPlan[]
+  /** The sets that cannot take slots, because they are damaged too. */
+  readonly avoided: readonly string[]
 }
 
 /** A group that can elect a leader has done so within this time. */
-export const settleMs = 5_000
+const settleMs = 5_000
 
 /** The name of a group in messages. @param set empty for the arbiters. */
 export const groupName = (set: string): string => (set === '' ? 'the arbiters' : `set ${set}`)
@@ -60,46 +61,46 @@ export async function settledSample(control: ClusterControl): Promise<ClusterSam
  * healthy set can take its slots, because they are then replicated again at once. Otherwise it
  * continues in place, like a set that has gone back in time.
  *
- * Throws NO_TABLE, NO_SURVIVOR, and the errors of the three planners.
+ * Throws NO_TABLE, NO_SURVIVOR, and the errors of the planners.
  * @param mayRetire false if a survivor is known to conflict with other sets.
  */
-export async function diagnose(
-  control: ClusterControl,
+export function diagnose(
   sample: ClusterSample,
   { from = [], only }: Choices,
   mayRetire = true
-): Promise<Diagnosis> {
+): Diagnosis {
   const { table } = sample
   if (table === undefined) throw new RingsetError('NO_TABLE', 'no node that responds has a table')
   const reports = sample.nodes.flatMap(({ status }) => status ?? [])
   const isSelected = (set: string): boolean => only?.includes(set || 'arbiters') ?? true
-  const groups = stoppedGroups(reports, table, true).filter(({ set }) => isSelected(set))
   const named = (set: string) => namedNodes(reports, from, set).flat()
-  const namedReplica = (set: string): number | undefined =>
-    named(set)
-      .flatMap(({ routers }) => routers)
-      .find(router => router.set === set)?.raft?.replica
-  const operator = new SetOperator(control, 0)
-  const planRetiring = (ids: readonly string[]) =>
-    Promise.all(ids.map(id => operator.planRecovery(id, namedReplica(id))))
-
-  const sets = groups.filter(({ set }) => set !== '')
-  const haveOneHistory = sets.every(
-    ({ cause, copies }) => cause === 'unreachable' && !copies.some(it => it.router?.fence)
-  )
-  const unretirable = ignoring('LAST_SET', 'SET_PINNED')
-  const newlyRetired =
-    mayRetire && haveOneHistory
-      ? await planRetiring(sets.map(({ set }) => set)).catch(unretirable)
-      : undefined
-  // A retirement that has begun must be completed, if necessary after the repair of its targets.
-  const lost = table.sets.flatMap(({ id, state }) => (state === 'lost' && isSelected(id) ? id : []))
-  const unfinished = await planRetiring(lost).catch(sets.length > 0 ? unretirable : undefined)
+  const stopped = stoppedGroups(reports, table, true)
+  const avoided = stopped.map(({ set }) => set)
+  const groups = stopped.filter(({ set }) => isSelected(set))
   const lostArbiters = groups.find(({ set, cause }) => set === '' && cause === 'unreachable')
-  const inPlace = groups.filter(it => (it.set === '' ? it !== lostArbiters : !newlyRetired))
-  for (const { set, heads } of inPlace) {
-    if (heads.some(({ raft }) => raft.lastIndex > 0 || raft.replica === namedReplica(set))) continue
-    const text = `no replica of ${groupName(set)} responds with intact data. To continue without its data, start one of its nodes with an empty data directory, and name it with --from`
+  const canMove = ({ set }: StoppedGroup): boolean => canLeave(table, set, avoided)
+  const begun = groups.filter(({ set }) =>
+    table.sets.some(it => it.id === set && it.state === 'lost')
+  )
+  const sets = groups.filter(group => group.set !== '' && !begun.includes(group))
+  const retires = mayRetire && sets.every(group => hasOneHistory(group) && canMove(group))
+  // A retirement that has begun must be completed, if necessary after the repair of its targets.
+  const retired = [...begun.filter(canMove), ...(retires ? sets : [])].map(group => {
+    // Unlike a set that continues in place, a move can read a damaged replica.
+    const damaged = group.copies
+      .filter(({ raft }) => raft.damaged)
+      .sort((a, b) => b.raft.lastIndex - a.raft.lastIndex)
+    const intact = group.heads.find(({ raft }) => raft.lastIndex > 0)
+    const head = damaged.find(({ node }) => named(group.set).includes(node)) ?? intact ?? damaged[0]
+    return head === undefined ? group : { ...group, heads: [head] }
+  })
+  const inPlace = [
+    ...groups.filter(it => it.set === '' && it !== lostArbiters),
+    ...(retires ? [] : sets)
+  ]
+  for (const { set, heads } of [...inPlace, ...retired]) {
+    if (heads.some(({ raft, node }) => raft.lastIndex > 0 || named(set).includes(node))) continue
+    const text = `no replica of ${groupName(set)} responds with intact data. A damaged one can be read once a healthy set can take its slots. To continue without the data, start one node with an empty data directory, and name it with --from`
     throw new RingsetError('NO_SURVIVOR', text, { set })
   }
   const arbiterNode = named('').find(({ arbiters }) => arbiters.length > 0)?.nodeId
@@ -109,8 +110,23 @@ export async function diagnose(
     arbiters: lostArbiters && planArbiterRecovery(sample, arbiterNode),
     learners: isSelected('') ? unpromotedArbiters(sample) : [],
     resumed: planResume(reports, table, from, inPlace),
-    retired: [...(unfinished ?? []), ...(newlyRetired ?? [])]
+    retired: retired.map(group => {
+      const chosen = group.heads[0]!
+      const { missingSlots = [] } = chosen.router!
+      return {
+        ...planResume(reports, table, [], [group])[0]!,
+        chosen,
+        missingSlots,
+        isComplete: false
+      }
+    }),
+    avoided
   }
+}
+
+function hasOneHistory({ cause, copies, heads }: StoppedGroup): boolean {
+  const isStale = cause === 'diverged' || copies.some(({ router }) => router?.fence)
+  return !isStale && (heads.length === 0 || (cause === 'unreachable' && heads.length === 1))
 }
 
 function unpromotedArbiters({ nodes }: ClusterSample): number[] {
@@ -126,8 +142,8 @@ export function survivorsOf({ arbiters, resumed, retired }: Diagnosis): Map<stri
   for (const { fate, node } of arbiters?.arbiters ?? []) {
     if (fate === 'continues') survivors.set('', node)
   }
-  for (const { group, chosen } of resumed) if (chosen) survivors.set(group.set, chosen.node.nodeId)
-  for (const { set, survivor } of retired) survivors.set(set, survivor.node)
+  for (const { group, chosen } of [...resumed, ...retired])
+    if (chosen) survivors.set(group.set, chosen.node.nodeId)
   return survivors
 }
 
@@ -144,6 +160,6 @@ export function closedGroupsOf({ resumed, retired }: Diagnosis): string[] {
     ...(arbiters?.isComplete === false && arbiters.group.heads.length > 1 ? [''] : []),
     // All these sets are closed, because slots can pass between them.
     ...(sets.some(({ isComplete }) => !isComplete) ? sets.map(({ group }) => group.set) : []),
-    ...retired.map(({ set }) => set)
+    ...retired.map(({ group }) => group.set)
   ]
 }

@@ -25,6 +25,7 @@ import { contains, copiesOf } from '@ringset/server/services/control/histories.t
 import { readChunk } from '@ringset/server/storage'
 import { close, download } from '#backup/cut.ts'
 import { type Diagnosis, survivorsOf } from './diagnosis.ts'
+import type { GroupPlan } from './resume-plan.ts'
 
 /** A message of any kind that the repaired cluster will not have. */
 export interface DroppedMessage {
@@ -55,9 +56,10 @@ export async function findDropped(
   onProgress: (text: string) => void = () => {}
 ): Promise<DroppedMessage[]> {
   const { table, sample, resumed, retired } = diagnosis
-  const isCompared = ({ lost, survivor }: (typeof retired)[number]) =>
-    !lost && survivor.state !== 'damaged'
-  if (!resumed.some(({ group }) => group.set !== '') && !retired.some(isCompared)) return []
+  const isCompared = ({ group, chosen }: GroupPlan): boolean =>
+    !chosen!.raft.damaged &&
+    table.sets.some(({ id, state }) => id === group.set && state !== 'lost')
+  if (![...resumed, ...retired].some(isCompared)) return []
   const survivors = survivorsOf(diagnosis)
   const reports = sample.nodes.flatMap(({ status }) => status ?? [])
   let readBytes = 0

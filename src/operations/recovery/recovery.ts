@@ -19,7 +19,6 @@ import type { ClusterControl } from '@ringset/server/services/control/cluster-co
 import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
 import { nodesWith } from '@ringset/server/services/control/histories.ts'
 import { SetOperator, type SetWork } from '#operators/set-operator.ts'
-import type { RecoveryPlan } from '#operators/set-recovery.ts'
 import { promoteArbiters, recoverArbiters } from './arbiter-recovery.ts'
 import {
   type Choices,
@@ -32,7 +31,7 @@ import {
   survivorsOf
 } from './diagnosis.ts'
 import { type DroppedMessage, findDropped, hasText } from './dropped-messages.ts'
-import { arbiterOrderOf, resumeOrderOf } from './resume-plan.ts'
+import { arbiterOrderOf, type GroupPlan, resumeOrderOf } from './resume-plan.ts'
 
 /** The repairs of a cluster, and what they cost. */
 export interface RepairPlan extends Diagnosis {
@@ -63,8 +62,8 @@ export class Recovery {
 
   /**
    * Diagnoses the cluster. If only an earlier repair is still running, it waits for that one.
-   * Throws FEATURE_DISABLED, SET_UNKNOWN, NO_LEADER, and the errors of `diagnose` and
-   * `findDropped`.
+   * Throws FEATURE_DISABLED, SET_UNKNOWN, SET_ALIVE, ARBITERS_ALIVE, and the errors of `diagnose`
+   * and `findDropped`.
    */
   async plan(): Promise<RepairPlan> {
     let found = await this.#diagnose()
@@ -88,8 +87,7 @@ export class Recovery {
     if (undecided.length > 0) return { ...found, undecided, dropped: [] }
     const dropped = await findDropped(this.#control, found, this.#work.onWait)
     // Only a set that continues in place can make other sets drop their copies.
-    if (dropped.length > 0)
-      found = await diagnose(this.#control, found.sample, this.#choices, false)
+    if (dropped.length > 0) found = diagnose(found.sample, this.#choices, false)
     return { ...found, undecided, dropped: dropped.filter(hasText) }
   }
 
@@ -98,9 +96,9 @@ export class Recovery {
    * @returns false if the cluster has changed, so that it needs a further plan.
    */
   async repair(plan: RepairPlan): Promise<boolean> {
-    const mayRetire = plan.retired.some(({ lost }) => !lost)
+    const mayRetire = plan.resumed.every(({ group }) => group.set === '')
     const sample = await this.#control.sample({ isFresh: true, isBrief: true })
-    let present = await diagnose(this.#control, sample, this.#choices, mayRetire)
+    let present = diagnose(sample, this.#choices, mayRetire)
     const survivor = survivorsOf(plan).get('')
     if (decisionsOf(present) !== decisionsOf(plan) || survivorsOf(present).get('') !== survivor) {
       return false
@@ -110,13 +108,13 @@ export class Recovery {
     // The chosen arbiter may have another routing table than the one on which the plan was based.
     if (survivor !== undefined) present = await this.#diagnose(mayRetire)
     if (decisionsOf(present) !== decisionsOf(plan)) return false
-    for (const retired of present.retired) await this.#retire(retired)
+    for (const retired of present.retired) await this.#retire(retired, present.avoided)
     await this.#untilServing(await this.#resumeSets(present))
     return !isDamaged(await this.#diagnose())
   }
 
   async #diagnose(mayRetire = true): Promise<Diagnosis> {
-    return diagnose(this.#control, await settledSample(this.#control), this.#choices, mayRetire)
+    return diagnose(await settledSample(this.#control), this.#choices, mayRetire)
   }
 
   #mustHaveLeaders({ sample }: Diagnosis): void {
@@ -125,7 +123,7 @@ export class Recovery {
       if (router.leader !== null || this.#choices.only?.includes(id || 'arbiters') === false)
         continue
       const text = `no leader of ${groupName(id)} responds, but its majority is not known to be lost: check the network with \`ringset doctor\``
-      throw new RingsetError('NO_LEADER', text)
+      throw new RingsetError(id === '' ? 'ARBITERS_ALIVE' : 'SET_ALIVE', text)
     }
   }
 
@@ -151,15 +149,17 @@ export class Recovery {
     }
   }
 
-  async #retire(plan: RecoveryPlan): Promise<void> {
+  async #retire({ group: { set }, chosen }: GroupPlan, avoided: readonly string[]): Promise<void> {
+    const { raft, node, router } = chosen!
+    const survivor = { replica: raft.replica, node: node.nodeId, appliedAtMs: router?.appliedAtMs }
     const operator = new SetOperator(this.#control, leaderTimeoutMs)
-    const { moved, total } = await operator.recover(plan, this.#work)
+    const { moved, total } = await operator.retire(set, survivor, avoided, this.#work)
     if (moved < total) {
-      const text = `only ${moved} of the ${total} slots of set ${plan.set} have moved: check \`ringset status\`, and run \`ringset recover\` again`
-      throw new RingsetError('SET_UNAVAILABLE', text, { set: plan.set })
+      const text = `only ${moved} of the ${total} slots of set ${set} have moved: check \`ringset status\`, and run \`ringset recover\` again`
+      throw new RingsetError('SET_UNAVAILABLE', text, { set })
     }
-    await operator.drainGateways(plan.set, this.#work)
-    await operator.remove(plan.set, this.#work)
+    await operator.drainGateways(set, this.#work)
+    await operator.remove(set, this.#work)
   }
 
   /** Puts the chosen histories into the routing table. @returns the ids of their sets. */
@@ -223,6 +223,6 @@ function decisionsOf({ resumed, retired }: Diagnosis): string {
     sets.map(({ group, chosen, silent, missingSlots }) => {
       return [group.set, chosen && nodesWith(group, chosen), silent, missingSlots]
     }),
-    retired.map(({ set, survivor }) => [set, survivor.replica])
+    retired.map(({ group, chosen }) => [group.set, chosen!.raft.replica])
   ])
 }

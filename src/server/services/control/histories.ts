@@ -8,7 +8,8 @@ import type { ReplicaEntry, RoutingTable } from '@ringset/core/protocol/table/ta
 import { commonIndex, type LogLineage, relationOf } from '@ringset/core/raft'
 import type { ArbiterStatus, NodeStatus, ReplicaStatus, RouterStatus } from './control-source.ts'
 
-type RouterFacts = Pick<RouterStatus, 'set' | 'raft' | 'fence' | 'history'>
+type RouterFacts = Pick<RouterStatus, 'set' | 'raft' | 'fence' | 'history'> &
+  Partial<Pick<RouterStatus, 'missingSlots' | 'appliedAtMs'>>
 type ArbiterFacts = Pick<ArbiterStatus, 'raft' | 'stateLost' | 'history'>
 
 /** The part of a node's status that describes its histories. */
@@ -44,7 +45,8 @@ export interface StoppedGroup {
 
 /**
  * The stopped groups, beginning with the arbiters.
- * @param givesUpSilent replicas that do not respond count as lost.
+ * @param givesUpSilent replicas that do not respond count as lost. Sets that are being retired
+ * are then included too.
  */
 export function stoppedGroups(
   nodes: readonly NodeHistories[],
@@ -52,24 +54,27 @@ export function stoppedGroups(
   givesUpSilent = false
 ): StoppedGroup[] {
   if (table === undefined) return []
-  const sets = table.sets.filter(({ state }) => state !== 'lost')
-  return [{ id: '', routers: table.arbiters }, ...sets].flatMap(({ id: set, routers }) => {
-    const listed = routers.map(({ replicaId }) => replicaId)
-    const copies = copiesOf(nodes, set).filter(({ raft }) => listed.includes(raft.replica))
-    const refoundedAt = Math.max(...copies.map(({ lineage }) => lineage.refoundedAt))
-    const current = copies.filter(({ lineage }) => lineage.refoundedAt === refoundedAt)
-    const order = resumptionOf(table, set)
-    const isChosen =
-      order !== undefined &&
-      order.index > refoundedAt &&
-      copies.some(({ node }) => node.bootId === order.bootId)
-    let cause = isChosen ? undefined : causeOf(copies, current, listed)
-    if (givesUpSilent && isUnreachable(copies, routers)) cause ??= 'unreachable'
-    if (cause === undefined) return []
-    const intact = current.filter(({ raft }) => !raft.damaged)
-    const heads = intact.filter(copy => !intact.some(other => contains(other, copy)))
-    return { set, cause, copies, heads }
-  })
+  const sets = table.sets.filter(({ state }) => givesUpSilent || state !== 'lost')
+  return [{ id: '', state: '', routers: table.arbiters }, ...sets].flatMap(
+    ({ id: set, state, routers }) => {
+      const listed = routers.map(({ replicaId }) => replicaId)
+      const copies = copiesOf(nodes, set).filter(({ raft }) => listed.includes(raft.replica))
+      const refoundedAt = Math.max(...copies.map(({ lineage }) => lineage.refoundedAt))
+      const current = copies.filter(({ lineage }) => lineage.refoundedAt === refoundedAt)
+      const order = resumptionOf(table, set)
+      const isChosen =
+        order !== undefined &&
+        order.index > refoundedAt &&
+        copies.some(({ node }) => node.bootId === order.bootId)
+      let cause = isChosen ? undefined : causeOf(copies, current, listed)
+      if (givesUpSilent && isUnreachable(copies, routers)) cause ??= 'unreachable'
+      if (state === 'lost') cause = 'unreachable'
+      if (cause === undefined) return []
+      const intact = current.filter(({ raft }) => !raft.damaged)
+      const heads = intact.filter(copy => !intact.some(other => contains(other, copy)))
+      return { set, cause, copies, heads }
+    }
+  )
 }
 
 /** The replicas of a group that respond. @param set empty for the arbiters. */
