@@ -4,6 +4,7 @@ import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
 import { withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { PreviousProgram } from '@ringset/operations/machines/previous-program.ts'
 import type { Site } from '@ringset/operations/machines/site.ts'
 import {
@@ -82,7 +83,11 @@ export function configureUpgrade(command: Command): void {
       if (data === installed.data && !json) {
         note('without the folder of a deployment (--data), nothing is installed or backed up')
       }
-      if (rollback !== undefined) return rollBack(target, options, new PreviousProgram(rollback))
+      if (rollback !== undefined) {
+        const previous = new PreviousProgram(rollback)
+        const local = target.local && new RunningCluster(data, { executable: previous.path })
+        return rollBack({ ...target, local }, options, previous).finally(() => local?.close())
+      }
       const act = options.finalize ? finalize : upgrade
       return target.isDeployment
         ? atSite(data, options, site => act(target, options, site))
@@ -119,26 +124,19 @@ async function rollBack(
   options: UpgradeOptions,
   previous: PreviousProgram
 ): Promise<void> {
-  const { control, local, isDeployment } = target
-  const { data, exec = local && previous.restartCommand(data) } = options
+  const { control, isDeployment } = target
   const { version } = previous
   await sampleOf(control)
   await mustBeUnfinalized(control, version)
   // This precedes the health check, because it repairs a node that the new version cannot start.
-  if (isDeployment && !exec) await installPrevious(target, options, previous)
+  if (isDeployment && !options.exec) await installPrevious(target, options, previous)
   await target.exclusively(async () => {
     const damage = await lastingDamage(control, isDeployment ? settleMs : damagedAfterMs)
-    if (damage !== undefined) {
-      return rollBackDamaged(target, { ...options, ...(exec && { exec }) }, version, damage)
-    }
+    if (damage !== undefined) return rollBackDamaged(target, options, version, damage)
     const sample = await sampleOf(control)
     const status = clusterStatus(sample)
     mustAllowRollback(status, version)
-    const restart = new RollingRestart(target, sample, {
-      ...options,
-      ...(exec && { exec }),
-      version
-    })
+    const restart = new RollingRestart(target, sample, { ...options, version })
     restart.roll.keepOnly(({ id }) => !runsRelease(nodeOf(status, id), version))
     await restart.roll.check(isDeployment ? settleMs : undefined)
     await restart.run(versionLines(status, restart.roll.left, version))

@@ -18,7 +18,7 @@ afterEach(() => rmSync(folder.root, { recursive: true, force: true }))
 describe('a process of a node', () => {
   it('counts as running from its start, including exec, until it is killed', async () => {
     const becomesManyTimes = Array.from({ length: 50 }, () => 'env')
-    const node = spawnNode('n1', folder, idle, () => {}, becomesManyTimes)
+    const node = spawnNode('n1', folder, [process.execPath, ...idle], () => {}, becomesManyTimes)
     try {
       let looks = 0
       let missed = 0
@@ -36,7 +36,7 @@ describe('a process of a node', () => {
   })
 
   it('counts as ended when it is a zombie', () => {
-    const node = spawnNode('n1', folder, idle, () => {})
+    const node = spawnNode('n1', folder, [process.execPath, ...idle], () => {})
     expect(signalNode(node, folder, 'SIGKILL')).toBe(true)
     // Without a turn of the event loop, the process stays a zombie.
     const untilMs = performance.now() + 10_000
@@ -48,7 +48,7 @@ describe('a process of a node', () => {
     const [port] = (await freePorts(1)) as [number]
     // The kernel frees the memory of a process before it closes the files.
     const script = `globalThis.kept = Buffer.alloc(2 ** 28, 1); net.createServer().listen(${port}, '127.0.0.1', () => console.log('ready'))`
-    const node = spawnNode('n1', folder, ['-e', script], () => {})
+    const node = spawnNode('n1', folder, [process.execPath, '-e', script], () => {})
     try {
       await expect.poll(() => logTail('n1', folder)).toEqual(['ready'])
     } finally {

@@ -27,7 +27,7 @@ const kernelThreadFlag = 0x20_0000
 /**
  * Starts one node in a separate session, so that it survives Ctrl-C and the end of this process.
  * Its output goes to its log file.
- * @param program arguments between `process.execPath` and the command.
+ * @param program the executable, and its arguments before the command.
  * @param onEnd called when the node ends while this process is running.
  * @param enter a command prefix that must replace itself by the node (exec), so that the process id
  * stays the same.
@@ -44,7 +44,7 @@ export function spawnNode(
   const output = openSync(folder.nodeLogFile(id), 'a')
   try {
     const run = ['node', 'run', id, '-c', folder.configFile, '--data', folder.root]
-    const [command, ...words] = [...enter, process.execPath, ...program, ...run]
+    const [command, ...words] = [...enter, ...program, ...run]
     const env = { ...process.env, ...variables, [launchedVariable]: '1' }
     const child = spawn(command!, words, { detached: true, env, stdio: ['ignore', output, output] })
     child.once('error', () => onEnd({ code: null, signal: null }))

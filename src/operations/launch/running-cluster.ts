@@ -72,6 +72,8 @@ export interface SpawnOptions {
    * Arguments of `process.execPath` before `node run ID …`. Default: those of the present program.
    */
   readonly program?: readonly string[]
+  /** A `ringset` command that runs the nodes instead of `process.execPath` with `program`. */
+  readonly executable?: string
   /**
    * Command prefix of a node, such as `ip netns exec NAME`. It must replace itself by the node
    * (exec).
@@ -359,8 +361,9 @@ export class RunningCluster {
     const ending = new Promise<Ending>(resolve => {
       ended = resolve
     })
-    const { program = programArguments(), enter, niceness, variables } = this.#spawning
-    const spawned = spawnNode(id, this.#folder, program, ended, enter?.(id), variables)
+    const { program = programArguments(), executable, enter, niceness, variables } = this.#spawning
+    const command = executable === undefined ? [process.execPath, ...program] : [executable]
+    const spawned = spawnNode(id, this.#folder, command, ended, enter?.(id), variables)
     if (niceness !== undefined) void lowerPriority(spawned.pid, niceness)
     this.#endings.set(spawned.pid, ending)
     const record = this.#record()

@@ -4,23 +4,22 @@ import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { text as readAll } from 'node:stream/consumers'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { quoted } from '../deploy/templates.ts'
 
 /** The exit code for a timeout or an unreachable node. */
 const timeoutExitCode = 3
 
 /**
- * The `ringset` of the version to which a cluster is rolled back. It installs and starts itself,
+ * The `ringset` of the version to which a cluster is rolled back. It installs itself,
  * because only it can generate the units and the proxy configuration that its nodes need.
  */
 export class PreviousProgram {
   readonly version: string
-  readonly #path: string
+  readonly path: string
 
   /** Throws USAGE. @param path of the command, or of the unpacked archive that contains it. */
   constructor(path: string) {
-    this.#path = resolve(existsSync(join(path, 'archive.json')) ? join(path, 'ringset') : path)
-    const { status, stdout } = spawnSync(this.#path, ['--version'], { encoding: 'utf8' })
+    this.path = resolve(existsSync(join(path, 'archive.json')) ? join(path, 'ringset') : path)
+    const { status, stdout } = spawnSync(this.path, ['--version'], { encoding: 'utf8' })
     if (status !== 0 || !/^\d+\.\d+\.\d+\S*\n$/.test(stdout)) {
       throw new RingsetError(
         'USAGE',
@@ -28,13 +27,6 @@ export class PreviousProgram {
       )
     }
     this.version = stdout.trim()
-  }
-
-  /** The `RestartOptions.command` for the nodes that `up` has started. */
-  restartCommand(dataDirectory: string): string {
-    const node = (verb: string) =>
-      `${quoted(this.#path)} node ${verb} "$RINGSET_NODE" --data ${quoted(dataDirectory)} >/dev/null`
-    return `${node('stop')} && ${node('start')}`
   }
 
   /**
@@ -49,7 +41,7 @@ export class PreviousProgram {
     { isQuiet, isDamaged }: { readonly isQuiet: boolean; readonly isDamaged: boolean }
   ): Promise<void> {
     const words = ['deploy', 'install', directory, '--downgrade', ...options]
-    const child = spawn(this.#path, words, {
+    const child = spawn(this.path, words, {
       stdio: ['inherit', 'ignore', isQuiet ? 'pipe' : 'inherit']
     })
     const [output, [code]] = await Promise.all([
