@@ -1,7 +1,6 @@
 /** The interface of Raft: a replica, and what its store and its state machine must provide. */
 
 export { commonIndex, type LogLineage, refoundingIndex, relationOf } from './lineage/lineage.ts'
-export { storedLineage } from './lineage/own-lineage.ts'
 export { decodeMembership } from './membership-codec.ts'
 export {
   fittest,

@@ -41,10 +41,9 @@ export class OwnLineage implements LogLineage {
   branch = 0
   /** An upper bound, because the entries that were compacted before the start are unknown. */
   lastChangeIndex = 0
-  readonly #machine: StateMachine | undefined
+  readonly #machine: StateMachine
 
-  /** @param machine recognizes housekeeping. Without it, every command counts as a change. */
-  constructor(machine?: StateMachine) {
+  constructor(machine: StateMachine) {
     this.#machine = machine
   }
 
@@ -101,7 +100,7 @@ export class OwnLineage implements LogLineage {
   }
 
   #isChange({ kind, data }: LogEntry): boolean {
-    if (kind === entryKinds.normal) return this.#machine?.isHousekeeping?.(data) !== true
+    if (kind === entryKinds.normal) return this.#machine.isHousekeeping?.(data) !== true
     return kind === entryKinds.config
   }
 
@@ -109,12 +108,4 @@ export class OwnLineage implements LogLineage {
     this.branches = branches
     this.branch = branches.at(-1)?.id ?? 0
   }
-}
-
-/** The lineage of the log in the store of a replica that does not run. */
-export function storedLineage(store: GroupStore): LogLineage {
-  const { applied, hardState } = store.recovered
-  const lineage = new OwnLineage()
-  lineage.load(store, { applied, commit: Math.max(applied, hardState.commit) })
-  return lineage
 }
