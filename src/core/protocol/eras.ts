@@ -116,5 +116,7 @@ export function messagesIn({ from, to }: { readonly from: number; readonly to: n
 export function differ(a: Message, b: Message): boolean {
   if (isGap(a) || isGap(b)) return false
   const haveBodies = a.body.length > 0 && b.body.length > 0
-  return a.atMs !== b.atMs || (haveBodies && !a.body.equals(b.body))
+  const isSame = (): boolean =>
+    a.body.length === b.body.length && a.body.every((byte, i) => byte === b.body[i])
+  return a.atMs !== b.atMs || (haveBodies && !isSame())
 }

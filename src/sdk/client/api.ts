@@ -151,8 +151,11 @@ export interface ClientEvents {
    * `restored`: it was restored from a backup or from copies of its folders, and may lack the
    * newest messages; the device receives all new ones, and none twice. Otherwise it was created
    * again: the earlier messages are gone, and the msgids of all sessions begin again.
+   * `restoredToMs`: see `LostHistory`.
    */
-  reset: { readonly restored: boolean }
+  reset: { readonly restored: boolean; readonly restoredToMs?: number | undefined }
+  /** `StoredState.lost` has changed. */
+  lost: LostHistory | undefined
   /** The store has begun to fail, or works again (`error` is undefined). See `storeError`. */
   storage: { readonly error: RingsetError | undefined }
   /** A message of this client was queued, sent, refused or discarded. */
@@ -236,6 +239,22 @@ export interface StoreDamage {
   readonly lostUnsent: number | undefined
 }
 
+/** What the server has lost in a restore or a recovery, as far as this device has copies. */
+export interface LostHistory {
+  /** The time of the backup, in ms since 1970; undefined if no backup was restored. */
+  readonly restoredToMs: number | undefined
+  /**
+   * The lost messages by conversation, oldest first. They are read-only: their msgids may name
+   * other messages now, and their attachments are gone. Timers, leaving a group and a revoked
+   * sign-in delete them.
+   */
+  readonly messages: readonly Message[]
+  /** False while the client is still comparing its copies with the server. */
+  readonly isComplete: boolean
+  /** Deletes these messages, and this notice, from the device. */
+  discard(): void
+}
+
 /** What a device shows without a network: see the option `messageStoreBytes`. */
 export interface StoredState {
   /** The stored conversations, in the order in which `Client.conversations` lists them. */
@@ -244,6 +263,8 @@ export interface StoredState {
   readonly threads: readonly (FollowedThread & { readonly message: Message | undefined })[]
   /** The users whom this user has blocked. */
   readonly blocked: readonly string[]
+  /** Set after a `reset` with `restored`, until the application discards it. */
+  readonly lost?: LostHistory | undefined
 }
 
 /** A connect token, or a function that fetches a new one. */

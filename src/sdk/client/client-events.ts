@@ -46,6 +46,7 @@ const names: Readonly<Record<keyof ClientEvents, true>> = {
   gap: true,
   state: true,
   reset: true,
+  lost: true,
   storage: true,
   outgoing: true,
   read: true,

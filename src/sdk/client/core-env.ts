@@ -66,6 +66,7 @@ export interface CoreEnv extends Clock {
 export interface ConnectedCluster {
   readonly clusterId: number
   readonly restoredEra: number
+  readonly restoredToMs?: number | undefined
   readonly serverTimeMs: number
   readonly isRolledBack?: boolean | undefined
 }

@@ -77,6 +77,8 @@ export interface StoringClient {
   readAll(session: string): Promise<void>
   /** What an application would show if it started from the store now, without a network. */
   shownOffline(): Promise<ShownConversation[]>
+  /** Its copies of the messages that the server has lost. */
+  lost(): Promise<readonly { readonly atMs: number; readonly text?: string | undefined }[]>
   stop(): Promise<void>
   /** Ends the client without giving it time to store anything. */
   kill(): Promise<void>

@@ -44,6 +44,7 @@ export const dartStore: StoreAdapter = {
     return {
       online: () => driver.run({ do: 'online' }),
       readAll: session => driver.run({ do: 'read', session }),
+      lost: () => driver.run({ do: 'lost' }),
       shownOffline: () => driver.run({ do: 'shown' }),
       stop: driver.stop,
       kill: driver.kill

@@ -72,6 +72,7 @@ function sdkStore(name: string, open: OpenStore): StoreAdapter {
           })
           live.close()
         },
+        lost: async () => (await client.stored()).lost?.messages ?? [],
         shownOffline: () => shownOffline(uid, folder, open),
         stop: () => client.close(),
         kill() {

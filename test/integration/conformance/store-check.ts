@@ -55,6 +55,9 @@ class StoreLife {
   /** What the client did in each round so far, for failure messages. */
   readonly #rounds: string[] = []
   #client: StoringClient | undefined
+  #backupAtMs = Number.POSITIVE_INFINITY
+  /** A text that the client has stored after the backup. */
+  #doomed = ''
 
   constructor(stage: Stage, adapter: StoreAdapter, [user = '', near = '', far = '']: string[]) {
     this.#stage = stage
@@ -142,6 +145,20 @@ class StoreLife {
     await this.#stage.backend.recall({ session, uid, msgid }).catch(refused)
   }
 
+  async writeAfterBackup(): Promise<void> {
+    const { user, near } = this.#names
+    this.#backupAtMs = Date.now()
+    await this.#send(p2pSession(user, near), near)
+    this.#doomed = `<text ${this.#texts}>`
+    // No random change may edit or recall it.
+    this.#sent.pop()
+  }
+
+  async checkLost(): Promise<void> {
+    const texts = async () => (await this.#client!.lost()).map(({ text }) => text)
+    await expect.poll(texts, { message: this.#adapter.name }).toContain(this.#doomed)
+  }
+
   async addAgain(): Promise<void> {
     await this.#api.addGroupMembers({ group: this.#names.club, uids: [this.#names.user] })
   }
@@ -180,6 +197,11 @@ class StoreLife {
       const main = history.filter(({ thread, broadcast }) => thread === undefined || broadcast)
       const expected = main.slice(hasOlder ? Math.max(main.length - messages.length, 0) : 0)
       expect(messages.map(compared), `${where}: ${session}`).toEqual(expected.map(compared))
+    }
+    for (const { atMs, text = '' } of await client.lost()) {
+      const isLost = atMs >= this.#backupAtMs && !readable.has(text)
+      expect(isLost, `${where}: ${text} counts as lost`).toBe(true)
+      readable.add(text)
     }
     const stored = textsIn(this.#folder)
     expect(stored.length, 'texts in the files').toBeGreaterThan(0)
@@ -228,7 +250,8 @@ class StoreLife {
 
 /**
  * After random edits, recalls, clearing, expiry, erasure, removal from a group and a restore, the
- * store of each client has the history and the unread counts of the server, and no other text.
+ * store of each client has the history and the unread counts of the server, and no other text
+ * than its copies of the messages that the restore has lost.
  */
 export async function checkStore(stage: Stage, adapters: readonly StoreAdapter[]): Promise<void> {
   const lives = await Promise.all(
@@ -245,6 +268,7 @@ export async function checkStore(stage: Stage, adapters: readonly StoreAdapter[]
     await each(life => life.round(event, () => life[event]()))
   }
   const backup = await stage.backUp()
+  await each(life => life.writeAfterBackup())
   await each(life => life.round('remove', () => life.remove()))
   // All lives meet in the middle of their last round.
   let arrived = 0
@@ -257,4 +281,5 @@ export async function checkStore(stage: Stage, adapters: readonly StoreAdapter[]
       await restored
     })
   )
+  await each(life => life.checkLost())
 }

@@ -165,7 +165,9 @@ export const kinds = {
       editWindowMs: added(optional(uint()), undefined),
       isRolledBack,
       /** The cluster accepts `deferred` in the header of a message. */
-      takesDeferred: added(optional(bool()), undefined)
+      takesDeferred: added(optional(bool()), undefined),
+      /** The time of the backup from which the cluster was restored. */
+      restoredToMs: added(optional(uint()), undefined)
     })
   ),
   REDIRECT: kind(18, struct({ addresses })),

@@ -48,6 +48,7 @@ export function welcomeOf(
     bodyLimitBytes: limits.bodyBytes,
     editWindowMs: limits.editWindowMs,
     clusterId: Number.parseInt(clusterId, 16),
+    restoredToMs: origin?.backupAtMs,
     restoredEra: origin?.era ?? 0,
     takesDeferred: true,
     reconnectMs: reconnectWindowMs(connections)

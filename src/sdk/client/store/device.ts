@@ -65,7 +65,7 @@ export class DeviceStart {
     if (restored) receiver.continueBefore(this.restoredFrom)
     else receiver.forget()
     conversations.forget()
-    this.#emitReset({ restored })
+    this.#emitReset({ restored, restoredToMs: cluster.restoredToMs })
     return restored ? undefined : this.begin()
   }
 

@@ -83,6 +83,11 @@ export class KeptHistory {
     return this.#rows.size === 0
   }
 
+  /** All messages, oldest first. */
+  all(): Message[] {
+    return this.#sorted().map(({ message }) => message)
+  }
+
   encode(): string {
     const { to, usedAtMs, hasPage } = this
     const head = { to, from: this.#from, usedAtMs, hasPage, threads: [...this.#threads] }
@@ -196,7 +201,7 @@ export class KeptHistory {
 
   /** A notice does not name the threads of its replies. The range of a root has all that remain. */
   #recountReplies(before: number, asOf: number): void {
-    const all = this.#sorted().map(({ message }) => message)
+    const all = this.all()
     for (const root of all) {
       if (root.msgid >= before || (root.header?.replies?.asOf ?? asOf) >= asOf) continue
       const bare: Message = { ...root, header: { ...root.header!, replies: undefined } }

@@ -42,8 +42,8 @@ export class KeptRows {
     this.#unsaved.add(key)
   }
 
-  clear(): void {
-    for (const key of this.#rows.keys()) this.set(key, undefined)
+  clearExcept(prefix: string): void {
+    for (const key of this.#rows.keys()) if (!key.startsWith(prefix)) this.set(key, undefined)
   }
 
   /** Drops rows until the others fit, and returns their keys. */

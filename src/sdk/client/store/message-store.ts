@@ -7,6 +7,7 @@ import {
   conversation as listedLayout,
   type Message
 } from '@ringset/core/protocol/packets/layouts.ts'
+import { disappearanceIn, expiryIn } from '@ringset/core/protocol/packets/retention-kinds.ts'
 import { isCrowded } from '@ringset/core/protocol/push/notify-level.ts'
 import type { ClientEvents, FollowedThread, StoredState } from '../api.ts'
 import type { Call } from '../calls.ts'
@@ -26,6 +27,7 @@ import type { DeviceEnv } from '../platform.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'
 import { KeptHistory, type Span } from './kept-history.ts'
 import { KeptRows, keptPrefix } from './kept-rows.ts'
+import { LostMessages, lostPrefix, refusals } from './lost-messages.ts'
 import { Prefetch, prefetchedMax } from './prefetch.ts'
 import type { Copies, SavedState } from './saved-state.ts'
 import type { StoredValues } from './store.ts'
@@ -78,7 +80,6 @@ const previewBytes = 2_048
 const historyShare = 1 / 8
 /** A page is not stored if more messages than this arrive during its read. */
 const arrivalsMax = 1_000
-const refusals = new Set(['NOT_MEMBER', 'GROUP_CLOSED', 'GROUP_NOT_FOUND', 'FORBIDDEN'])
 
 const isMember = ({ group }: Listed): boolean =>
   group === undefined || (group.state === 'member' && !group.dissolved)
@@ -94,6 +95,7 @@ export class MessageStore implements Copies {
   readonly #options: MessageStoreOptions
   readonly #rows: KeptRows
   readonly #prefetch: Prefetch
+  readonly #lost: LostMessages
   readonly #histories = new Map<string, KeptHistory>()
   readonly #groups = new Map<string, GroupInfo>()
   /** The stored entries of the list, with their times. */
@@ -117,13 +119,21 @@ export class MessageStore implements Copies {
       read: session => this.#readNewest(session),
       nowMs: () => clock.nowMs()
     })
+    this.#lost = new LostMessages({
+      call: options.call,
+      uid: options.uid,
+      // Nothing can replace these rows, so they are dropped last.
+      save: (key, value) =>
+        this.#rows.set(key, this.#isEnabled ? value : undefined, 3 * listedRank),
+      onChange: () => events.emit('lost', this.#lost.state())
+    })
     this.ready = new Promise(resolve => {
       this.#setReady = resolve
     })
     saved?.attach(this)
+    events.on('reset', event => this.#onReset(event))
     if (!this.#isEnabled) return
     conversations.observe(session => this.#changed.add(session))
-    events.on('reset', () => this.#clear())
     events.on('threads', threads => {
       this.#threads = threads
     })
@@ -140,7 +150,7 @@ export class MessageStore implements Copies {
   restore(values: StoredValues, isNewDevice: boolean): void {
     const rows = this.#isEnabled && !isNewDevice ? [...values] : []
     // The entries of the list need the histories.
-    for (const prefix of [historyPrefix, listedPrefix, userKey]) {
+    for (const prefix of [lostPrefix, historyPrefix, listedPrefix, userKey]) {
       for (const [key, value] of rows.filter(([key]) => key.startsWith(prefix))) {
         try {
           this.#restoreRow(prefix, key.slice(prefix.length), value)
@@ -161,6 +171,7 @@ export class MessageStore implements Copies {
 
   tick(isConnected: boolean): void {
     if (isConnected && this.#isEnabled && this.#isWriter) this.#prefetch.tick()
+    if (isConnected) void this.#lost.tick(this.#options.clock.nowMs())
   }
 
   /** Resolves `ready`, because the client has ended. */
@@ -171,11 +182,13 @@ export class MessageStore implements Copies {
   /** The user has signed out, or the sign-in was revoked. Nothing more is kept. */
   erase(): void {
     this.#isEnabled = false
+    this.#lost.clear()
     this.#clear()
   }
 
   /** Deletes the messages whose timers have ended. */
   expire(wallMs: number): void {
+    this.#lost.expire(wallMs)
     for (const [session, history] of this.#histories) {
       if (history.expire(wallMs)) this.#changed.add(session)
     }
@@ -185,7 +198,8 @@ export class MessageStore implements Copies {
   async state(): Promise<StoredState> {
     await this.ready
     const { conversations, uid } = this.#options
-    if (!this.#isEnabled || uid() === '') return { conversations: [], threads: [], blocked: [] }
+    if (!this.#isEnabled || uid() === '')
+      return { conversations: [], threads: [], blocked: [], lost: this.#lost.state() }
     this.#encodeChanges()
     const threads = this.#threads.map(thread => {
       const root = this.#histories.get(thread.session)?.find(thread.root)
@@ -193,7 +207,12 @@ export class MessageStore implements Copies {
     })
     const listed = [...this.#listed.keys()].map(session => conversations.of(session))
     listed.sort((a, b) => +b.settings.pinned - +a.settings.pinned || b.atMs - a.atMs)
-    return { conversations: listed, threads, blocked: [...conversations.preferences.blocked] }
+    return {
+      conversations: listed,
+      threads,
+      blocked: [...conversations.preferences.blocked],
+      lost: this.#lost.state()
+    }
   }
 
   /** The stored range of the main timeline (0) or a thread; undefined if it has no message. */
@@ -230,8 +249,15 @@ export class MessageStore implements Copies {
     for (const arrivals of reads ?? []) {
       if (arrivals.push(message) > arrivalsMax) reads!.delete(arrivals)
     }
-    if (before && message.msgid <= before.to) return
     const event = groupEventOf(session, message)
+    const hasLeft =
+      event && ['leave', 'remove'].includes(event.action) && event.uids.includes(uid())
+    if (hasLeft || event?.action === 'dissolve') this.#lost.delete(session)
+    const expiry = expiryIn(message)
+    const deletedTo =
+      expiry && expiry.outcome !== 'archived' ? expiry.first - 1 : disappearanceIn(message)?.last
+    if (deletedTo !== undefined) this.#lost.delete(session, deletedTo)
+    if (before && message.msgid <= before.to) return
     // A former member gets no recalls, and a new one may read more than before.
     const isNewAccess = event && (changesMembership(event, uid()) || event.action === 'dissolve')
     const isGap = isMissedRange(message) || omitsContent(message)
@@ -311,6 +337,10 @@ export class MessageStore implements Copies {
 
   #restoreRow(prefix: string, session: string, value: string): void {
     const { conversations, cursorOf } = this.#options
+    if (prefix === lostPrefix) {
+      this.#lost.restoreRow(session, value)
+      return
+    }
     if (prefix === userKey) {
       const [threads, blocked, level] = JSON.parse(value)
       this.#threads = threads.filter((thread: FollowedThread) => this.#changed.has(thread.session))
@@ -392,6 +422,7 @@ export class MessageStore implements Copies {
     if (this.#changed.size > 0) this.#prefetch.wake()
     for (const key of this.#rows.evict()) {
       if (key.startsWith(historyPrefix)) this.#drop(key.slice(historyPrefix.length))
+      if (key.startsWith(lostPrefix)) this.#lost.delete(key.slice(lostPrefix.length))
       if (!key.startsWith(listedPrefix)) continue
       this.#listed.delete(key.slice(listedPrefix.length))
       this.#groups.delete(key.slice(listedPrefix.length))
@@ -409,6 +440,7 @@ export class MessageStore implements Copies {
     const history = this.#histories.get(session)
     const clearedTo = listed?.state.settings?.clearedTo ?? 0
     if (clearedTo > 0) history?.deleteThrough(clearedTo)
+    if (listed !== undefined) this.#lost.delete(session, isReadable ? clearedTo : undefined)
     history?.trim(this.#rows.limitBytes * historyShare)
     const messages = isReadable ? history?.encode() : undefined
     this.#rows.set(historyPrefix + session, messages, history?.usedAtMs)
@@ -438,10 +470,19 @@ export class MessageStore implements Copies {
     if (this.#histories.delete(session)) this.#changed.add(session)
   }
 
+  #onReset({ restored, restoredToMs }: ClientEvents['reset']): void {
+    if (restored) {
+      for (const [session, history] of this.#histories) this.#lost.add(session, history.all())
+      this.#lost.noteRestore(restoredToMs)
+    } else this.#lost.clear()
+    this.#clear()
+  }
+
+  /** Deletes all copies of what the server has. */
   #clear(): void {
     for (const reads of this.#reads.values()) reads.clear()
     for (const known of [this.#histories, this.#groups, this.#listed, this.#changed]) known.clear()
     this.#threads = []
-    this.#rows.clear()
+    this.#rows.clearExcept(lostPrefix)
   }
 }

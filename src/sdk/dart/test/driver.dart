@@ -180,6 +180,8 @@ Future<void> execute(Json command) async {
       await client.signOut();
     case {'do': 'close'}:
       await client.close();
+    case {'do': 'lost'}:
+      result = [for (final message in client.lostMessages.value) message.toJson()];
     case {'do': 'shown'}:
       result = await shownOffline();
     case {'do': 'copy', 'file': final String file}:

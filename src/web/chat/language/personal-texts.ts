@@ -1,6 +1,21 @@
 import { language } from './language.ts'
 
 const english = {
+  lost: {
+    restored: (time: string | undefined) =>
+      time === undefined
+        ? 'The server was restored to an earlier state. Recent messages may be missing.'
+        : `The server was restored to ${time}. Messages sent after that are missing.`,
+    show: (count: number) => `Show ${count} saved on this device`,
+    title: 'Lost messages',
+    about:
+      'The server no longer has these messages or their attachments. You can read and copy them here.',
+    discard: {
+      title: 'Delete from this device',
+      text: 'These may be the only copies of the messages.',
+      action: 'Delete'
+    }
+  },
   thread: 'Thread',
   threadIn: (group: string) => `Thread in ${group}`,
   backTo: (group: string) => `Back to ${group}`,
@@ -62,6 +77,16 @@ const english = {
 }
 
 const chinese: typeof english = {
+  lost: {
+    restored: time =>
+      time === undefined
+        ? '服务器已恢复到较早的状态，最近的消息可能已丢失。'
+        : `服务器已恢复到 ${time}，之后发送的消息已丢失。`,
+    show: count => `查看此设备保存的 ${count} 条`,
+    title: '丢失的消息',
+    about: '服务器上已没有这些消息及其附件。你可以在这里阅读和复制。',
+    discard: { title: '从此设备删除', text: '这可能是这些消息仅存的副本。', action: '删除' }
+  },
   thread: '话题',
   threadIn: group => `${group} 中的话题`,
   backTo: group => `返回 ${group}`,

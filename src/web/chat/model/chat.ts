@@ -1,4 +1,5 @@
 import { batch, computed, effect, type ReadonlySignal, signal, untracked } from '@preact/signals'
+import type { LostHistory } from '@ringset/sdk/client'
 import {
   type BasicClient,
   type Conversation,
@@ -51,6 +52,8 @@ export class Chat {
   readonly unreadReplies = computed(() => this.#notifiedReplies(this.threads.value))
   /** The number in the title of the page. */
   readonly unread = computed(() => this.conversations.unread.value + this.unreadReplies.value)
+  /** Set after the server was restored, until the user dismisses it. */
+  readonly lost = signal<LostHistory | undefined>(undefined)
   readonly rooms = signal<readonly OpenRoom[]>([])
   readonly open = signal<OpenConversation | OpenRoom | undefined>(undefined)
   /** A thread of the open conversation. */
@@ -127,6 +130,9 @@ export class Chat {
       if (uids.includes(uid)) this.people.checkOwnRole()
     })
     client.on('reset', () => this.#reload())
+    client.on('lost', lost => {
+      this.lost.value = lost
+    })
     void this.#showStored()
     this.#effects = [
       this.connection.stop,
@@ -265,7 +271,8 @@ export class Chat {
 
   /** The cluster's answers need a connection, which begins after the store is open. */
   async #showStored(): Promise<void> {
-    const { conversations, threads, blocked } = await this.client.stored()
+    const { conversations, threads, blocked, lost } = await this.client.stored()
+    this.lost.value = lost
     if (conversations.length === 0 || this.client.status.state !== 'connecting') return
     batch(() => {
       this.conversations.showStored(conversations)

@@ -4,7 +4,13 @@ import type { Account } from '../model/account.ts'
 import type { Chat } from '../model/chat.ts'
 import { placeOfSession } from '../model/destination.ts'
 import { Rings } from './icons.tsx'
+import { lazy } from './lazy.tsx'
 import { goTo } from './page-state.ts'
+
+const RestoreNotice = lazy(
+  async () => (await import('./personal/lost-history.tsx')).RestoreNotice,
+  () => null
+)
 
 /** Visible from an interruption of the connection until each message is sent or seen to fail. */
 export function Banner({ account, chat }: { readonly account: Account; readonly chat: Chat }) {
@@ -23,8 +29,9 @@ export function Banner({ account, chat }: { readonly account: Account; readonly 
     <div
       class="banner"
       role="status"
-      data-shown={!!interruption || showsLoss || failures.length > 0}
+      data-shown={!!interruption || showsLoss || failures.length > 0 || !!chat.lost.value}
     >
+      {chat.lost.value && <RestoreNotice chat={chat} lost={chat.lost.value} />}
       {showsLoss && (
         <p>
           {t.causes.storeDamaged}

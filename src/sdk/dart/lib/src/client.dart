@@ -84,6 +84,15 @@ abstract interface class RingsetClient {
   /// What the store has lost, after the client has found it damaged and has repaired it.
   Live<StoreDamage?> get storeDamage;
 
+  /// The copies of messages that the server has lost in a restore or a recovery, by conversation.
+  ///
+  /// They are read-only: their msgids may name other messages now, and their files are gone. Timers,
+  /// leaving a group and a revoked sign-in delete them.
+  Live<List<Message>> get lostMessages;
+
+  /// Deletes [lostMessages] from the device.
+  Future<void> discardLostMessages();
+
   /// What happens from now on.
   Stream<ClientEvent> get events;
 

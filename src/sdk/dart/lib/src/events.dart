@@ -106,7 +106,8 @@ final class GroupChanged extends ClientEvent {
 }
 
 /// The cluster or this device has gone back in time, or the device was off for 30 days. The client
-/// has deleted its copies of messages, and reads them again when they are needed.
+/// has deleted its copies of messages, and reads them again when they are needed. Those that the
+/// server has lost appear in `lostMessages`.
 final class HistoryReset extends ClientEvent {
   /// Creates the event.
   const HistoryReset();

@@ -94,6 +94,9 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
   final LiveValue<List<Outgoing>> outbox = LiveValue(const []);
 
   @override
+  final LiveValue<List<Message>> lostMessages = LiveValue(const []);
+
+  @override
   late final KnownPeople people = KnownPeople(calls, replica, _onInterests);
 
   @override
@@ -314,8 +317,13 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
     for (final live in [status, conversations, outbox, people.profiles, people.online]) {
       live.close();
     }
+    lostMessages.close();
     unawaited(_events.close());
   }
+
+  @override
+  Future<void> discardLostMessages() =>
+      replica.change(() => replica.lost.removeWhere((_, copies) => copies.isChecked));
 
   void _checkOpen() {
     if (_closing == null) return;
@@ -496,6 +504,11 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
       outbox.value = List.unmodifiable(
         replica.outbox.rows.values.where((one) => one.msgid == null),
       );
+    }
+    if (replica.lost.isChanged) {
+      replica.lost.isChanged = false;
+      final checked = replica.lost.rows.values.where((copies) => copies.isChecked);
+      lostMessages.value = List.unmodifiable(checked.expand((copies) => copies.messages));
     }
     people.publish();
     for (final chat in _chats.toList()) {

@@ -7,6 +7,7 @@ import 'generated/types.dart';
 import 'net/calls.dart';
 import 'net/transport.dart';
 import 'replica/apply.dart';
+import 'replica/lost.dart';
 import 'replica/replica.dart';
 import 'status.dart';
 
@@ -52,6 +53,7 @@ final class Receiver {
   Cancellation? _waiting;
   String _askedFor = '';
   bool _isCurrent = false;
+  bool _isChecking = false;
   int _answers = 0;
 
   /// Whether the device has caught up, or has tried for so long that its outbox must not wait.
@@ -109,6 +111,46 @@ final class Receiver {
     _answers++;
     if (_stopping.isCancelled) return;
     _listener.onStatus(_isCurrent ? ClientState.online : ClientState.connecting);
+    if (_isCurrent && !_isChecking) _checkLost().ignore();
+  }
+
+  /// Reduces the copies from before a reset to those that the server has lost. It runs beside the
+  /// loop, because a conversation's set may be down. The next answer retries what has failed.
+  Future<void> _checkLost() async {
+    _isChecking = true;
+    try {
+      for (final MapEntry(:key, value: copies) in _replica.lost.rows.entries.toList()) {
+        final messages = copies.isChecked ? null : await _lostOf(copies.messages);
+        if (messages == null) continue;
+        await _change(() async {
+          if (_replica.lost[key] != copies) return;
+          _replica.lost[key] = messages.isEmpty ? null : (isChecked: true, messages: messages);
+        });
+      }
+    } finally {
+      _isChecking = false;
+    }
+  }
+
+  Future<List<Message>?> _lostOf(List<Message> copies) async {
+    try {
+      return await findLost(
+        copies,
+        (msgid) => _calls.attempt(
+          'list-messages',
+          {'session': copies.first.session, 'afterMsgid': msgid - 1, 'limit': 1},
+          ListMessagesResponse.fromJson,
+          cancellation: _stopping,
+        ),
+      );
+    } on RingsetException catch (error) {
+      return switch (error.code) {
+        // The group itself was created after the backup.
+        ErrorCode.groupNotFound => copies,
+        ErrorCode.notMember || ErrorCode.groupClosed || ErrorCode.forbidden => const [],
+        _ => null,
+      };
+    }
   }
 
   Future<SyncResponse> _sync() async {

@@ -62,6 +62,7 @@ extension Answers on Replica {
         (await history(session)).forgetThrough(event.target ?? 0);
       case 'delete' when firstMsgid != null && lastMsgid != null:
         (await history(session)).delete(firstMsgid, lastMsgid);
+        deleteLost((one) => one.session == session && one.msgid <= lastMsgid);
         return MessagesDeleted(session, firstMsgid, lastMsgid);
       case 'gap' || 'skip' when firstMsgid != null && lastMsgid != null:
         (await history(session)).forgetThrough(lastMsgid);
@@ -75,6 +76,7 @@ extension Answers on Replica {
       case 'outdated':
         device.isListOutdated = true;
       case 'reset':
+        await _keepCopies();
         await clearMessages();
         conversations.removeWhere((_, _) => true);
         outbox.removeWhere((_, one) => one.msgid != null);
@@ -82,6 +84,16 @@ extension Answers on Replica {
         return const HistoryReset();
     }
     return null;
+  }
+
+  /// The server may have lost some of the stored messages, and the receiver finds out which.
+  Future<void> _keepCopies() async {
+    for (final session in sessions) {
+      final stored = await history(session);
+      final messages = stored.all.where((one) => !one.recalled).toList();
+      if (messages.isEmpty || stored.isVolatile) continue;
+      lost['$session ${messages.last.atMs}'] = (isChecked: false, messages: messages);
+    }
   }
 
   /// The event of an own message may come before the answer to its request, or replace a lost one.
@@ -113,6 +125,8 @@ extension Answers on Replica {
     if (before?.checksum == next.checksum) return;
     conversations[session] = next;
     final clearedTo = next.settings.clearedTo ?? 0;
+    final isOutside = isGroup(session) && (next.membership != 'member' || next.dissolved == true);
+    deleteLost((one) => one.session == session && (isOutside || one.msgid <= clearedTo));
     if (clearedTo > (before?.settings.clearedTo ?? 0)) {
       (await history(session)).delete(1, clearedTo);
     }

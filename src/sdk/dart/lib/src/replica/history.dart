@@ -94,6 +94,9 @@ final class History {
   /// Whether there is nothing to store.
   bool get isBlank => isVolatile || (sizeBytes == 0 && _from == null && _threads.isEmpty);
 
+  /// All its messages, oldest first.
+  Iterable<Message> get all => _rows!.values.map((row) => row.message);
+
   /// The number of its messages.
   int get count => _rows!.length;
 

@@ -13,6 +13,7 @@ import '../store/store.dart';
 import '../value.dart';
 import 'device.dart';
 import 'history.dart';
+import 'lost.dart';
 import 'outgoing.dart';
 import 'repair.dart';
 import 'table.dart';
@@ -155,6 +156,18 @@ final class Replica {
     },
   );
 
+  /// By session, and the time of the newest copy.
+  late final lost = Table<LostCopies>('lost/', _changes, encodeLost, decodeLost);
+
+  /// Deletes the copies from before a reset for which [test] is true. Only for an edit.
+  void deleteLost(bool Function(Message) test) {
+    for (final MapEntry(:key, value: (:isChecked, :messages)) in lost.rows.entries.toList()) {
+      if (!messages.any(test)) continue;
+      final kept = messages.where((one) => !test(one)).toList();
+      lost[key] = kept.isEmpty ? null : (isChecked: isChecked, messages: kept);
+    }
+  }
+
   /// The sessions that have a history.
   List<String> get sessions => _histories.keys.toList();
 
@@ -196,6 +209,8 @@ final class Replica {
   int? get nextExpiryMs => [
     for (final history in _histories.values) ...history.expiries,
     for (final one in conversations.rows.values) ?one.latest?.disappearsAtMs,
+    for (final copies in lost.rows.values)
+      for (final message in copies.messages) ?message.disappearsAtMs,
   ].fold<int?>(null, (first, atMs) => min(first ?? atMs, atMs));
 
   /// Stores the content of a file under its [uploadKeys]. Only for an edit.
@@ -266,7 +281,7 @@ final class Replica {
   Future<void> claim(String uid) async {
     if (uid == device.uid) return;
     await clearMessages();
-    for (final table in <Table<Object>>[conversations, profiles, outbox]) {
+    for (final table in <Table<Object>>[conversations, profiles, outbox, lost]) {
       table.removeWhere((_, _) => true);
     }
     device
@@ -370,6 +385,7 @@ final class Replica {
   Future<void> _expire() async {
     final nowMs = serverNowMs;
     bool isOver(int? atMs) => atMs != null && atMs <= nowMs;
+    deleteLost((message) => isOver(message.disappearsAtMs));
     for (final due in _histories.values.where((one) => one.expiries.any(isOver)).toList()) {
       (await history(due.session)).expire(nowMs);
     }
@@ -381,6 +397,7 @@ final class Replica {
 
   Future<void> _keepLimits() async {
     conversations.keep(conversationsMax, rankOf);
+    lost.keep(conversationsMax, (copies) => copies.messages.last.atMs);
     profiles.keep(_profilesMax, (known) => known.readAtMs);
     if (_touched.isEmpty) return;
     for (final history in _touched) {
@@ -425,7 +442,7 @@ final class Replica {
     final owner = found.server ??= _server;
     if (_server != null && owner != _server) throw _belongsTo(owner!);
     device = found;
-    for (final table in [conversations, outbox, reads, profiles]) {
+    for (final table in [conversations, outbox, reads, profiles, lost]) {
       await table.load(_store);
     }
     final stored = {
