@@ -37,8 +37,6 @@ it('names the time of a restore, and shows the lost messages until access to the
   await page.reload()
   const show = page.getByRole('button', { name: 'Show 3 saved on this device' })
   await show.waitFor()
-  const day = new Date(manifest.atMs).toLocaleDateString('en-US', { dateStyle: 'medium' })
-  expect(await page.locator('.restore-notice').textContent()).toContain(`restored to ${day}`)
 
   await expect.poll(() => storedTexts(page)).toContain('restoredToMs')
   await page.reload()
@@ -49,6 +47,8 @@ it('names the time of a restore, and shows the lost messages until access to the
   await restored.cluster.control.api.removeGroupMembers({ group: 'club', uids: ['ann'] })
   await expect.poll(shown).toEqual(['Lost in late', 'Lost in private'])
   await expect.poll(() => storedTexts(page)).not.toContain('Lost in club')
+  const day = new Date(manifest.atMs).toLocaleDateString('en-US', { dateStyle: 'medium' })
+  expect(await page.locator('.restore-notice').textContent()).toContain(`restored to ${day}`)
   await restored.cluster.control.api.banUser({ uid: 'ann' })
   await expect.poll(() => storedTexts(page)).not.toContain('Lost in')
 })

@@ -75,6 +75,8 @@ export class Receiver {
     this.#inbox.continueBefore(firstNewMsgid)
     this.#saved?.set(positionKey, undefined)
     this.saveCursors()
+    // The mark is of the former cluster, and would cause a second reset after a restart.
+    this.#saved?.set(markKey, undefined)
   }
 
   /** Returns a function that removes the consumer. */
