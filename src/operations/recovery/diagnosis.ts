@@ -152,7 +152,7 @@ export function isDamaged({ arbiters, resumed, retired }: Diagnosis): boolean {
   return arbiters !== undefined || resumed.length + retired.length > 0
 }
 
-/** The groups whose repair may lose revocations, and so closes them to users. '' is the arbiters. */
+/** The groups whose repair may lose revocations, and so closes them. '' is the arbiters. */
 export function closedGroupsOf({ resumed, retired }: Diagnosis): string[] {
   const sets = resumed.filter(({ group }) => group.set !== '')
   const arbiters = resumed.find(({ group }) => group.set === '')

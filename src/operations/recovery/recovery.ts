@@ -196,7 +196,7 @@ export class Recovery {
       // The nodes answer at slightly different times, so one sample can show a passing state.
       stoppedPolls = sets.some(({ router }) => router.stopped) ? stoppedPolls + 1 : 0
       if (stoppedPolls * pollMs > 1_000) return true
-      // Recovered slots may lack blocks until the sets have relisted, which needs all their leaders.
+      // Recovered slots may lack blocks until the sets have relisted, which needs all leaders.
       const mayRelist = sets.every(
         ({ state, router }) => state !== 'lost' && router.leader !== null
       )
