@@ -83,7 +83,7 @@ export function missedRevocations(
   }
 }
 
-/** By the id of a record: the highest level of its permission since then, in any log that has it. */
+/** By record id: the highest level of its permission since then, in any log that has it. */
 function regainedLevels(logs: readonly Log[]): Map<string, number> {
   const regained = new Map<string, number>()
   for (const log of logs) {

@@ -103,7 +103,7 @@ function readReplica(control: ClusterControl, node: string, set: string): Promis
 const tablesIn = (replicas: readonly ReplicaData[]): RoutingTable[] =>
   replicas.flatMap(({ set, rows }) => (set === '' && tableIn(rows)) || [])
 
-/** The directories of nodes in a path, which is one itself, contains them, or is a data directory. */
+/** The node directories in a path, which is one itself, contains them, or is a data directory. */
 export function nodeFoldersIn(path: string): string[] {
   const isOfNode = (folder: string): boolean => existsSync(join(folder, 'db', 'meta'))
   if (isOfNode(path)) return [path]

@@ -86,8 +86,8 @@ abstract interface class RingsetClient {
 
   /// The copies of messages that the server has lost in a restore or a recovery, by conversation.
   ///
-  /// They are read-only: their msgids may name other messages now, and their files are gone. Timers,
-  /// leaving a group and a revoked sign-in delete them.
+  /// They are read-only: their msgids may name other messages now, and their files are gone.
+  /// Timers, leaving a group and a revoked sign-in delete them.
   Live<List<Message>> get lostMessages;
 
   /// Deletes [lostMessages] from the device.

@@ -40,7 +40,7 @@ type Executor = (change: AccessChange, context: ServiceContext) => Promise<unkno
 /** With these errors, this history does not have the permission. */
 const ifPresent = ignoring('GROUP_NOT_FOUND', 'GROUP_DISSOLVED', 'NOT_MEMBER', 'MESSAGE_NOT_FOUND')
 
-/** Applies changes of `slotKinds`, those with one name in order. Rejects with errors of the sets. */
+/** Applies changes of `slotKinds`, those with one name in order. Rejects if a set fails. */
 export async function replayRevocations(
   context: ServiceContext,
   changes: readonly AccessChange[]
