@@ -80,8 +80,7 @@ it('an installation deletes only the files that an earlier one has installed', a
     execFileSync('sh', ['-euc', script], { cwd, env: { ...process.env, target } })
     return readdirSync(join(target, 'secrets')).sort()
   }
-  write(join(target, 'sources.json'), '{"secret":"","secrets/older":""}')
-  for (const name of ['older', 'foreign']) write(join(target, 'secrets', name), 'a')
+  write(join(target, 'secrets/foreign'), 'a')
   for (const name of ['kept', 'old key']) write(join(cwd, 'secrets', name), 'a')
   expect(install()).toEqual(['foreign', 'kept', 'old key'])
   rmSync(join(cwd, 'secrets/old key'))

@@ -104,10 +104,10 @@ class FileWorld extends UserWorld {
     }
   }
 
-  /** The records of both sets, except those of the store and of the newest message with files. */
+  /** All records but those of the store, the newest message with files and the revocation log. */
   get records(): string[] {
     const keys = ['s1', 's2'].flatMap(setId => this.rowsWith(setId, '/record/'))
-    return keys.filter(key => !/file-(session|store)/.test(key))
+    return keys.filter(key => !/file-(session|store)|\/revocation\//.test(key))
   }
 }
 
