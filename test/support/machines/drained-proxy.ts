@@ -77,7 +77,9 @@ export async function checkDrains(folder: string, ids: string[], hosts: string[]
   for (const [i, host] of hosts.entries()) {
     config = config.replaceAll(new RegExp(`${host}:\\d+`, 'g'), `127.0.0.1:${machines[i]!.port}`)
   }
-  const log = startProxy(folder, config)
+  // Unlike gateways, these servers cannot read the header of the PROXY protocol.
+  expect(config).toContain('proxy_protocol on;')
+  const log = startProxy(folder, config.replace('proxy_protocol on;', ''))
 
   const post = async (port: number, path: string, authorization = '') => {
     const options = { method: 'POST', rejectUnauthorized: false, headers: { authorization } }
