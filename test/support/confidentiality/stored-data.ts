@@ -13,11 +13,12 @@ const unmarked = {
     ...words(`ownership division counters gaps outbox inbox targets change-count branches transfers
       journal-settings journal-limits journal-aside clock counts-bytes record-due record-count
       record-writes era former-logs expiry slot-retention archive-use restriction-count sequence
-      erasures postponed-erasures history witnessed inbox-epoch branch-counts resumption`),
+      erasures postponed-erasures history witnessed inbox-epoch branch-counts resumption
+      device-reset revocation-log`),
     ...records(`informed-set index-change file-store file-sweep stopped-task`)
   ],
   'Only the console and the control port return them, and no outsider has a role.': records(
-    'audit-api local-audit audit-head sink-webhook own-key open-alert past-alert'
+    'audit-api local-audit audit-head sink-webhook own-key open-alert past-alert revocation'
   ),
   'They have only sums over many users. A key with a tenant gets those of its tenant.': [
     ...words('daily-counts counts-real-users file-bytes tenant-bytes counts-tenant-bytes')
