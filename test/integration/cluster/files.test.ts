@@ -11,6 +11,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type BackupOptions, createBackup } from '@ringset/operations/backup/create-backup.ts'
+import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
 import { planTakeover } from '@ringset/operations/backup/takeover.ts'
 import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
 import { FileMove } from '@ringset/operations/machines/move-files.ts'
@@ -64,7 +65,12 @@ describe.concurrent('the command line', () => {
     const { url } = (await answer.json()) as { url: string }
     expect(Buffer.from(await (await fetch(url)).arrayBuffer()).equals(bytes)).toBe(true)
 
-    await run(`restore backup -c ${cluster.test.directory}/config.yaml --data restored`)
+    await restoreBackup({
+      backupDirectory: join(work, 'backup'),
+      configFile: join(cluster.test.directory, 'config.yaml'),
+      dataDirectory: join(work, 'restored'),
+      secretsDirectory: cluster.test.directory
+    })
     expect(readFileSync(storedFilePath(join(work, 'restored/files'), id)).equals(bytes)).toBe(true)
   })
 
