@@ -71,7 +71,10 @@ export function configureRestore(command: Command): void {
     .argument('[backup]', backupArgument)
     .option('--yes', 'do not ask for confirmation')
     .option('--trial', 'test the backup: the cluster changes no other system')
-    .option('--break-in', "replace the secret and the CA, and reset administrators' passwords")
+    .option(
+      '--break-in',
+      "replace the secret, the CA and the recovery key, and reset administrators' passwords"
+    )
     .option('--hosts <hosts>', 'the new machines of a deployment, with commas', hostList)
     .option('-c, --config <file>', 'restore on this machine, with this configuration')
     .option('--accept-loss', 'continue although files or archived messages are missing')
