@@ -1,3 +1,4 @@
+import { within } from '@ringset/core/base/wait.ts'
 import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { Adapter, Client, Observation, Setup, Start } from './adapter.ts'
@@ -70,13 +71,13 @@ export class Life {
 
   async copy(): Promise<Copy> {
     const { client, seen } = this.current
-    return { start: await client.copy(), seen: [...seen] }
+    return { start: await this.#inTime('copy', client.copy()), seen: [...seen] }
   }
 
   /** Ends the program, and returns what it has on its disk. */
   async leave(): Promise<Copy> {
     const copy = await this.copy()
-    await this.current.client.stop()
+    await this.#inTime('stop', this.current.client.stop())
     return copy
   }
 
@@ -84,7 +85,10 @@ export class Life {
     // Clients that share a session on the server are one client, as their standard says.
     const isShared = this.adapter.position === 'server' && this.#instances.length > 0
     const seen = isShared ? this.current.seen : [...copy.seen]
-    const client = await copy.start(observation => void seen.push(observation))
+    const client = await this.#inTime(
+      'start',
+      copy.start(observation => void seen.push(observation))
+    )
     this.#instances.push({ client, seen })
   }
 
@@ -136,7 +140,7 @@ export class Life {
 
   /** Sends in both directions, and waits until the client has caught up. */
   async exchange(count = 1): Promise<void> {
-    await this.send()
+    await this.#inTime('send', this.send())
     await this.write(count - 1)
     const { seen } = this.current
     const endMs = performance.now() + patienceMs
@@ -167,6 +171,17 @@ export class Life {
 
   async stop(): Promise<void> {
     await Promise.all(this.#instances.map(({ client }) => client.stop()))
+  }
+
+  /** A timeout of the whole test would not say which client hangs. */
+  async #inTime<T>(step: string, work: Promise<T>): Promise<T> {
+    const result = await within(
+      1.5 * patienceMs,
+      work.then(value => ({ value }))
+    )
+    if (result === undefined)
+      throw new Error(`${this.adapter.variant ?? this.adapter.name} does not ${step}`)
+    return result.value
   }
 
   /** One for each instance. */

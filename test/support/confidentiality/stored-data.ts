@@ -18,7 +18,7 @@ const unmarked = {
     ...records(`informed-set index-change file-store file-sweep stopped-task`)
   ],
   'Only the console and the control port return them, and no outsider has a role.': records(
-    'audit-api local-audit audit-head sink-webhook own-key open-alert past-alert revocation'
+    'audit-api local-audit audit-head sink-webhook own-key open-alert past-alert'
   ),
   'They have only sums over many users. A key with a tenant gets those of its tenant.': [
     ...words('daily-counts counts-real-users file-bytes tenant-bytes counts-tenant-bytes')
