@@ -173,6 +173,7 @@ export class Stage {
     const former = await this.#replaceNodes(() =>
       restoreBackup({ backupDirectory, configFile, dataDirectory })
     )
+    await this.cluster.takeOver()
     await this.cluster.open({ backup: backupDirectory, former })
     return former
   }
