@@ -106,6 +106,10 @@ export function replayLines(report: ReplayReport, linksFile: string | undefined)
     ...section('Not used as a source:', report.ignored),
     ...section('Revocations to replay:', report.revocations),
     ...section(deletions[choices.deletions ?? 'ask'], report.deletions),
+    ...paragraph(
+      'recalled messages' in report.deletions,
+      'A recall applies only to the original message, never to another one with the same msgid.'
+    ),
     ...section('Not replayed, because of the cut-off or an earlier choice:', report.declined),
     ...paragraph(
       gap !== null,

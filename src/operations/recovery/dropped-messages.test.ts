@@ -87,6 +87,11 @@ it.each<[string, Source[], string]>([
     'a sender whom the chosen history has erased',
     [source('s1', 'chosen', ['1a'], ['0002/erased-user/ann', erasure]), copy('1b', '2c')],
     'withheld 2c'
+  ],
+  [
+    'an erased sender who kept writing in a history without the erasure',
+    [source('s1', 'chosen', ['1a'], ['0002/erased-user/ann', erasure]), rival('1b', '2c')],
+    'withheld withheld'
   ]
 ])('finds the dropped messages of %s', async (_, sources, expected) => {
   const dropped = (await compare(sources, () => 's1')).filter(hasText)

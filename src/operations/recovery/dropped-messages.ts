@@ -18,7 +18,7 @@ import { inRepairOrder } from '@ringset/core/protocol/table/lineage.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
 import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
 import { erasuresIn } from '@ringset/core/roles/router/state/erasure/erasures.ts'
-import { slotRowName } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+import { type SlotRowName, slotRowName } from '@ringset/core/roles/router/state/rows/row-keys.ts'
 import { messageIn } from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { contains, copiesOf } from '@ringset/server/services/control/histories.ts'
@@ -115,7 +115,7 @@ export async function compare(
   for await (const { key, values } of sideBySide(sources)) {
     const name = slotRowName(key)
     if (name.kind !== 'timeline') {
-      for (const { uid, untilMs } of values.flatMap(row => (row ? erasuresIn(name, row) : []))) {
+      for (const { uid, untilMs } of erasuresOf(name, values, sources)) {
         erasedUntilMs.set(uid, Math.max(untilMs, erasedUntilMs.get(uid) ?? 0))
       }
       continue
@@ -131,6 +131,25 @@ export async function compare(
   return [...dropped, ...(current?.dropped() ?? [])].map(one => {
     const isErased = one.message.atMs <= (erasedUntilMs.get(one.message.from) ?? -1)
     return isErased ? { ...one, mayExport: false } : one
+  })
+}
+
+/**
+ * The erasures in the rows with one key. A later message is normally from a new holder of the uid.
+ * But in a history that lacks the erasure, the erased user may have kept writing.
+ */
+function erasuresOf(
+  name: SlotRowName,
+  rows: readonly (Buffer | undefined)[],
+  sources: readonly Source[]
+) {
+  return rows.flatMap((row, at) => {
+    if (row === undefined) return []
+    const isInAllHistories = () =>
+      sources.every(({ set }, other) => set !== sources[at]!.set || rows[other]?.equals(row))
+    return erasuresIn(name, row).map(one =>
+      isInAllHistories() ? one : { ...one, untilMs: Number.POSITIVE_INFINITY }
+    )
   })
 }
 

@@ -186,7 +186,10 @@ export class RevocationReplay {
   #gap({ closure }: RoutingTable): Gap | undefined {
     if (this.chosen.backupAtMs !== undefined)
       return gapAfter(this.chosen, this.sources, this.choices)
-    return { sinceMs: closure?.sinceMs, reason: 'a replica that is gone may have had more' }
+    return {
+      sinceMs: closure?.sinceMs,
+      reason: 'data that was lost or overwritten may have had more'
+    }
   }
 
   /** Keeps the sources and the choices until `forget`, for a rerun. */
