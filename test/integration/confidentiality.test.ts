@@ -113,7 +113,8 @@ const isLeave = ({ name }: Operation, { change }: { change?: unknown }, scene: S
 function placesOf(caller: Caller): Place[] {
   const { people, places, fewPlaces, guestPlaces } = world
   const isBrief =
-    !isLongRun && [people.removedGuest, people.expiredGuest, people.demoted].includes(caller)
+    !isLongRun &&
+    [people.removedGuest, people.expiredGuest, people.demoted, people.namesake].includes(caller)
   return isBrief ? [...new Set([...fewPlaces, ...guestPlaces])] : places
 }
 

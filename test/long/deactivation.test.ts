@@ -43,5 +43,5 @@ it('a deactivation reaches a set that was down and a new one, and ends with an e
   await expect.poll(() => sendFrom('s3'), patience).toContain('USER_DEACTIVATED')
   await cli.json('user', 'erase', uid, '--yes')
   await expect.poll(() => sendFrom('s3'), patience).toBe('')
-  expect(await api.reactivateUser({ uid })).toMatchObject({ changed: false, banned: true })
+  await expect(api.reactivateUser({ uid })).rejects.toMatchObject({ code: 'UID_RETIRED' })
 })

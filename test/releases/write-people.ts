@@ -72,6 +72,7 @@ export async function removeUsers({ test, entry }: ReleaseSite): Promise<void> {
   await api.createGroup({ group: 'visitors', owner: 'raj' })
   await api.inviteGuest({ uid: 'guest', groups: ['visitors'] })
   await api.deactivateUser({ uid: 'deactivated' })
+  await api.deleteBot({ uid: (await api.createBot({ uid: 'retired' })).uid })
   await api.eraseUser({ uid: 'erased' })
   // A task removes the profile. It must not change what is observed later.
   const directory = new Directory(test.client('mei', { entry }))

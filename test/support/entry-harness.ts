@@ -93,6 +93,8 @@ export class EntryHarness {
           clock,
           log,
           tokenKeys,
+          currentUid: async userName => userName,
+          hasLinkSource: async () => true,
           table: () => this.#table
         }),
         ...this.services

@@ -44,6 +44,7 @@ const descriptions: Record<RevocationKind, (change: AccessChange) => [string, st
   guest: ({ name }) => ['guest limits', name],
   ban: ({ name }) => ['bans', name],
   deactivation: ({ name }) => ['deactivations', name],
+  retirement: ({ name }) => ['deleted bots', name],
   erasure: ({ name }) => ['erased users, with all their messages', name]
 }
 

@@ -1,4 +1,5 @@
 import { counted } from '@ringset/core/base/counted.ts'
+import { userNameOf } from '@ringset/core/protocol/session.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { withEntry } from '@ringset/operations/cli/im-session.ts'
@@ -114,6 +115,7 @@ async function createLink(
     return
   }
   if (change !== 'invite') note(`${uid} is signed out, and the old password is deleted.`)
+  else if (userNameOf(uid) !== uid) note(`An erased user had this name, so the new uid is ${uid}.`)
   if (options.secondFactor) note('The second factors are deleted too.')
   if (isBanned) note(`warning: ${uid} is banned, so the link needs \`ringset user unban ${uid}\`.`)
   if (isUnsent) note(`The mail was not sent: ${plain(mailError ?? 'the nodes are too old')}`)
@@ -121,7 +123,7 @@ async function createLink(
   const delivery =
     mailed || texted
       ? `This link was sent to ${mailed ? email : phone}`
-      : `Send this link to ${uid}`
+      : `Send this link to ${userNameOf(uid)}`
   const usage = code ? `It works once, until ${expires}` : 'The guest signs in with this address'
   note(`${delivery}. ${usage}.`)
   print(link)

@@ -95,13 +95,9 @@ async function signOutUsers(
 }
 
 async function changeUser(uid: string, change: UserChange, options: UidOptions): Promise<void> {
-  const { changed, connections, wasErased } = await withApi(options, async api => {
-    const wasErased = change === 'unban' && (await api.getErasure({ uid })).state === 'finished'
-    return { wasErased, ...(await api[methods[change]]({ uid, exact: options.exact })) }
-  })
-  if (wasErased && changed) {
-    note(`warning: ${clean(uid)} was erased, but keeps its contacts. A new person needs a new uid.`)
-  }
+  const { changed, connections } = await withApi(options, api =>
+    api[methods[change]]({ uid, exact: options.exact })
+  )
   if (options.json) printJson({ uid, change, changed, connections })
   else print(changeText(uid, change, changed, connections))
 }

@@ -158,3 +158,6 @@ export function namesOfSession(session: string): readonly string[] {
 export const botSuffix = ':bot'
 
 export const isBotUid = (uid: string): boolean => uid.endsWith(botSuffix)
+
+/** The user name of an account: its uid, without the suffix that `uidsOfName` may have added. */
+export const userNameOf = (uid: string): string => uid.replace(/~\d{1,7}$/, '')

@@ -163,6 +163,16 @@ it('the key of a bot acts only as that bot, with the rights of a user', async ()
   expect((await api.listBots({})).bots.map(bot => bot.uid)).toEqual(['banned:bot', uid])
 })
 
+it('a deleted bot leaves its handle to a new bot, but not its uid', async () => {
+  const { uid } = await api.createBot({ uid: 'pilot', name: 'Pilot' })
+  await api.deleteBot({ uid })
+  for (const call of [api.createBot, api.unbanUser, api.issueToken]) {
+    await expect(call({ uid })).rejects.toMatchObject({ code: 'UID_RETIRED' })
+  }
+  expect((await api.getProfiles({ uids: [uid] })).profiles).toMatchObject([{ name: 'Pilot' }])
+  await api.updateProfile({ uid: (await api.createBot({ uid: 'pilot2' })).uid, handle: 'pilot' })
+})
+
 it('a webhook gets only the conversations of its bot, in order, also after failures', async () => {
   const events: PublicEvent[] = []
   let failures = 1

@@ -21,6 +21,7 @@ import {
   conflict
 } from '@ringset/server/services/foundation/records/compare-and-set.ts'
 import { conversationsOf } from '@ringset/server/services/foundation/users/known-users.ts'
+import { refuseRetired, retire } from '@ringset/server/services/foundation/users/retired-uids.ts'
 import { type BotCommand, type BotDelivery, botRecords, type StoredBot } from './records.ts'
 
 /** See docs/reference/limits.md. */
@@ -62,12 +63,16 @@ export class Bots {
       : bot.value
   }
 
-  /** Returns the secrets. Rejects with ACCOUNT_EXISTS, BANNED and BAD_PROFILE. */
+  /** Returns the secrets. Rejects with ACCOUNT_EXISTS, UID_RETIRED, BANNED and BAD_PROFILE. */
   async create(uid: string, name: string | undefined, change: Omit<BotChange, 'newKey'>) {
     const { directory } = this.#context
     this.#checkUrl(change)
     const exists = new RingsetError('ACCOUNT_EXISTS', `${uid} exists already`)
     if (await this.#bots.get(uid, uid)) throw exists
+    // Of a bot that version 3.0 has deleted, only the unlisted profile remains.
+    const profile = await directory.fullProfile(uid)
+    if (profile?.isBot && !profile.isListed) await retire(this.#context, uid)
+    await refuseRetired(this.#context, uid)
     if (await this.#context.asBackend().isBanned(uid)) throw new RingsetError('BANNED')
     const userName = uid.slice(directory.prefixOf(uid).length, -botSuffix.length)
     await directory.ensureBot({ uid, userName, name: name && checkedName(name) }, true)
@@ -95,14 +100,14 @@ export class Bots {
     await this.update(uid, change).catch(ignoring('ACCOUNT_NOT_FOUND'))
   }
 
-  /** The record is deleted last, so that a failed call can be retried. */
+  /** Retires the uid. The record is deleted last, so that a failed call can be retried. */
   async delete(uid: string): Promise<void> {
-    const { asBackend, directory, records } = this.#context
+    const { asBackend, records } = this.#context
     await this.update(uid, { newKey: true, webhookUrl: '', isTrusted: false })
     for await (const { session, role } of conversationsOf(this.#context, uid, true)) {
       if (role) await asBackend().group(parseSession(session).routingKey, { uid }).leave()
     }
-    await directory.update(uid, { isListed: false })
+    await retire(this.#context, uid)
     await records.write(uid, [this.#bots.deleting(uid), this.#commands.deleting('')])
   }
 

@@ -223,7 +223,7 @@ export class IncomingWebhooks {
     const { asBackend } = this.#context
     for (const { uid } of await asBackend().group(group).members({ only: 'admins' })) {
       if (isBotUid(uid) || this.#isSeparated(uid, group)) continue
-      if (!(await asBackend().isBanned(uid).catch(ignoring('SET_UNAVAILABLE')))) return uid
+      if (['active', 'unknown'].includes(await this.#stateOf(uid))) return uid
     }
     return undefined
   }
@@ -231,7 +231,7 @@ export class IncomingWebhooks {
   /**
    * `revoked`: the user is banned, is a guest now, or was erased. A deactivation also bans the
    * user, but not for abuse.
-   * @param sinceMs after an erasure since this time, the name belongs to another person.
+   * @param sinceMs an erasure since this time counts even if version 3.0 has reused the uid.
    */
   async #stateOf(
     uid: string,

@@ -81,6 +81,8 @@ export const botRecords = {
   bot: collection({
     name: 'local-bot',
     credentials: {
+      // It changes only when the bot is deleted, so a restore deletes the record again.
+      createdAtMs: { title: 'deleted bots', deletes: 'record' },
       keyHash: { title: 'bot keys', deletes: 'text', isListed: true },
       'webhook.secret': { title: 'bot webhooks', deletes: 'field', isListed: true }
     },

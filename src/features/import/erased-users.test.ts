@@ -13,13 +13,12 @@ function importing() {
   const repeated: string[] = []
   const backend = {
     erasure: async (uid: string) => ({ state: states.get(uid) ?? 'none' }),
-    isBanned: async (uid: string) => states.has(uid) && uid !== 'returned',
     eraseUser: async (uid: string) => repeated.push(uid)
   }
   const context = { asBackend: () => backend, records: store.records } as unknown as ServiceContext
   handleImportTasks(context)
   const others = Array.from({ length: 100 }, (_, i) => `${i}`.padEnd(64, '"'))
-  const erased = new ErasedUsers(context, ['ann', ...others, 'bob', 'returned'])
+  const erased = new ErasedUsers(context, ['ann', ...others, 'bob'])
   const pass = async (ms: number) => {
     await vi.advanceTimersByTimeAsync(ms)
     await store.runDue()
@@ -49,7 +48,7 @@ it.for(['fails', 'ends with its process'])('repeats it after a long write that %
     vi.clearAllTimers()
     vi.setSystemTime(nowMs)
   }
-  states.set('bob', 'running').set('returned', 'finished')
+  states.set('bob', 'running')
   await pass(taskRetryMs)
   expect([repeated, store.stored.size]).toEqual([['bob'], 0])
 })

@@ -70,8 +70,7 @@ export function handleImportTasks(context: ServiceContext): void {
   const { records, asBackend } = context
   records.onDue(records.collection(importRecords.write), async ({ value: uids }) => {
     for (const uid of await new ErasedUsers(context, uids).check()) {
-      // After an unban, the messages of the user may be new ones.
-      if (await asBackend().isBanned(uid)) await asBackend().eraseUser(uid)
+      await asBackend().eraseUser(uid)
     }
   })
 }

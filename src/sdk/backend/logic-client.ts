@@ -329,7 +329,7 @@ export class BackendCalls {
 
   /**
    * Returns false when the user was not banned.
-   * @throws BAD_UID, USER_CHANGED
+   * @throws BAD_UID, USER_CHANGED, UID_RETIRED
    */
   async unban(uid: string): Promise<boolean> {
     return (await this.changeUser(uid, 'unban')).changed
@@ -401,8 +401,8 @@ export class BackendCalls {
   }
 
   /**
-   * Bans a user, and begins to erase the user's messages and settings. The cluster continues by
-   * itself, also after a crash: `erasure` shows when it has finished. It cannot be undone.
+   * Bans a uid permanently, and begins to erase its messages and settings. The cluster continues by
+   * itself, even after a crash: `erasure` shows when it has finished. It cannot be undone.
    * @throws BAD_UID, USER_CHANGED
    */
   async eraseUser(uid: string): Promise<Erasure> {

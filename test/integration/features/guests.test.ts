@@ -239,24 +239,26 @@ describe('the end of the status', () => {
     const { group } = await newGuest('tam')
     expect((await api.exportUser({ uid: 'tam' })).user).toMatchObject({ guest: { until: null } })
     await api.eraseUser({ uid: 'tam' })
-    // The erasure of a connected user takes at least 7 s.
-    expect(await codeOf(api.unbanUser({ uid: 'tam' }))).toBe('USAGE')
     await eventually(() => guestOf('tam')).toBeUndefined()
     expect(await marked(group)).toEqual([])
-    await api.unbanUser({ uid: 'tam' })
-    await api.inviteGuest({ uid: 'tam', groups: ['project'] })
-    await eventually(() => guestOf('tam')).toMatchObject({ state: 'invited', groups: ['project'] })
-  })
-
-  it('an erasure ends the connection of a guest whom a back end has unbanned meanwhile', async () => {
-    await newGuest('val')
-    await api.eraseUser({ uid: 'val' })
-    await test.logicClient().unban('val')
-    await endOf(await connected('val'))
+    const { uid } = await call('admin/guests/invite', { user: 'tam', groups: ['project'] }, root)
+    expect(uid).toMatch(/^tam~/)
+    await eventually(() => guestOf(uid)).toMatchObject({ state: 'invited', groups: ['project'] })
   })
 })
 
 describe('the demotion of a member', () => {
+  it('voids a join request, but the guest can still be added explicitly', async () => {
+    const [uid, group] = ['applicant', 'selective']
+    await api.inviteAccount({ uid })
+    await api.createGroup({ group, owner: 'ann', settings: { joining: 'approval' } })
+    await api.joinGroup({ group, uid })
+    await api.demoteMember({ uid, groups: [] })
+    expect(await codeOf(ann.group(group).add([uid]))).toBe('JOIN_REQUEST_INVALID')
+    await api.updateGuest({ uid, groups: [group] })
+    expect(await membersOf(group)).toContain(uid)
+  })
+
   it.each(['online', 'offline'])('deletes the copies of a device that is %s', async uid => {
     const group = `secret-${uid}`
     await api.inviteAccount({ uid })

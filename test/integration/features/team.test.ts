@@ -272,20 +272,11 @@ describe('a deactivation', () => {
   })
 })
 
-describe('an unban', () => {
-  it('right after an erasure does not revive the old account', async () => {
-    const uid = 'erased'
-    await signIn((await api.inviteAccount({ uid })).code)
-    await api.eraseUser({ uid })
-    await eventually(() => api.getErasure({ uid })).toMatchObject({ state: 'finished' })
-    await api.unbanUser({ uid })
-    expect(await codeOf(api.inviteAccount({ uid }))).toBe('done')
-
-    await api.banUser({ uid })
-    const { accounts } = await cli.json('user', 'list')
-    expect(accounts).toContainEqual(expect.objectContaining({ uid, state: 'banned' }))
-    expect((await cli.run('user', 'unban', uid)).stderr).toContain('erased was erased')
-  })
+it('lists a banned account as banned', async () => {
+  const { uid } = await api.inviteAccount({ uid: 'outcast' })
+  await api.banUser({ uid })
+  const { accounts } = await cli.json('user', 'list')
+  expect(accounts).toContainEqual(expect.objectContaining({ uid, state: 'banned' }))
 })
 
 describe('a tenant that is removed', () => {

@@ -1,5 +1,6 @@
 /* Writes each kind of data, with a marker in each item. */
 
+import { ignoring } from '@ringset/core/base/errors.ts'
 import { timeUnits } from '@ringset/core/base/units/units.ts'
 import type { CallUpdate } from '@ringset/core/protocol/calls/call-types.ts'
 import {
@@ -13,12 +14,21 @@ import {
   Push,
   Schedule
 } from '@ringset/sdk/client'
+import { expect } from 'vitest'
 import type { GroupSettings } from '../../../src/core/protocol/group-settings.ts'
 import { post } from '../entry-harness.ts'
 import { RawMqtt } from '../mqtt.ts'
 import { pngOf } from '../pictures.ts'
 import type { Era, Item, Place } from './rules.ts'
-import { type Caller, friend, isActive, victim, victimBot, type World } from './world.ts'
+import {
+  type Caller,
+  erasedMember,
+  friend,
+  isActive,
+  victim,
+  victimBot,
+  type World
+} from './world.ts'
 
 /** Each text has this word, so a search needs no marker. */
 export const commonWord = 'confidential'
@@ -56,6 +66,7 @@ export class Filler {
     await this.#api.inviteAccount({ uid: demoted.uid })
     await this.#addPerson(demoted)
     const formerMembers = [left, removed, banned, deactivated, demoted].map(({ uid }) => uid)
+    formerMembers.push((await this.#api.inviteAccount({ uid: erasedMember })).uid)
     await Promise.all(groups.map(group => this.#createGroup(group, formerMembers)))
     await this.#addGuests()
     await this.#addContacts()
@@ -64,6 +75,7 @@ export class Filler {
     await this.#api.sendMessage({ from: blocked.uid, to: victim, text: 'hello' })
     await Promise.all([pair, ...groups].map(place => this.#writeMessages(place)))
     await this.#scheduleAsFormerMembers()
+    await this.#reuseName()
   }
 
   /** Removes, bans and blocks the outsiders, lets a guest expire, and writes the late data. */
@@ -223,6 +235,31 @@ export class Filler {
         await schedule.send(target, text, { atMs: Date.now() + timeUnits.d })
       }
     }
+  }
+
+  /** The victim's edit and scheduled message are meant for the erased member, not for the guest. */
+  async #reuseName(): Promise<void> {
+    const { namesake } = this.#world.people
+    const uid = erasedMember
+    const text = (label: string) => this.#mark('scheduled', `${label} for an erased member`)
+    const { session, msgid } = await this.#victim.send({ to: uid }, 'draft')
+    await new Schedule(this.#victim).send(session, text('message'), {
+      atMs: Date.now() + timeUnits.d
+    })
+    await this.#api.eraseUser({ uid })
+    await expect
+      .poll(() => this.#api.checkUser({ uid }), { timeout: 60_000 })
+      .toMatchObject({ unknown: true })
+    // This is refused. If it were not, the guest would get the old uid.
+    await this.#api.unbanUser({ uid }).catch(ignoring('UID_RETIRED'))
+    const invited = await this.#api.inviteAccount({ uid })
+    Object.assign(namesake, { uid: invited.uid })
+    await this.#api.demoteMember({ uid: namesake.uid, groups: [otherGroup] })
+    await this.#addPerson(namesake)
+    expect((await this.#api.getProfiles({ uids: [namesake.uid] })).profiles).toMatchObject([
+      { handle: uid }
+    ])
+    await this.#victim.edit(session, msgid, `${commonWord} ${text('edit')}`)
   }
 
   /** The group does not exist, because the key of its own tenant could list it. */

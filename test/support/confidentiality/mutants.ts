@@ -9,6 +9,7 @@ import type { MessageRef } from '@ringset/core/protocol/content/schedule-types.t
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
 import { RouteClient } from '@ringset/core/roles/route'
+import { Erasures } from '@ringset/core/roles/router/state/erasure/erasures.ts'
 import { AccessChecks } from '../../../src/core/roles/transfer/connections/access-checks.ts'
 import { GuestScopes } from '../../../src/server/services/foundation/callers/guest-scopes.ts'
 import { UserGateway } from '../../../src/server/services/foundation/context/user-gateway.ts'
@@ -46,13 +47,20 @@ export const leakMutants: Readonly<Record<string, LeakMutant>> = {
       AccessChecks.prototype.confirm = () => {}
     }
   },
+  'an erasure leaves no tombstone': {
+    tests: 'no outsider',
+    report: /a guest with the name of an erased member gets by .*: early title/,
+    plant() {
+      Erasures.prototype.finishedAtMs = () => 0
+    }
+  },
   'a guest never expires': {
     tests: 'an open connection',
     report: /an expired guest gets by .*: late text/,
     plant() {
       const { create } = Guests.prototype
-      Guests.prototype.create = function (uid, guest, isReused) {
-        return create.call(this, uid, { ...guest, untilMs: 0 }, isReused)
+      Guests.prototype.create = function (uid, guest, mayBeLost) {
+        return create.call(this, uid, { ...guest, untilMs: 0 }, mayBeLost)
       }
     }
   },

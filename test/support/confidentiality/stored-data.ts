@@ -33,7 +33,7 @@ const unmarked = {
       stubs retention tombstone`),
     ...records(`account-list group-name default-group local-deactivation deactivation-change
       deactivation-notice file-message file-session own-file file-usage push-devices
-      quiet-hours local-guest guest-change group-guest permit counted-files`)
+      quiet-hours local-guest guest-change group-guest permit counted-files retired-uid`)
   ],
   'They are other forms of marked data: for large sizes, imports, the archive or recovery.': [
     ...words(`group-bucket group-staged replaced-buckets replaced-bucket restatements base

@@ -17,6 +17,8 @@ import { decidesAccess, type Place, type Viewer } from './rules.ts'
 export const victim = 'acme-vera'
 export const friend = 'acme-finn'
 export const victimBot = 'acme-helper:bot'
+/** A member of all groups who is erased. A guest then gets the same user name. */
+export const erasedMember = 'acme-erin'
 export const clusterName = 'confidential'
 export const setIds = ['s1', 's2']
 const mutantNode = fileURLToPath(new URL('mutant-node.ts', import.meta.url))
@@ -95,6 +97,7 @@ export class World {
       ...person('a member who has become a guest', 'acme-dean', 'guest'),
       isDemoted: true
     },
+    namesake: person('a guest with the name of an erased member', erasedMember, 'guest'),
     foreignBot: person('a bot of another tenant', 'beta-spy:bot', 'bot')
   }
   readonly anonymous = person('an anonymous caller', '', 'stranger')

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { ignoring } from '@ringset/core/base/errors.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
 import { TOTP } from 'otpauth'
@@ -86,6 +87,11 @@ export async function erase({ api }: Site, uid: string): Promise<void> {
   await expect.poll(async () => (await api.getErasure({ uid })).state).toBe('finished')
 }
 
+/** False for a retired uid, but not for one that is merely banned. */
+async function isUsable({ api }: Site, uid: string): Promise<boolean> {
+  return (await api.updateProfile({ uid }).catch(ignoring('UID_RETIRED'))) !== undefined
+}
+
 /** Ends with this change of an account that has a password. */
 const passwordUntil = (end: (site: Site, uid: string) => Promise<unknown>): GrantKind => ({
   storedIn: ['record account'],
@@ -169,25 +175,17 @@ const signInKinds: Record<string, GrantKind> = {
       }
     }
   },
-  /** The access to the first account of a name, by its owner or by whoever gets the name next. */
+  /** The uid of an erased account, whose user name has gone to a new one. */
   'reused-name': {
-    storedIn: ['record account'],
-    inGap: 'sign-in',
+    storedIn: ['record account', 'erased-user'],
+    isObserved: true,
     async create(site, uid) {
-      const signIns = [await join(site, site.api.inviteAccount({ uid, name: 'First' }))]
-      const isFirst = async ({ api }: Site) =>
-        JSON.stringify(await api.exportUser({ uid, exact: true })).includes('First')
+      await join(site, site.api.inviteAccount({ uid }))
       return {
-        use: async site =>
-          (await isFirst(site)) &&
-          (await useSignIn(site, uid, signIns.at(-1)!).catch(() =>
-            useSignIn(site, uid, signIns[0]!)
-          )),
+        use: site => isUsable(site, uid),
         async end(site) {
           await erase(site, uid)
-          await expect.poll(() => isFirst(site)).toBe(false)
-          await site.api.unbanUser({ uid, exact: true })
-          signIns.push(await join(site, site.api.inviteAccount({ uid }), `another ${password}`))
+          await join(site, site.api.inviteAccount({ uid }), `another ${password}`)
         }
       }
     }
@@ -509,6 +507,18 @@ const operatorKinds: Record<string, GrantKind> = {
         label: uid,
         use: site => site.callApi('get-key', {}, key!),
         end: ({ api }) => api.updateBot({ uid, newKey: true })
+      }
+    }
+  },
+  'deleted-bot': {
+    storedIn: ['record local-bot', 'record retired-uid'],
+    isObserved: true,
+    async create({ api }, name) {
+      const { uid } = await api.createBot({ uid: `${name}:bot` })
+      return {
+        label: uid,
+        use: async site => (await isUsable(site, uid)) || site.api.updateBot({ uid }),
+        end: ({ api }) => api.deleteBot({ uid })
       }
     }
   },

@@ -7,6 +7,11 @@ export const accountErrors = {
     'The link was already used, has expired, or was replaced by a newer one.',
     'Sign in with your password, or ask an administrator for a new link.'
   ),
+  UID_RETIRED: refusal(
+    795,
+    'The uid belongs to an erased user or a deleted bot, and is never reused.',
+    'Use another uid. Inviting the user name of an erased account creates one.'
+  ),
   ACCOUNT_EXISTS: refusal(
     515,
     'An account with this name exists.',

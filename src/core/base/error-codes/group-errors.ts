@@ -88,6 +88,11 @@ export const groupErrors = {
     'The user has joined this group too often in the last hour.',
     'Try again later, or ask an admin to add the user. Operators set `limits.joinsPerHour`.'
   ),
+  JOIN_REQUEST_INVALID: refusal(
+    796,
+    'The user has become a guest or has lost access since asking to join.',
+    'Decline the request. After that, you can add the user.'
+  ),
   REQUEST_TOO_SOON: refusal(
     315,
     'The user has asked to join this group less than a minute ago.',

@@ -107,7 +107,7 @@ export const requestErrors = {
   BANNED: refusal(
     47,
     'The user is banned and may not connect.',
-    'An operator can unban the user: `ringset user unban UID`.'
+    'An operator can unban the user: `ringset user unban UID`. An erased user needs a new uid.'
   ),
   SIGN_IN_REFUSED: refusal(
     49,

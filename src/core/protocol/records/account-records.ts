@@ -69,7 +69,9 @@ const account = z.looseObject({
       isReset: z.boolean(),
       /** The link works only while this administrator or this API key could create it. */
       creatorUid: z.string().optional(),
-      keyHash: z.string().optional()
+      keyHash: z.string().optional(),
+      /** The record of the team link that has created this link, which ends with it. */
+      teamLink: z.object({ owner: z.string(), id: z.string() }).optional()
     })
     .optional()
 })

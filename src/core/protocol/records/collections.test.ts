@@ -32,6 +32,7 @@ it('the stored keys of the collections do not change', () => {
     s/local-open-group/
     s/group-name/
     u/local-deactivation/
+    s/retired-uid/
     s/deactivation-change/
     s/deactivation-notice/
     u/local-guest/

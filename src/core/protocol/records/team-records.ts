@@ -75,6 +75,13 @@ export const teamRecords = {
       json: ([record], { timeOf }) => timeOf(record?.value.sinceMs ?? 0)
     }
   }),
+  /** One record: its owner's uid is retired without an erasure, as that of a deleted bot is. */
+  tombstone: collection({
+    name: 'retired-uid',
+    schema: z.object({}),
+    erasure: 'kept',
+    export: 'operational'
+  }),
   /** A task: ban, profile, sets and groups may not agree with `deactivation`. */
   deactivationChange: collection({
     name: 'deactivation-change',
@@ -106,7 +113,9 @@ export const teamRecords = {
        * Set if the uid is an invited e-mail address. The user of the identity provider who first
        * signs in with that address becomes a guest of these groups.
        */
-      invitedTo: z.array(z.string()).optional()
+      invitedTo: z.array(z.string()).optional(),
+      /** With `invitedTo`: the invitation works only while this user or key could create it. */
+      creator: teamLink.pick({ creatorUid: true, keyHash: true }).strip().optional()
     }),
     access: { read: exporters },
     erasure: 'owner',

@@ -71,6 +71,10 @@ const levelsIn = new Map<string, Levels>([
     value => [{ kind: 'deactivation', subject: '', level: value && !value.isExpiry ? 0 : 1 }]
   ],
   [
+    teamRecords.tombstone.name,
+    value => [{ kind: 'retirement', subject: '', level: value ? 0 : 1 }]
+  ],
+  [
     teamRecords.guest.name,
     value => {
       if (value === undefined) return [{ kind: 'guest', subject: '', level: guestLevels.member }]

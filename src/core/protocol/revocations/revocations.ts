@@ -53,6 +53,7 @@ export const tableKinds = ['apiKey', 'keyScope', 'listed', 'cutoff'] as const
  * | `signIn` | the user | the sign-in | |
  * | `signOut` | the user | earlier sign-ins than this time | |
  * | `guest` | the user | | the time of expiry, or one of `guestLevels` |
+ * | `erasure` | the user | if it is repeated, when the previous one finished | |
  */
 export const slotKinds = [
   'recall',
@@ -70,6 +71,7 @@ export const slotKinds = [
   'guest',
   'ban',
   'deactivation',
+  'retirement',
   'erasure'
 ] as const
 
@@ -93,8 +95,6 @@ export const accessChange = z.object({
    * msgid to something else, which a replay must not touch.
    */
   createdAtMs: z.number().optional(),
-  /** When the previous holder of a user's name was erased; 0 if there was none. */
-  erasedAtMs: z.number().optional(),
   /** For `credential`: where the secret is stored. */
   place: z.object({ collection: z.string(), key: z.string(), path: z.string() }).optional(),
   /** For `recall`: the user whose erasure has caused it. */

@@ -94,3 +94,13 @@ export function validApiKey({ name, hash, scopes, tenant, ...numbers }: ApiKey):
     Object.values(numbers).every(number => Number.isSafeInteger(number) && number >= 0)
   )
 }
+
+/** The scopes that the key with this hash has now: none if it is revoked or has expired. */
+export function scopesOfKey(
+  keys: readonly ApiKey[] | undefined,
+  hash: string,
+  wallMs: number
+): readonly string[] {
+  const key = keys?.find(key => key.hash === hash)
+  return key && (key.expiresAtMs === 0 || wallMs < key.expiresAtMs) ? key.scopes : []
+}

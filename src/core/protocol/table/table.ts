@@ -18,7 +18,7 @@
  *
  * This file has the types. table-rules.ts validates a table, table-codec.ts encodes it, and
  * create-table-keeper.ts holds a process's copy. Rules named E-1 to E-8 are in
- * docs/internals/routing-table.md, and those named I-1 to I-9 in docs/architecture.md.
+ * docs/internals/routing-table.md, and those named I-1 to I-10 in docs/architecture.md.
  */
 
 import type { ApiKey } from './api-keys.ts'

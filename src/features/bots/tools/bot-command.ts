@@ -44,7 +44,9 @@ export function configureBot(command: Command): void {
     'ringset bot list'
   ).action(list)
   withCluster(
-    command.command('delete <bot>').description('end the key and the webhook; the messages stay'),
+    command
+      .command('delete <bot>')
+      .description('delete a bot and retire its uid; the messages stay'),
     'ringset bot delete deploy'
   ).action(remove)
   const streaming = command

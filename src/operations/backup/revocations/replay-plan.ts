@@ -171,17 +171,15 @@ type Held = Permission & { readonly record: ChosenData['records'][number] }
 /** Returns a filter for the changes that have an effect, as far as the rows that were read show. */
 function applicability({ table, groups, logs }: ChosenData, held: readonly Held[]) {
   const levels = new Map(held.map(permission => [permissionOf(permission), permission.level]))
-  const deletionOf = (change: AccessChange): string =>
-    `${permissionOf(change)} ${change.erasedAtMs}`
   const deleted = new Set(
     logs
       .flat()
       .filter(one => isDeletion(one) && !one.isDeclined)
-      .map(deletionOf)
+      .map(permissionOf)
   )
   return (change: AccessChange): boolean => {
     const { kind, name, subject, createdAtMs, to } = change
-    if (isDeletion(change) && deleted.has(deletionOf(change))) return false
+    if (isDeletion(change) && deleted.has(permissionOf(change))) return false
     if (['membership', 'invitation', 'dissolution'].includes(kind)) {
       return groups.get(name)?.createdAtMs === createdAtMs
     }

@@ -1,3 +1,4 @@
+import { scopesOfKey } from '@ringset/core/protocol/table/api-keys.ts'
 import { PublicHttpClient } from '@ringset/net/http-client.ts'
 import { fileService } from '#services/files/file-routes.ts'
 import { accountService } from '#services/foundation/accounts/account-service.ts'
@@ -6,6 +7,8 @@ import { SessionStore } from '#services/foundation/devices/stored-session.ts'
 import { directoryService } from '#services/foundation/directory/directory-service.ts'
 import type { ExamineField } from '#services/foundation/routes/examine-field.ts'
 import type { EntryService } from '#services/foundation/routes/service.ts'
+import { hasLinkSource } from '#services/foundation/users/link-sources.ts'
+import { currentUid } from '#services/foundation/users/retired-uids.ts'
 import { savedMessageService } from '#services/saved/saved-messages.ts'
 import { defaultGroups } from '#services/team/default-groups.ts'
 import type { ChangeSettings } from '#services/team/new-team.ts'
@@ -37,6 +40,8 @@ export function entryServices(
       table: context.table,
       cluster: config.cluster.name,
       teamName: () => config.directory.teamName,
+      currentUid: userName => currentUid(context, userName),
+      hasLinkSource: (uid, account) => hasLinkSource(context, uid, account),
       onConfirmed: user => applyGuestRole(context, user),
       clock,
       log,
@@ -48,8 +53,13 @@ export function entryServices(
       api: async operator => (await administration.dispatcher()).callsOf(operator)
     }),
     savedMessageService(clock.wallMs),
-    fileService(openFiles(parts, routes), examine, async uid =>
-      (await context.userKeys())?.hashOf(uid)
+    fileService(
+      openFiles(parts, routes),
+      examine,
+      async (keyHash, uid) =>
+        scopesOfKey(context.table().table?.apiKeys, keyHash, clock.wallMs()).includes(
+          'messages:write'
+        ) || (await (await context.userKeys())?.hashOf(uid)) === keyHash
     )
   ]
 }

@@ -1,6 +1,7 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { decodeValue, keyIn } from '@ringset/core/protocol/records/declaration.ts'
 import { fileRecords } from '@ringset/core/protocol/records/file-records.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { entriesOf } from '#config/node-ports.ts'
 import type { ApiFiles } from '#services/api/method.ts'
 import type { FileRef } from '#services/files/file-catalog.ts'
@@ -42,15 +43,17 @@ export function apiFiles(
       const { url, expiresInMs } = await files.address(reader, { session, id }, false)
       return { url: absolute(url), expiresInMs }
     },
-    async beginUpload(uid, file, botKeyHash) {
-      const bot = botKeyHash === undefined ? undefined : asUser(uid)
+    async beginUpload(uid, file, caller) {
+      const bot = caller.bot ? asUser(uid) : undefined
+      const isKeyed = bot || hasLevel(parts.keeper.view().table, featureLevels.keyedUploads)
+      const keyHash = isKeyed ? caller.key?.hash : undefined
       await bot?.check(file.session)
       const id = await files.reserveForAnyone(uid, file, bot && (shown => bot.examine(shown)))
       const query = new URLSearchParams({
         session: file.session,
         uid,
-        ...(botKeyHash && { key: botKeyHash }),
-        signature: files.uploadSignatures(id, botKeyHash)[0]!
+        ...(keyHash && { key: keyHash }),
+        signature: files.uploadSignatures(id, keyHash)[0]!
       })
       return { id, url: absolute(`/v1/files/${id}/content?${query}`) }
     }

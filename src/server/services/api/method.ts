@@ -21,7 +21,7 @@ export interface ApiFiles {
   beginUpload(
     uid: string,
     file: Pick<FileRecord, 'session' | 'name' | 'type' | 'sizeBytes'>,
-    botKeyHash: string | undefined
+    caller: Pick<Caller, 'bot' | 'key'>
   ): Promise<{ id: string; url: string }>
 }
 

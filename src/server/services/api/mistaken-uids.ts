@@ -2,17 +2,16 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { checkUid } from '@ringset/core/protocol/session.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { accountUid } from '../foundation/accounts/accounts.ts'
+import { currentUid } from '../foundation/users/retired-uids.ts'
 import type { Call } from './method.ts'
 
 /** See `CheckUser`. It never names a user outside the tenant of the caller. */
-export async function checkUser(
-  { accounts, caller, config, directory }: Call,
-  uid: string
-): Promise<ApiResponse<'checkUser'>> {
+export async function checkUser(call: Call, uid: string): Promise<ApiResponse<'checkUser'>> {
+  const { accounts, caller, config, directory } = call
   checkUid(uid)
   const knowsUsers = config.entry.signIn === 'accounts' || config.entry.signIn === 'oidc'
   if (!knowsUsers || (await accounts.get(uid))) return { unknown: false }
-  const similarUid = accountUid(uid) ?? uid
+  const similarUid = await currentUid(call, accountUid(uid) ?? uid)
   // Before the profile, which an earlier call with the same mistake may have created.
   if (similarUid !== uid && caller.owns(similarUid) && (await accounts.get(similarUid))) {
     return { unknown: true, similarUid }

@@ -9,7 +9,6 @@ import { readSession } from '@ringset/core/protocol/session.ts'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { storedFilePath } from '#config/data-folder.ts'
-import type { UserKeys } from '../foundation/callers/user-keys.ts'
 import type { ExamineField } from '../foundation/routes/examine-field.ts'
 import type { EntryContext, EntryService } from '../foundation/routes/service.ts'
 import type { FileRef } from './file-catalog.ts'
@@ -65,17 +64,20 @@ const address = z.object({
 /** A cluster without uploads and deletions notices a takeover of its store within this time. */
 const ownerPollMs = 10_000
 
+/** Whether the API key or bot key with this hash may still upload a file for this user. */
+type MayUpload = (keyHash: string, uid: string) => Promise<boolean>
+
 /** The routes of files. The entry point also deletes the files whose time has come. */
 export function fileService(
   files: Files,
   examine?: ExamineField,
-  keyHashOf?: UserKeys['hashOf']
+  mayUpload?: MayUpload
 ): EntryService {
   return context => {
     files.catalog.handleTasks()
     if (files.store?.isShared) watchOwner(context, files.store)
     addUploads(context, files, examine)
-    addContents(context, files, keyHashOf)
+    addContents(context, files, mayUpload)
     addDownloads(context, files)
   }
 }
@@ -140,7 +142,7 @@ function addUploads({ routes }: EntryContext, files: Files, examine?: ExamineFie
 function addContents(
   { routes, callers, extendDeadline }: EntryContext,
   files: Files,
-  keyHashOf?: UserKeys['hashOf']
+  mayUpload?: MayUpload
 ): void {
   // The handler reads the stream itself.
   routes.app.addContentTypeParser('application/octet-stream', (_, __, done) => done(null))
@@ -176,7 +178,7 @@ function addContents(
       query: z.object({
         session,
         uid: z.string().max(64),
-        key: z.string().max(64).optional().describe('For a bot: the hash of its key.'),
+        key: z.string().max(64).optional().describe('The hash of the key that has begun it.'),
         signature: z.string().regex(/^[0-9a-f]{64}$/)
       })
     },
@@ -186,7 +188,7 @@ function addContents(
         .uploadSignatures(id, key)
         .some(other => timingSafeEqual(Buffer.from(other), Buffer.from(signature)))
       try {
-        const isValid = isSigned && (!key || (await keyHashOf?.(uid)) === key)
+        const isValid = isSigned && (!key || (await mayUpload?.(key, uid)))
         if (!isValid) throw new RingsetError('FILE_NOT_FOUND')
         return await receive(uid, { session, id }, request, reply)
       } catch (error) {

@@ -111,11 +111,11 @@ export class Files {
 
   /**
    * With one of these, `receive` needs no token. Each file is received only once.
-   * @param botKeyHash of the bot that has begun the upload. The address ends with that key.
+   * @param keyHash of the API key or bot key that has begun the upload. The address ends with it.
    */
-  uploadSignatures(id: string, botKeyHash = ''): string[] {
+  uploadSignatures(id: string, keyHash = ''): string[] {
     return this.#options.tokenKeys.value.map(key =>
-      createHmac('sha256', key).update(`ringset upload ${id}${botKeyHash}`).digest('hex')
+      createHmac('sha256', key).update(`ringset upload ${id}${keyHash}`).digest('hex')
     )
   }
 

@@ -1,10 +1,12 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { expect, it } from 'vitest'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { defaultGroups, fullRetryMs } from './default-groups.ts'
 
-it('adds a new user to a full default group when it has room', async () => {
+/** The group has room at the third attempt. */
+function fullGroup() {
   let wallMs = 1_000
   let attempts = 0
   const store = new MemoryRecords(() => wallMs)
@@ -22,6 +24,20 @@ it('adds a new user to a full default group when it has room', async () => {
     await store.runDue()
     return attempts
   }
+  return { store, join, attemptsAfter }
+}
+
+it('does not add a user who has become a guest while the group was full', async () => {
+  const { store, join, attemptsAfter } = fullGroup()
+  await join('ann')
+  await store.records
+    .collection(teamRecords.guest)
+    .put('ann', 'ann', { sinceMs: 1, untilMs: 0, invitedBy: '' })
+  expect(await attemptsAfter(fullRetryMs)).toBe(1)
+})
+
+it('adds a new user to a full default group when it has room', async () => {
+  const { store, join, attemptsAfter } = fullGroup()
   await join('ann')
   expect(await attemptsAfter(fullRetryMs - 1)).toBe(1)
   expect(await attemptsAfter(1)).toBe(2)

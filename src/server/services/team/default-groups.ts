@@ -25,7 +25,9 @@ export function defaultGroups({
       await asBackend()
         .group(name, { key: id })
         .add([uid])
-        .catch(ignoring('GROUP_NOT_FOUND', 'GROUP_DISSOLVED', 'GROUP_ARCHIVED'))
+        .catch(
+          ignoring('GROUP_NOT_FOUND', 'GROUP_DISSOLVED', 'GROUP_ARCHIVED', 'JOIN_REQUEST_INVALID')
+        )
       return 'done'
     } catch (error) {
       if (!(error instanceof RingsetError) || error.code !== 'GROUP_FULL') throw error
@@ -33,14 +35,17 @@ export function defaultGroups({
       return 'postponed'
     }
   }
+  const isGuest = (uid: string) => records.collection(teamRecords.guest).get(uid, uid)
   records.onDue(tasks, async ({ owner, key, value }) => {
-    if (config.directory.defaultGroups.includes(key)) await add(owner, key, value.id)
+    // The user may have been demoted while the group was full or its set was down.
+    if (!config.directory.defaultGroups.includes(key) || (await isGuest(owner))) return
+    await add(owner, key, value.id)
   })
   return async uid => {
     const names = [...new Set(config.directory.defaultGroups)].filter(
       name => isUid(name) && directory.prefixOf(name) === directory.prefixOf(uid)
     )
-    if (names.length === 0 || (await records.collection(teamRecords.guest).get(uid, uid))) return
+    if (names.length === 0 || (await isGuest(uid))) return
     const id = randomUUID()
     const dueAtMs = records.wallMs() + taskRetryMs
     await records.write(

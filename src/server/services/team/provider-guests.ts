@@ -1,9 +1,11 @@
 import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
+import { userNameOf } from '@ringset/core/protocol/session.ts'
 import { accountUid } from '../foundation/accounts/accounts.ts'
 import type { ProviderUser } from '../foundation/accounts/oidc-provider.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { Deactivations } from '../foundation/users/deactivations.ts'
 import { Guests } from '../foundation/users/guests.ts'
+import { currentUid } from '../foundation/users/retired-uids.ts'
 
 /**
  * The uid under which the invitation of an e-mail address is stored, in the tenant of the
@@ -26,9 +28,17 @@ export function invitedUid(
 export async function applyGuestRole(context: ServiceContext, user: ProviderUser): Promise<void> {
   const { uid, claims, statedAddress = '' } = user
   const guests = new Guests(context)
-  const address = invitedUid(context, statedAddress)
-  const isNew = address !== undefined && (await context.accounts.get(uid)) === undefined
-  const invitation = isNew ? await guests.invitationOf(address) : undefined
+  const isNew = (await context.accounts.get(uid)) === undefined
+  const invitedName = isNew ? invitedUid(context, statedAddress) : undefined
+  const address = invitedName && (await currentUid(context, invitedName))
+  const invitation = address ? await guests.invitationOf(address) : undefined
+  // An erased user must not get a new account just by signing in again.
+  const isReturning = isNew && uid !== userNameOf(uid) && !(await guests.has(uid))
+  if (isReturning && invitation === undefined) throw new RingsetError('BANNED')
+  if (invitation && (await guests.hasLostInviter(address!))) {
+    const cause = new Error('whoever has invited this address may no longer invite guests')
+    throw new RingsetError('NOT_ADMITTED', undefined, {}, cause)
+  }
   if (invitation === undefined && (!user.isGuest || (await guests.has(uid)))) return
   if (invitation && user.address === undefined) {
     const cause = new Error('the provider has not verified the invited address')

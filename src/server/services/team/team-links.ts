@@ -3,12 +3,13 @@ import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
 import { type StoredTeamLink, teamRecords } from '@ringset/core/protocol/records/team-records.ts'
 import { requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
 import { accountUid, linkCode } from '../foundation/accounts/accounts.ts'
-import { hasLostKey } from '../foundation/accounts/link-creator.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import type { Collection } from '../foundation/records/collection.ts'
 import { placedId } from '../foundation/records/placed-id.ts'
 import { hashOf } from '../foundation/sign-in/guesses/known-sources.ts'
 import { isTaken } from '../foundation/users/known-users.ts'
+import { mayStillInvite } from '../foundation/users/link-sources.ts'
+import { currentUid } from '../foundation/users/retired-uids.ts'
 
 /** The page uses the personal link of a new account at once. */
 const personalLinkMs = 600_000
@@ -128,25 +129,13 @@ export class TeamLinks {
     if (isId(id)) requireOpen(this.#context.table().table, this.#ownerOf(id))
     const link = isId(id) ? (await this.#links.get(this.#ownerOf(id), id))?.value : undefined
     if (link?.hash !== hashOf(code)) throw new RingsetError('INVITATION_INVALID')
-    const isRevoked =
-      this.#hasLostTenant(link) ||
-      hasLostKey(link, this.#context.table().table) ||
-      (link.creatorUid !== undefined && !(await this.#isAdministrator(link.creatorUid)))
-    if (isRevoked) throw new RingsetError('INVITATION_INVALID')
+    if (this.#hasLostTenant(link) || !(await mayStillInvite(this.#context, link)))
+      throw new RingsetError('INVITATION_INVALID')
     return { id, link }
   }
 
-  async #isAdministrator(uid: string): Promise<boolean> {
-    const { accounts, config } = this.#context
-    requireOpen(this.#context.table().table, uid)
-    const hasRole =
-      config.entry.administrators.includes(uid) ||
-      (await accounts.get(uid))?.role === 'administrator'
-    return hasRole && !(await this.#context.asBackend().isBanned(uid))
-  }
-
-  /** The uid that a user name would get. Throws BAD_UID. */
-  #uidFor({ prefix }: StoredTeamLink, userName: string): string {
+  /** A user name in its stored form, with the prefix of the tenant. Throws BAD_UID. */
+  #nameFor({ prefix }: StoredTeamLink, userName: string): string {
     const name = accountUid(userName) ?? ''
     const uid = name.startsWith(prefix) ? name : prefix + name
     // Nothing proves that an e-mail address belongs to this person.
@@ -163,8 +152,9 @@ export class TeamLinks {
    */
   async join({ code, user, name, attempt }: Joining, check: (uid: string) => Promise<void>) {
     const { id, link } = await this.#find(code)
-    const uid = this.#uidFor(link, user)
-    requireOpen(this.#context.table().table, uid)
+    const userName = this.#nameFor(link, user)
+    requireOpen(this.#context.table().table, userName)
+    const uid = await currentUid(this.#context, userName)
     const secret = attempt && createHmac('sha256', code).update(`${uid} ${attempt}`).digest()
     const earlier = secret && linkCode(uid, secret)
     if (
@@ -174,8 +164,7 @@ export class TeamLinks {
       return { id, uid, code: earlier }
     usable(link, code)
     await check(uid)
-    if (reservedNames.includes(uid.slice(this.#context.directory.prefixOf(uid).length)))
-      throw taken()
+    if (reservedNames.includes(userName.slice(link.prefix.length))) throw taken()
     if (await isTaken(this.#context, uid)) throw taken()
     await this.#links.update(this.#ownerOf(id), id, now => ({
       ...usable(now, code),
@@ -186,7 +175,7 @@ export class TeamLinks {
       const invitation = {
         name,
         isOfNarrowKey,
-        creator: { creatorUid, keyHash },
+        creator: { creatorUid, keyHash, teamLink: { owner: this.#ownerOf(id), id } },
         ...(secret && { secret })
       }
       const personal = await this.#context.accounts.invite(

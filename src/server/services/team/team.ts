@@ -10,6 +10,7 @@ import type { EntryContext, EntryService } from '../foundation/routes/service.ts
 import { Deactivations } from '../foundation/users/deactivations.ts'
 import { Guests } from '../foundation/users/guests.ts'
 import { hasConversations, isTaken } from '../foundation/users/known-users.ts'
+import { uidToInvite } from '../foundation/users/retired-uids.ts'
 import {
   apiOf,
   consoleIsOff,
@@ -164,10 +165,10 @@ function addInvitations({ routes }: EntryContext, options: TeamOptions): void {
       answer: personalLink
     },
     async ({ caller, body: { user, name } }) => {
-      const uid = uidInTenant(options, caller, user)
+      const uid = await uidToInvite(options, uidInTenant(options, caller, user))
       const api = await apiOf(options, caller)
       const account = await options.accounts.get(uid)
-      // The holder of the link could read the conversations of an earlier user of this uid.
+      // The holder of the link could read the conversations of a user who has no password yet.
       const isInUse = account ? hasConversations : isTaken
       if (!account?.isOfNewUser && (await isInUse(options, uid)))
         throw new RingsetError('ACCOUNT_EXISTS')

@@ -42,6 +42,7 @@ export const chineseErrors: Texts['errors'] = {
   OUTSIDE_TENANT: '这属于另一个组织。',
   PASSWORD_WEAK: '密码太短或太容易被猜到。',
   RATE_LIMITED: '操作过于频繁，请一分钟后再试。',
+  JOIN_REQUEST_INVALID: '该用户已不再是团队的正式成员，请拒绝此申请。',
   REQUEST_TOO_SOON: '你刚刚申请过，请一分钟后再试。',
   TOO_MANY_JOINS: '加入过于频繁，请稍后再试。',
   ROOM_BANNED: '你已被禁止进入此聊天室。',

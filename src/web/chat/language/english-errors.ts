@@ -46,6 +46,7 @@ export const englishErrors = {
   OUTSIDE_TENANT: 'This belongs to another organisation.',
   PASSWORD_WEAK: 'This password is too short or too easy to guess.',
   RATE_LIMITED: 'Too many attempts. Try again in a minute.',
+  JOIN_REQUEST_INVALID: 'This person is no longer a full member of the team. Decline the request.',
   REQUEST_TOO_SOON: 'You have just asked to join. Try again in a minute.',
   TOO_MANY_JOINS: 'Joined too often. Try again later.',
   ROOM_BANNED: 'You are banned from this room.',

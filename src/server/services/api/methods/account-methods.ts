@@ -3,13 +3,18 @@ import { type Account, voidLink } from '@ringset/core/protocol/records/account-r
 import { rolesScope } from '@ringset/core/protocol/table/api-keys.ts'
 import { mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
 import { maskedNumber } from '#config/schema/phone-numbers.ts'
-import { type AccountGuard, accountUid } from '../../foundation/accounts/accounts.ts'
+import {
+  type AccountGuard,
+  accountNameOrUid,
+  preferredHandle
+} from '../../foundation/accounts/accounts.ts'
 import type { LinkCreator } from '../../foundation/accounts/link-creator.ts'
 import { checkRecipient, type MailedLink, mailLink } from '../../foundation/accounts/link-mail.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { hasConversations } from '../../foundation/users/known-users.ts'
+import { refuseRetired, uidToInvite } from '../../foundation/users/retired-uids.ts'
 import { TeamLinks } from '../../team/team-links.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
@@ -22,7 +27,7 @@ const teamLinkUsesMax = 5_000
 const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 
 export function resolve<Request extends { readonly uid: string }>(request: Request): Request {
-  const uid = accountUid(request.uid)
+  const uid = accountNameOrUid(request.uid)
   if (uid !== undefined) return { ...request, uid }
   throw new RingsetError('BAD_REQUEST', "a user name has up to 64 of a-z, 0-9 and . _ @ + ' = -")
 }
@@ -66,13 +71,19 @@ export function roleGuard(call: Call, uid: string): AccountGuard {
   }
 }
 
+/** The lifetime of a new link in ms. It does not exceed that of the caller's key. */
 export function lifetimeOf(
-  { config }: Call,
+  { caller, clock, config }: Call,
   ttlSeconds: number | undefined,
   isReset = false
 ): number {
-  if (ttlSeconds !== undefined) return inRange('ttlSeconds', ttlSeconds, 1, linkSecondsMax) * 1_000
-  return isReset ? config.entry.accounts.resetLinkMs : config.entry.accounts.linkMs
+  const { resetLinkMs, linkMs } = config.entry.accounts
+  const defaultMs = isReset ? resetLinkMs : linkMs
+  const wantedMs =
+    ttlSeconds === undefined
+      ? defaultMs
+      : inRange('ttlSeconds', ttlSeconds, 1, linkSecondsMax) * 1_000
+  return Math.min(wantedMs, (caller.key?.expiresAtMs || Infinity) - clock.wallMs())
 }
 
 /** The display name of the administrator who makes a call. Undefined for a program. */
@@ -126,7 +137,8 @@ export const accountMethods = {
     resolve,
     names,
     async run(request, call) {
-      const { uid, name = '', ttlSeconds } = request
+      const { name = '', ttlSeconds } = request
+      const uid = await uidToInvite(call, request.uid)
       const role = request.role as Account['role'] | undefined
       const guard = linkGuard(call, uid)
       guard?.(role)
@@ -149,7 +161,7 @@ export const accountMethods = {
       const link = await call.accounts.invite(uid, invitation, lifetimeMs, guard)
       // With a profile, other users can find the person and add them to groups.
       await call.directory.ensure(
-        { uid, name: name || undefined, userName: uid.split('@')[0] },
+        { uid, name: name || undefined, userName: preferredHandle(uid) },
         true
       )
       return mail({ uid, ...link }).then(text)
@@ -169,6 +181,7 @@ export const accountMethods = {
       const guard = linkGuard(call, uid)
       const lifetimeMs = lifetimeOf(call, ttlSeconds, true)
       const mail = mailerOf(call, email, true)
+      await refuseRetired(call, uid)
       const before = await accounts.get(uid)
       guard?.(before?.role)
       // Also before, so that a crash cannot leave the old sign-ins.
@@ -190,6 +203,7 @@ export const accountMethods = {
     names,
     async run({ uid, role }, call) {
       requireAccounts(call)
+      await refuseRetired(call, uid)
       const keepsAccess = role === 'administrator' || call.config.entry.administrators.includes(uid)
       if (!keepsAccess) await keepAnAdministrator(call, uid)
       await checkRole(call, uid, role)
@@ -224,14 +238,13 @@ export const accountMethods = {
     audit: { of: 'all', title: ({ limit }) => `Create a team link with the limit ${limit}` },
     names: ({ prefix }) => [prefix],
     async run({ prefix, limit, ttlSeconds }, call) {
-      const { name: createdBy, key } = call.caller
+      const { name: createdBy } = call.caller
       requireAccounts(call)
       requireIsolation(call)
       inRange('limit', limit, 1, teamLinkUsesMax)
       if (call.directory.prefixOf(prefix) !== prefix) {
         throw new RingsetError('BAD_REQUEST', 'prefix must be that of a tenant')
       }
-      const keyLeftMs = (key?.expiresAtMs || Number.POSITIVE_INFINITY) - call.clock.wallMs()
       return await new TeamLinks(call).create(
         {
           prefix,
@@ -240,7 +253,7 @@ export const accountMethods = {
           ...creatorOf(call),
           isOfNarrowKey: isNarrowKey(call)
         },
-        Math.min(lifetimeOf(call, ttlSeconds), keyLeftMs)
+        lifetimeOf(call, ttlSeconds)
       )
     }
   },

@@ -1,11 +1,13 @@
 import { ignoring, isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
-import { groupSession } from '@ringset/core/protocol/session.ts'
+import { groupSession, userNameOf } from '@ringset/core/protocol/session.ts'
 import { rolesScope } from '@ringset/core/protocol/table/api-keys.ts'
 import type { ApiRequest } from '@ringset/net/rpc/api-calls.ts'
+import { preferredHandle } from '../../foundation/accounts/accounts.ts'
 import { userOfAddress } from '../../foundation/accounts/verified-addresses.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
-import { isTaken, mayBeGone } from '../../foundation/users/known-users.ts'
+import { isTaken } from '../../foundation/users/known-users.ts'
+import { refuseRetired, uidToInvite } from '../../foundation/users/retired-uids.ts'
 import { defaultGroups } from '../../team/default-groups.ts'
 import { invitedUid } from '../../team/provider-guests.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
@@ -85,8 +87,8 @@ async function checkGroup(call: Call, uid: string, name: string, by: string): Pr
 async function inviteAddress(call: Call, request: ApiRequest<'inviteGuest'>) {
   const { uid, groups, untilMs = 0 } = request
   requireIsolation(call)
-  const address = uid.slice(call.directory.prefixOf(uid).length)
-  if (invitedUid(call, address) !== uid) {
+  const address = userNameOf(uid).slice(call.directory.prefixOf(uid).length)
+  if (invitedUid(call, address) !== userNameOf(uid)) {
     throw new RingsetError('BAD_REQUEST', 'with OpenID Connect, invite a guest by e-mail address')
   }
   const mail = mailerOf(call, request.email, false)
@@ -96,7 +98,7 @@ async function inviteAddress(call: Call, request: ApiRequest<'inviteGuest'>) {
   const isInUse = !(await guests.invitationOf(uid)) && (await isTaken(call, uid))
   if (isInUse || (await userOfAddress(call.records, address)))
     throw new RingsetError('ACCOUNT_EXISTS')
-  await guests.inviteAddress(uid, { groups, untilMs, invitedBy: call.caller.name })
+  await guests.inviteAddress(uid, { groups, untilMs, invitedBy: call.caller.name }, creatorOf(call))
   return await mail({ uid, code: '', expiresAtMs: untilMs })
 }
 
@@ -106,6 +108,7 @@ async function checkDemotion(call: Call, uid: string): Promise<void> {
   if (!caller.hasScope('groups:write')) {
     throw new RingsetError('SCOPE_MISSING', 'ending memberships needs the scope groups:write')
   }
+  await refuseRetired(call, uid)
   const account = await accounts.get(uid)
   if (account === undefined) throw new RingsetError('ACCOUNT_NOT_FOUND')
   if (caller.isOnChatPage && hasRole(call, uid, account.role)) {
@@ -124,7 +127,8 @@ export const guestMethods = {
     },
     resolve,
     names: withGroups,
-    async run(request, call) {
+    async run(given, call) {
+      const request = { ...given, uid: await uidToInvite(call, given.uid) }
       if (call.config.entry.signIn === 'oidc') return await inviteAddress(call, request)
       const { uid, name = '', groups, untilMs = 0 } = request
       const { accounts, caller } = call
@@ -135,11 +139,11 @@ export const guestMethods = {
       checkExpiry(call, untilMs)
       const by = await checkGroups(call, request)
       const guests = new Guests(call)
-      // The holder of the link gets the conversations that remain of a former user.
-      const isReused = !caller.isOnChatPage && (await mayBeGone(call, uid))
-      await guests.create(uid, { untilMs, invitedBy: caller.name }, isReused)
+      // The holder of the link gets the conversations that remain of a lost account.
+      const mayBeLost = !caller.isOnChatPage && call.table().table?.recovery !== undefined
+      await guests.create(uid, { untilMs, invitedBy: caller.name }, mayBeLost)
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
-      await guests.ensureProfile(uid, name, uid.split('@')[0]!)
+      await guests.ensureProfile(uid, name, preferredHandle(uid))
       await guests.addToGroups(uid, groups, by)
       const invitation = {
         name,
@@ -189,6 +193,7 @@ export const guestMethods = {
     names: withGroups,
     async run(request, call) {
       const { uid, groups, untilMs } = request
+      await refuseRetired(call, uid)
       if (untilMs !== undefined) checkExpiry(call, untilMs)
       const by = await checkGroups(call, request)
       const guests = new Guests(call)
@@ -240,6 +245,7 @@ export const guestMethods = {
     resolve,
     names: ({ uid }) => [uid],
     async run({ uid }, call) {
+      await refuseRetired(call, uid)
       const guests = new Guests(call)
       const isAddress = (await guests.invitationOf(uid)) !== undefined
       await guests.promote(uid)

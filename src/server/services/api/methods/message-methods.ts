@@ -278,7 +278,7 @@ export const messageMethods = {
       inRange('the size of name', Buffer.byteLength(name), 1, fileLimits.nameBytes)
       inRange('the size of type', Buffer.byteLength(type), 1, fileLimits.typeBytes)
       const file = { session: sessionAt(from, request), name, type, sizeBytes }
-      return await (await files()).beginUpload(from, file, caller.bot && caller.key?.hash)
+      return await (await files()).beginUpload(from, file, caller)
     }
   },
   searchMessages: {

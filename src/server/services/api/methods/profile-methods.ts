@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { checkUid } from '@ringset/core/protocol/session.ts'
+import { refuseRetired } from '../../foundation/users/retired-uids.ts'
 import { type Methods, oneOf } from '../method.ts'
 import { ignoreUnknownUser } from '../mistaken-uids.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
@@ -16,9 +17,10 @@ export const profileMethods = {
   updateProfile: {
     audit: { of: 'people', title: ({ uid }) => `Change the profile of ${uid}` },
     names: ({ uid }) => [uid],
-    run: async ({ uid, ...change }, { directory }) => ({
-      profile: await directory.update(uid, change)
-    })
+    async run({ uid, ...change }, call) {
+      await refuseRetired(call, uid)
+      return { profile: await call.directory.update(uid, change) }
+    }
   },
   findProfiles: {
     names: ({ uid }) => [uid],

@@ -1,16 +1,15 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { within } from '@ringset/core/base/wait.ts'
 import type { UserChange } from '@ringset/core/protocol/packets/layouts.ts'
 import { isBotUid } from '@ringset/core/protocol/session.ts'
 import { issuedGuestOrigin } from '@ringset/core/protocol/table/access/credentials.ts'
 import { signToken } from '@ringset/net/clients/cluster-tokens.ts'
 import { apiOrigin, operatorOrigin } from '@ringset/net/clients/token.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { rolesOf } from '#config/rules/rule.ts'
-import { duePollMs } from '../../foundation/records/records.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
+import { isRetired, refuseRetired } from '../../foundation/users/retired-uids.ts'
 import { KeyCaller } from '../callers.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, ownsItem, requireIsolation } from '../method.ts'
@@ -20,6 +19,8 @@ import { pageTokenOf, positionOf } from '../page-token.ts'
 import { roleGuard } from './account-methods.ts'
 
 const ttlSecondsMax = 31_536_000
+/** `IssueToken` waits this long for the user's set. */
+const retirementCheckMs = 1_000
 
 const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 
@@ -30,25 +31,6 @@ async function protectOperator(call: Call, uid: string): Promise<void> {
 
 const botSignOutEffect =
   'Revokes the key of the bot. `ringset bot update --new-key` makes a new one.'
-
-const deletionPollMs = 200
-
-/**
- * Rejects with BAD_REQUEST while the user is being erased. An entry point deletes the account
- * seconds after the routers have finished. Until then the old password would work, so this waits.
- */
-async function requireNoErasure(call: Call, uid: string): Promise<void> {
-  const { asBackend, clock, config, records } = call
-  const text = 'the user is being erased: retry when that has finished'
-  const { state } = await asBackend().erasure(uid)
-  if (state === 'running') throw new RingsetError('BAD_REQUEST', text)
-  if (state === 'none' || rolesOf(config, 'entry').length === 0) return
-  const deadlineMs = clock.nowMs() + 2 * duePollMs
-  while (await records.awaitsErasure(uid)) {
-    if (clock.nowMs() > deadlineMs) throw new RingsetError('BAD_REQUEST', text)
-    await sleep(deletionPollMs)
-  }
-}
 
 function changing(change: UserChange, verb: string, effect: string): Methods['banUser'] {
   return {
@@ -64,7 +46,7 @@ function changing(change: UserChange, verb: string, effect: string): Methods['ba
     async run({ uid }, call) {
       await protectOperator(call, uid)
       if (change === 'ban') await keepAnAdministrator(call, uid)
-      if (change === 'unban') await requireNoErasure(call, uid)
+      if (change === 'unban') await refuseRetired(call, uid)
       const deactivations = new Deactivations(call)
       if ((change === 'ban' || change === 'unban') && (await deactivations.has(uid))) {
         if (change === 'unban') throw new RingsetError('USER_DEACTIVATED')
@@ -118,7 +100,7 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
     targets: names,
     async run({ uid }, call) {
       await protectOperator(call, uid)
-      if (change === 'reactivate') await requireNoErasure(call, uid)
+      if (change === 'reactivate') await refuseRetired(call, uid)
       if (change === 'deactivate') await keepAnAdministrator(call, uid)
       else if (await new Guests(call).hasExpired(uid)) {
         const text = 'the access of this guest has expired: extend it with `ringset user guest`'
@@ -178,6 +160,14 @@ export const userMethods = {
     async run({ uid, ttlSeconds = 3_600 }, call) {
       const { caller, clock } = call
       requireIsolation(call)
+      // Tokens are also issued while the user's set is down. That of a retired uid admits nobody.
+      if (
+        await within(
+          retirementCheckMs,
+          isRetired(call, uid).catch(() => false)
+        )
+      )
+        await refuseRetired(call, uid)
       const nowMs = Math.floor(clock.wallMs())
       const wantedMs = nowMs + inRange('ttlSeconds', ttlSeconds, 1, ttlSecondsMax) * 1_000
       const expiresAtMs = Math.min(wantedMs, caller.key?.expiresAtMs || wantedMs)

@@ -9,6 +9,7 @@ import {
   type Passkey,
   type UserRole
 } from '@ringset/core/protocol/records/account-records.ts'
+import { isUid, userNameOf } from '@ringset/core/protocol/session.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { readUid } from '@ringset/core/protocol/token-claim.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
@@ -28,6 +29,10 @@ export interface BuiltInOptions {
   readonly clock: Clock
   readonly log: Log
   table(): TableView
+  /** The uid of the present holder of a user name. */
+  currentUid(userName: string): Promise<string>
+  /** Whether the link of an account is still backed by whoever has created it. */
+  hasLinkSource(uid: string, account: Account): Promise<boolean>
 }
 
 /** An account as operators see it. */
@@ -50,7 +55,7 @@ export interface Invitation {
   readonly isOfNewUser?: boolean | undefined
   /** See `Account.inviter`. */
   readonly inviter?: string | undefined
-  readonly creator?: LinkCreator
+  readonly creator?: LinkCreator & Pick<NonNullable<Account['link']>, 'teamLink'>
   /** Replaces the random part of the link: see `linkCode`. */
   readonly secret?: Buffer
 }
@@ -73,7 +78,7 @@ const listOwner = 'accounts'
 const pageAccounts = 100
 
 /**
- * The uid of a built-in account, or undefined for an invalid name. Names have no case and only
+ * The first uid of a user name, or undefined for an invalid name. Names have no case and only
  * ASCII, so `Bob`, `bob` and `ｂob` are one account, and no letter of another script imitates one.
  * Phones type the apostrophe as `’`. The domain of an address is stored as Punycode.
  */
@@ -84,6 +89,16 @@ export function accountUid(userName: string): string | undefined {
     ? uid
     : undefined
 }
+
+/** Like `accountUid`, but it also accepts the uid of a later holder of a name, such as `ann~417`. */
+export function accountNameOrUid(given: string): string | undefined {
+  const userName = userNameOf(given)
+  if (userName === given) return accountUid(given)
+  return accountUid(userName) === userName && isUid(given) ? given : undefined
+}
+
+/** The handle that an account gets if it is free. */
+export const preferredHandle = (uid: string): string => userNameOf(uid).split('@')[0]!
 
 export const newAccountId = (): string => randomBytes(9).toString('base64url')
 
@@ -239,10 +254,10 @@ export class Accounts {
     return { accounts, next, isPartial: isPartial || hasGaps }
   }
 
-  #stateOf({ provider, link }: Account): AccountView['state'] {
+  #stateOf({ provider, link, role }: Account): AccountView['state'] {
     if (provider !== undefined) return 'provider'
     if (link === undefined) return 'active'
-    if (this.#hasEnded(link)) return 'expired'
+    if (this.#hasEnded(link, role)) return 'expired'
     return link.isReset ? 'reset' : 'invited'
   }
 
@@ -272,12 +287,15 @@ export class Accounts {
     }
   }
 
-  #hasEnded(link: NonNullable<Account['link']>): boolean {
-    return link.expiresAtMs <= this.#wallMs() || hasLostKey(link, this.#table().table)
+  #hasEnded(link: NonNullable<Account['link']>, role: UserRole): boolean {
+    const wallMs = this.#wallMs()
+    return (
+      link.expiresAtMs <= wallMs || hasLostKey(link, this.#table().table, wallMs, role !== 'none')
+    )
   }
 
   #requireLink(found: Account | undefined, code: string): Account {
-    if (found?.link?.hash === hashOf(code) && !this.#hasEnded(found.link)) return found
+    if (found?.link?.hash === hashOf(code) && !this.#hasEnded(found.link, found.role)) return found
     throw new RingsetError('INVITATION_INVALID')
   }
 }

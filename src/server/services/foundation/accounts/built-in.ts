@@ -1,9 +1,10 @@
-import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   type Account,
   accountRecords,
   factor
 } from '@ringset/core/protocol/records/account-records.ts'
+import { userNameOf } from '@ringset/core/protocol/session.ts'
 import { z } from 'zod'
 import type { Caller } from '../callers/callers.ts'
 import { attemptKey, deviceKey } from '../routes/route-schemas.ts'
@@ -13,7 +14,12 @@ import { reservedPath } from '../sign-in/guesses/guess-limits.ts'
 import { hashOf } from '../sign-in/guesses/known-sources.ts'
 import type { QueuePath } from '../sign-in/guesses/prefix-queue.ts'
 import type { VerifiedUser } from '../sign-in/user-verifier.ts'
-import { type Accounts, accountUid, type BuiltInOptions } from './accounts.ts'
+import {
+  type Accounts,
+  accountNameOrUid,
+  type BuiltInOptions,
+  preferredHandle
+} from './accounts.ts'
 import { addFactorRoutes, withTicket } from './factors/factor-routes.ts'
 import { Factors } from './factors/factors.ts'
 import { expired } from './factors/tickets.ts'
@@ -46,16 +52,19 @@ export function addBuiltInAccounts(
   const { settings, clock } = options
   const factors = new Factors(context, accounts, options)
   const parts: Parts = { ...context, ...options, accounts, factors, passwords: new Passwords() }
-  context.verifier.use(async ({ user = '', password: given, deviceName, deviceKey }, path) => {
-    // A reset while the hash is computed must end this sign-in too.
-    const issuedAtMs = clock.wallMs()
-    const uid = accountUid(user)
-    if (uid === undefined || given === undefined) throw new RingsetError('SIGN_IN_REFUSED')
-    context.callers.requireOpen(uid)
-    const account = await verify(parts, uid, given, path)
-    await factors.demand(uid, account, { issuedAtMs, deviceName, deviceKey })
-    return userOf(parts, uid, account, issuedAtMs)
-  }, accountUid)
+  context.verifier.use(
+    async ({ user = '', password: given, deviceName, deviceKey }, path) => {
+      // A reset while the hash is computed must end this sign-in too.
+      const issuedAtMs = clock.wallMs()
+      const uid = await uidOf(parts, user)
+      if (uid === undefined || given === undefined) throw new RingsetError('SIGN_IN_REFUSED')
+      context.callers.requireOpen(uid)
+      const account = await verify(parts, uid, given, path)
+      await factors.demand(uid, account, { issuedAtMs, deviceName, deviceKey })
+      return userOf(parts, uid, account, issuedAtMs)
+    },
+    user => uidOf(parts, user)
+  )
   context.callers.addRoles(async uid => (await accounts.get(uid))?.role ?? 'none')
   context.devices.setRecheck(async (uid, proof) =>
     hashOf((await accounts.get(uid))?.passwordHash ?? '') === proof ? {} : undefined
@@ -99,6 +108,12 @@ export function addBuiltInAccounts(
   )
 }
 
+/** The uid with which a user name signs in; undefined for an invalid name. */
+async function uidOf({ currentUid }: Parts, user: string): Promise<string | undefined> {
+  const given = accountNameOrUid(user)
+  return given !== undefined && given === userNameOf(given) ? await currentUid(given) : given
+}
+
 async function replacePassword(
   { accounts, devices, verifier, log }: Parts,
   caller: Caller,
@@ -122,15 +137,8 @@ async function replacePassword(
 async function openLink(parts: Parts, code: string) {
   const opened = await parts.accounts.open(code)
   await parts.callers.requireUnbanned(opened.uid)
-  const { creatorUid } = opened.account.link!
-  if (creatorUid === undefined || (await isAdministrator(parts, creatorUid))) return opened
+  if (await parts.hasLinkSource(opened.uid, opened.account)) return opened
   throw new RingsetError('INVITATION_INVALID')
-}
-
-async function isAdministrator({ accounts, callers, settings }: Parts, uid: string) {
-  const hasRole =
-    settings.administrators.includes(uid) || (await accounts.get(uid))?.role === 'administrator'
-  return hasRole && (await callers.requireUnbanned(uid).then(() => true, ignoring('BANNED')))
 }
 
 function addInvitationRoutes(parts: Parts): void {
@@ -291,6 +299,6 @@ function userOf(
       now?.factorSecrets?.epoch === account.factorSecrets?.epoch
     )
   }
-  const claims = { name: account.name || undefined, userName: uid.split('@')[0] }
+  const claims = { name: account.name || undefined, userName: preferredHandle(uid) }
   return { uid, issuedAtMs, claims, isStillValid, proof: hashOf(account.passwordHash ?? '') }
 }

@@ -1,3 +1,4 @@
+import { rolesScope, scopesOfKey } from '@ringset/core/protocol/table/api-keys.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 
 /**
@@ -11,8 +12,17 @@ export interface LinkCreator {
   readonly keyHash?: string | undefined
 }
 
-/** Whether the key that has created a link is revoked, or has lost the scope for that. */
-export function hasLostKey({ keyHash }: LinkCreator, table: RoutingTable | undefined): boolean {
+/**
+ * Whether the key that has created a link is revoked, has expired, or has lost a scope for that.
+ * @param grantsRole the holder of the link gets a role in the console.
+ */
+export function hasLostKey(
+  { keyHash }: LinkCreator,
+  table: RoutingTable | undefined,
+  wallMs: number,
+  grantsRole: boolean
+): boolean {
   if (keyHash === undefined) return false
-  return !table?.apiKeys?.some(key => key.hash === keyHash && key.scopes.includes('accounts:write'))
+  const scopes = scopesOfKey(table?.apiKeys, keyHash, wallMs)
+  return !scopes.includes('accounts:write') || (grantsRole && !scopes.includes(rolesScope))
 }

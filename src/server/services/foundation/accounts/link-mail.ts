@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { isLoopback, withAsciiDomain } from '@ringset/core/base/host-port.ts'
+import { userNameOf } from '@ringset/core/protocol/session.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { addressOf } from '#config/secrets.ts'
 
@@ -46,7 +47,7 @@ export async function mailLink(
   const invitation = inviter ? `${inviter} invited you to ${team}` : `You are invited to ${team}`
   const subject = isReset ? `Your password at ${site} was reset` : invitation
   const withPassword = [
-    `${subject}. Your user name is ${uid}.`,
+    `${subject}. Your user name is ${userNameOf(uid)}.`,
     `Choose your password here:\n${page}/#invitation=${code}`,
     `The link works once, until ${until} UTC. Do not share it.\n`
   ].join('\n\n')

@@ -14,6 +14,7 @@ export interface OidcOptions {
   readonly tokenKeys: Current<readonly Buffer[]>
   readonly log: Log
   readonly onConfirmed?: OnConfirmed
+  currentUid(firstUid: string): Promise<string>
 }
 
 const secret = z
@@ -30,11 +31,11 @@ export function redirectUriOf({ publicUrl }: ClusterConfig['entry']): string {
 export function addOidcRoutes(
   context: EntryContext,
   accounts: Accounts,
-  { settings, tokenKeys, log, onConfirmed = async () => {} }: OidcOptions
+  { settings, tokenKeys, log, currentUid, onConfirmed = async () => {} }: OidcOptions
 ): void {
   const { routes, devices, verifier } = context
   const provider = new OidcProvider(settings.oidc)
-  const sessions = new OidcSessions(context, provider, tokenKeys, log, onConfirmed)
+  const sessions = new OidcSessions(context, provider, tokenKeys, log, { onConfirmed, currentUid })
   routes.add(
     {
       method: 'POST',
@@ -87,7 +88,8 @@ export function addOidcRoutes(
       const callback = new URL(redirectUriOf(settings))
       callback.search = body.response
       const finish = () => provider.finish(tokenKeys.value, body.secret, callback)
-      const user = await verifier.attempt(finish, request.ip)
+      const confirmed = await verifier.attempt(finish, request.ip)
+      const user = { ...confirmed, uid: await currentUid(confirmed.uid) }
       const { uid, role, claims } = user
       const signIn = await sessions.signIn(user, request)
       const name = claims?.name ?? claims?.userName ?? ''

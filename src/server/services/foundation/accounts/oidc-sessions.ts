@@ -19,6 +19,12 @@ const clockLagMs = 5_000
 /** Called whenever the provider has confirmed a user. A rejection refuses the sign-in. */
 export type OnConfirmed = (user: ProviderUser) => Promise<void>
 
+interface Users {
+  readonly onConfirmed: OnConfirmed
+  /** The provider's subject determines only the first uid, which an erasure may have retired. */
+  currentUid(firstUid: string): Promise<string>
+}
+
 /** Ends sign-ins when the identity provider reports a logout, or no longer confirms their user. */
 export class OidcSessions {
   readonly #context: EntryContext
@@ -34,7 +40,7 @@ export class OidcSessions {
     provider: OidcProvider,
     keys: Current<readonly Buffer[]>,
     log: Log,
-    onConfirmed: OnConfirmed
+    { onConfirmed, currentUid }: Users
   ) {
     this.#onConfirmed = onConfirmed
     this.#context = context
@@ -48,7 +54,7 @@ export class OidcSessions {
         return {}
       })
     )
-    this.#addLogoutRoute()
+    this.#addLogoutRoute(currentUid)
   }
 
   /** Rejects as `Devices.signIn`. */
@@ -77,7 +83,7 @@ export class OidcSessions {
     const { refreshToken, user } = answer
     // The new refresh token must be stored also after a failure. The next recheck tries again.
     if (user)
-      await this.#onConfirmed(user).catch(error =>
+      await this.#onConfirmed({ ...user, uid }).catch(error =>
         this.#failures.warn('', { reason: reasonOf(error) })
       )
     return { ...(user && { role: user.role }), proof: await this.#encrypt(uid, refreshToken) }
@@ -94,7 +100,7 @@ export class OidcSessions {
       .encrypt(keyOf(this.#keys.value[0]!, uid))
   }
 
-  #addLogoutRoute(): void {
+  #addLogoutRoute(currentUid: Users['currentUid']): void {
     const { routes, devices } = this.#context
     // The other routes of this scope get no fields from a form, which any page could send.
     routes.app.addContentTypeParser(
@@ -118,7 +124,7 @@ export class OidcSessions {
           issuedAtMs,
           uid: named
         } = await this.#provider.verifyLogout(body.logout_token)
-        const uid = named ?? (await this.#userOf(session!))
+        const uid = await (named === undefined ? this.#userOf(session!) : currentUid(named))
         // A repeated token must not end later sign-ins.
         if (uid !== undefined) await devices.endSession(uid, session, issuedAtMs + clockLagMs)
         return {}

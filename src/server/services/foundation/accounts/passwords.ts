@@ -1,5 +1,6 @@
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { userNameOf } from '@ringset/core/protocol/session.ts'
 import { PrefixScheduler, type QueuePath } from '../sign-in/guesses/prefix-queue.ts'
 
 /** One of the settings that OWASP recommends for scrypt. It needs 32 MiB. */
@@ -59,7 +60,8 @@ export async function checkPassword(
   if ([...text].length < minLength) {
     throw new RingsetError('PASSWORD_WEAK', `a password needs at least ${minLength} characters`)
   }
-  if (text.replaceAll(uid, '').length < 4 || new Set(text).size < 4 || isCommon(text, uid)) {
+  const name = userNameOf(uid)
+  if (text.replaceAll(name, '').length < 4 || new Set(text).size < 4 || isCommon(text, name)) {
     throw new RingsetError('PASSWORD_WEAK', 'the password is too easy to guess')
   }
 }

@@ -39,6 +39,8 @@ export const directoryLimits = {
   cachedMs: 10_000
 } as const
 
+const retiredHandlePrefix = 'deleted.'
+
 export interface DirectoryOptions {
   readonly records: Records
   /** Changes in place. */
@@ -212,11 +214,11 @@ export class Directory {
   }
 
   /** A handle whose claim is in a set that is down is skipped, and a task tries it again. */
-  async #giveHandle(hints: NameHints): Promise<StoredProfile> {
+  async #giveHandle(hints: NameHints, old = ''): Promise<StoredProfile> {
     const { wallMs } = this.#options
     let wanted: string | undefined
     for (const given of handlesFor(hints)) {
-      const profile = await this.#replaceHandle(hints.uid, '', given).catch(error => {
+      const profile = await this.#replaceHandle(hints.uid, old, given).catch(error => {
         if (error?.code !== 'SET_UNAVAILABLE') throw error
         wanted ??= given
       })
@@ -316,6 +318,13 @@ export class Directory {
   async handleTakenOutside(uid: string): Promise<string | undefined> {
     const handle = (await this.#store.get(uid))?.handle
     return handle && (await this.#store.holderOf('', handle)) ? handle : undefined
+  }
+
+  /** Unlists a profile and frees its handle. The name stays, because messages still show it. */
+  async retire(uid: string): Promise<void> {
+    const profile = await this.#change(uid, before => before && { ...before, isListed: false })
+    if (!profile?.handle || profile.handle.startsWith(retiredHandlePrefix)) return
+    await this.#giveHandle({ uid, userName: retiredHandlePrefix + profile.handle }, profile.handle)
   }
 
   /** Deletes a profile, and frees its handle. */

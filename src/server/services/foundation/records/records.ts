@@ -6,7 +6,6 @@ import {
   erasureTask,
   parseRecordKey,
   type RecordChange,
-  recordKey,
   recordLimits,
   type StoredRecord,
   scopePrefix
@@ -105,12 +104,6 @@ export class Records {
    */
   onErase(handler: (uid: string) => Promise<void>): void {
     this.#erasers.push(handler)
-  }
-
-  /** Whether the routers have erased this user, but no entry point has deleted the records yet. */
-  async awaitsErasure(uid: string): Promise<boolean> {
-    const request = { owner: uid, key: recordKey('shared', erasureTask, ''), after: '', limit: 0 }
-    return (await this.#port.call(uid, 'RECORDS_READ', request)).records.length > 0
   }
 
   /** `handler` runs after `start` and after slot moves, until it succeeds. */

@@ -59,6 +59,7 @@ const statuses = {
   ACCOUNT_NOT_FOUND: 404,
   HANDLE_TAKEN: 409,
   ACCOUNT_EXISTS: 409,
+  UID_RETIRED: 409,
   USER_DEACTIVATED: 409,
   ...featureRouteStatuses,
   UNSUPPORTED: 404,

@@ -2,6 +2,7 @@ import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { Clock, Instruments } from '@ringset/core/base/ports.ts'
 import { pause, within } from '@ringset/core/base/wait.ts'
 import { limiterEnv } from '@ringset/core/limits'
+import { userNameOf } from '@ringset/core/protocol/session.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Records } from '../records/records.ts'
@@ -52,9 +53,9 @@ export class SignIn {
   }
 
   /** Replaces the verifier with that of a service, which derives the uid from the user name. */
-  use(verify: VerifyUser, uidOf: (user: string) => string | undefined): void {
+  use(verify: VerifyUser, uidOf: (user: string) => Promise<string | undefined>): void {
     this.#verify = verify
-    this.#uidOf = async user => uidOf(user)
+    this.#uidOf = uidOf
   }
 
   /** Rejects as `VerifyUser`, and with RATE_LIMITED. */
@@ -182,7 +183,7 @@ export function userVerifier(settings: ClusterConfig['entry'], clock: Clock): Ve
  * hash because normalisation can make a name 18 times as long. Empty without a name.
  */
 function keyOf(user: string): string {
-  const name = user.normalize('NFKC').trim().toLowerCase()
+  const name = (userNameOf(user) || user).normalize('NFKC').trim().toLowerCase()
   return name && hashOf(name)
 }
 

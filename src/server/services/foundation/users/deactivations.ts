@@ -9,6 +9,7 @@ import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { taskRetryMs } from '../records/records.ts'
 import { ignoreUnavailable, readAvailable, type Sets } from '../records/sets.ts'
 import { conversationsOf } from './known-users.ts'
+import { isRetired } from './retired-uids.ts'
 
 const informedOwner = '#deactivations'
 /** Members whose state is read at once. */
@@ -88,9 +89,8 @@ export class Deactivations {
       if (stored === undefined || (isExpiry && !stored.value.isExpiry)) {
         return { changed: false, groups: [], isComplete: true }
       }
-      const { state, finishedAtMs = 0 } = await asBackend().erasure(uid)
-      const isErased = state === 'running' || finishedAtMs > stored.value.sinceMs
-      if (!stored.value.staysBanned && !isErased) await asBackend().unban(uid)
+      if (!stored.value.staysBanned && !(await isRetired(this.#context, uid)))
+        await asBackend().unban(uid)
       const outcome = await this.#change(uid, [this.#states.deleting(uid, stored.version)])
       return outcome ? { ...outcome, changed: true } : conflict
     })

@@ -6,6 +6,7 @@ import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.t
 import { accountRecords } from '@ringset/core/protocol/records/account-records.ts'
 import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
+import type { LinkCreator } from '../accounts/link-creator.ts'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { taskRetryMs } from '../records/records.ts'
@@ -13,6 +14,7 @@ import { readAvailable } from '../records/sets.ts'
 import { Deactivations } from './deactivations.ts'
 import { confineToGroups } from './demotion.ts'
 import { conversationsOf, isTaken } from './known-users.ts'
+import { mayStillInvite } from './link-sources.ts'
 
 /** The number of guests in one page of `list`. */
 const pageGuests = 50
@@ -72,12 +74,12 @@ export class Guests {
   /**
    * Makes an unused uid a guest, before it gets an account. For a guest whose account is not in
    * use yet, it replaces the expiry. Rejects with ACCOUNT_EXISTS.
-   * @param isReused the uid may have conversations.
+   * @param mayBeLost a recovery may have lost the account, so the uid may have conversations.
    */
   async create(
     uid: string,
     { untilMs, invitedBy }: Pick<GuestView, 'untilMs' | 'invitedBy'>,
-    isReused: boolean
+    mayBeLost: boolean
   ): Promise<void> {
     const { accounts, records } = this.#context
     if (await this.has(uid)) {
@@ -91,7 +93,7 @@ export class Guests {
       this.#guests.putting(uid, guest, { version: 0 }),
       records.collection(accountRecords.account).deleting('', 0)
     ]
-    if ((await isTaken(this.#context, uid, isReused)) || !(await this.#change(uid, changes))) {
+    if ((await isTaken(this.#context, uid, mayBeLost)) || !(await this.#change(uid, changes))) {
       throw new RingsetError('ACCOUNT_EXISTS')
     }
   }
@@ -117,9 +119,13 @@ export class Guests {
    * then the invitation is listed and changed like a guest.
    * @param address the e-mail address in the form of a uid.
    */
-  async inviteAddress(address: string, { groups, ...access }: GuestAccess): Promise<void> {
+  async inviteAddress(
+    address: string,
+    { groups, ...access }: GuestAccess,
+    creator?: LinkCreator
+  ): Promise<void> {
     const sinceMs = Math.floor(this.#context.records.wallMs())
-    const invitation = { ...access, sinceMs, invitedTo: [...new Set(groups)] }
+    const invitation = { ...access, sinceMs, creator, invitedTo: [...new Set(groups)] }
     await this.#change(address, [this.#guests.putting(address, invitation)])
   }
 
@@ -137,6 +143,12 @@ export class Guests {
     const { value } = (await this.#guests.get(address, address)) ?? {}
     if (value?.invitedTo === undefined) return undefined
     return { groups: value.invitedTo, untilMs: value.untilMs, invitedBy: value.invitedBy }
+  }
+
+  /** Whether the administrator or the key that has invited an address has lost that permission. */
+  async hasLostInviter(address: string): Promise<boolean> {
+    const creator = (await this.#guests.get(address, address))?.value.creator
+    return creator !== undefined && !(await mayStillInvite(this.#context, creator))
   }
 
   /**
@@ -181,10 +193,15 @@ export class Guests {
     for (const name of new Set(groups)) {
       // The mark comes first, so that it is there when the members get the event.
       if (!this.#isPast(value.untilMs)) await this.#marks.put(name, uid, 0)
-      await this.#context
-        .asBackend()
-        .group(name, { uid: by || undefined })
-        .add([uid])
+      const { asBackend } = this.#context
+      const add = () =>
+        asBackend()
+          .group(name, { uid: by || undefined })
+          .add([uid])
+      if (await add().catch(ignoring('JOIN_REQUEST_INVALID'))) continue
+      // The caller knowingly adds a guest, which replaces a request from before the demotion.
+      await asBackend().group(name).decline([uid])
+      await add()
     }
   }
 
@@ -195,7 +212,8 @@ export class Guests {
     const { found, hasGaps } = await readAvailable(items, async ({ owner: uid, value }) => {
       const profile = await this.#context.directory.fullProfile(uid)
       const { sinceMs, untilMs, invitedBy } = value
-      const state = this.#isPast(untilMs) ? 'expired' : profile ? profile.state : 'invited'
+      const hasEnded = this.#isPast(untilMs) || (value.creator && (await this.hasLostInviter(uid)))
+      const state = hasEnded ? 'expired' : profile ? profile.state : 'invited'
       const groups =
         value.invitedTo ??
         (await this.#groupsOf(uid)).flatMap(one => (one.isMember ? one.name : []))

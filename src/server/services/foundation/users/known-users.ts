@@ -4,7 +4,7 @@ import type { ServiceContext } from '../context/context.ts'
 
 /**
  * A uid without an account may still have a role, a ban, or conversations, as a bot does.
- * @param ignoresConversations the caller knows that they are those of a user who is gone.
+ * @param ignoresConversations the caller is recreating an account that a recovery has lost.
  */
 export async function isTaken(
   context: ServiceContext,
@@ -21,15 +21,6 @@ export async function isTaken(
     !ignoresConversations && hasConversations(context, uid)
   ])
   return traces.some(Boolean)
-}
-
-/** Whether an erasure or the recovery of a set may have left a uid only its conversations. */
-export async function mayBeGone(
-  { asBackend, table }: ServiceContext,
-  uid: string
-): Promise<boolean> {
-  if (table().table?.recovery !== undefined) return true
-  return (await asBackend().erasure(uid)).state === 'finished'
 }
 
 export async function hasConversations(

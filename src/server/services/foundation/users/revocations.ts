@@ -32,6 +32,7 @@ import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { Deactivations } from './deactivations.ts'
 import { Guests } from './guests.ts'
 import { conversationsOf } from './known-users.ts'
+import { isRetired, retire } from './retired-uids.ts'
 import { revokeCredential } from './revoked-credentials.ts'
 
 type SlotKind = (typeof slotKinds)[number]
@@ -39,6 +40,9 @@ type Executor = (change: AccessChange, context: ServiceContext) => Promise<unkno
 
 /** With these errors, this history does not have the permission. */
 const ifPresent = ignoring('GROUP_NOT_FOUND', 'GROUP_DISSOLVED', 'NOT_MEMBER', 'MESSAGE_NOT_FOUND')
+
+/** Replaying these kinds would store data about a user whom this history may have erased. */
+const storesUserData = new Set(['block', 'guest', 'deactivation'])
 
 /** Applies changes of `slotKinds`, those with one name in order. Rejects if a set fails. */
 export async function replayRevocations(
@@ -49,7 +53,7 @@ export async function replayRevocations(
   for (const change of changes) getOrInsert(byName, change.name, () => []).push(change)
   const runInOrder = async (ofName: readonly AccessChange[]): Promise<void> => {
     for (const change of ofName) {
-      if (await isOfErasedUser(change, context)) continue
+      if (storesUserData.has(change.kind) && (await isRetired(context, change.name))) continue
       await executors[change.kind as SlotKind](change, context).catch(ifPresent)
     }
   }
@@ -69,13 +73,6 @@ export async function copyRevocations(
     await log.put(record.name, ownKeyOf(record), record, { dueAtMs })
   }
   await Promise.all(copies.map(copy))
-}
-
-/** Whether this history has erased the user since, so that the name may be somebody else's. */
-async function isOfErasedUser({ name, erasedAtMs }: AccessChange, { asBackend }: ServiceContext) {
-  if (erasedAtMs === undefined) return false
-  const { state, finishedAtMs = 0 } = await asBackend().erasure(name)
-  return state === 'running' || finishedAtMs > erasedAtMs
 }
 
 /** The group of a change; undefined if this history has another group with that name. */
@@ -167,6 +164,7 @@ const executors: Record<SlotKind, Executor> = {
     await context.asBackend().ban(name)
   },
   deactivation: ({ name }, context) => new Deactivations(context).deactivate(name),
+  retirement: ({ name }, context) => retire(context, name),
   async erasure({ name, createdAtMs }, { accounts, asBackend }) {
     const account = await accounts.get(name)
     const isNamesake = account && createdAtMs !== undefined && account.createdAtMs !== createdAtMs

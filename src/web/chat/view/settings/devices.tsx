@@ -1,4 +1,5 @@
 import { useSignal } from '@preact/signals'
+import { userNameOf } from '@ringset/core/protocol/session.ts'
 import { Account, type SignedInDevice } from '@ringset/sdk/client'
 import { useEffect, useMemo } from 'preact/hooks'
 import { t } from '../../language/language.ts'
@@ -124,9 +125,9 @@ function PasswordForm({ own, notices, uid, minLength, onChange }: PasswordFormPr
     <section>
       <h3>{t.signIn.password}</h3>
       <form class="fields" onSubmit={submit}>
-        <p class="hint">{t.accounts.signsInAs(uid)}</p>
+        <p class="hint">{t.accounts.signsInAs(userNameOf(uid))}</p>
         {/* This hidden field is for password managers. */}
-        <input name="user" autocomplete="username" defaultValue={uid} hidden readOnly />
+        <input name="user" autocomplete="username" defaultValue={userNameOf(uid)} hidden readOnly />
         <div class="field">
           <label for="current-password">{t.accounts.currentPassword}</label>
           <input

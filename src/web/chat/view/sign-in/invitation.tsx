@@ -1,4 +1,5 @@
 import { useSignal } from '@preact/signals'
+import { userNameOf } from '@ringset/core/protocol/session.ts'
 import { type InvitedAccount, Onboarding } from '@ringset/sdk/client'
 import { useEffect } from 'preact/hooks'
 import { t } from '../../language/language.ts'
@@ -36,7 +37,7 @@ export function InvitationForm({ account, offer, form }: MethodProps) {
           <b>{teamTexts().invitedTo(isolated(teamName), isolated(inviter))}</b>
         </p>
       )}
-      <p>{isReset ? texts.reset : texts.welcome(isolated(name || uid))}</p>
+      <p>{isReset ? texts.reset : texts.welcome(isolated(name || userNameOf(uid)))}</p>
       {!isReset && (
         <label>
           {texts.fullName}
@@ -52,7 +53,7 @@ export function InvitationForm({ account, offer, form }: MethodProps) {
       )}
       <label>
         {texts.userName}
-        <input name="user" autocomplete="username" value={uid} readOnly />
+        <input name="user" autocomplete="username" value={userNameOf(uid)} readOnly />
       </label>
       <NewPassword minLength={offer.passwordMinLength!} autofocus={!asksName} />
     </SignInForm>

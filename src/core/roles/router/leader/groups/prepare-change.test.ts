@@ -3,8 +3,9 @@ import { describe, expect, it } from 'vitest'
 import { blankChange } from '#protocol/packets/group-layouts.ts'
 import { messageKinds, plainHeader } from '#protocol/packets/message-header.ts'
 import { keyIn } from '#protocol/records/declaration.ts'
-import { groupNameOwner, teamRecords } from '#protocol/records/team-records.ts'
+import { groupNameOwner, guestKey, teamRecords } from '#protocol/records/team-records.ts'
 import { groupSession } from '#protocol/session.ts'
+import { lastingContent } from '../../state/groups/group-records.ts'
 
 const [owner, local] = near
 const [bob, cid] = far
@@ -23,6 +24,22 @@ describe('an owner who leaves', () => {
     // The request cannot name the successor.
     expect(made.change(owner, 'leave', { uids: [bob] })).toBe('changed')
     expect(made.info('')).toMatchObject({ owner: successor, dissolved: successor === '' })
+  })
+})
+
+describe.each([local, bob])('the join request of %s', uid => {
+  it.each(['demotion', 'ban'])('cannot be approved after a %s', cause => {
+    const made = new GroupWorld()
+    const uids = [uid]
+    made.change(owner, 'create', { settings: { joining: 'approval' } })
+    made.change(uid, 'join')
+    const changes = [{ key: guestKey(uid), version: 0, content: lastingContent({ untilMs: 0 }) }]
+    if (cause === 'ban') made.get(uid, 'USER_CHANGE', { uid, change: 'ban', after: 0 })
+    else made.get(uid, 'RECORDS_WRITE', { owner: uid, id: 1, changes })
+    expect(made.change(cid, 'add', { uids })).toBe('NOT_MEMBER')
+    expect(made.change(owner, 'add', { uids })).toBe('JOIN_REQUEST_INVALID')
+    made.change(owner, 'decline', { uids })
+    expect(made.change(owner, 'add', { uids })).toBe('changed')
   })
 })
 

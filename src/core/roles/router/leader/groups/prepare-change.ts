@@ -5,10 +5,11 @@ import type { Packet } from '#protocol/packets/packet.ts'
 import { recordFields } from '#protocol/records/declaration.ts'
 import { groupNameOwner, teamRecords } from '#protocol/records/team-records.ts'
 import { isBotUid, parseSession } from '#protocol/session.ts'
+import type { UserAccess } from '#protocol/table/access/credentials.ts'
 import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { GroupRows } from '../../state/groups/group-events.ts'
 import { groupNameKey, lastingContent } from '../../state/groups/group-records.ts'
-import { bySuccession, retryLater } from '../../state/groups/group-rules.ts'
+import { bySuccession, mayAdd, memberRefusal, retryLater } from '../../state/groups/group-rules.ts'
 import { isPresent, type Member } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
 import type { Wait } from '../search/searched-session.ts'
@@ -37,6 +38,7 @@ export function* prepareChange(
   if (change.action === 'create' && version === 0) {
     return (yield* nameRefusal(parts, parseSession(session).routingKey)) ?? change
   }
+  if (change.action === 'add') return (yield* approvalRefusal(parts, at, payload)) ?? change
   const isTransfer = change.action === 'role' && change.role === 'owner'
   if (isTransfer && uid === '' && change.uids[0] === noOwner) {
     return hasLevel(parts.env.table().table, featureLevels.revocationLog)
@@ -59,14 +61,41 @@ export function* prepareChange(
  * not stop a transfer.
  */
 function* isGuestMember(parts: RouterParts, at: GroupRows, uid: string): Steps<boolean> {
-  const { env, machine, rows } = parts
-  const view = env.table()
-  if (!isPresent(at.groups.member(rows, at.group, uid))) return false
-  const slot = view.slotOf(uid)
-  if (machine.ownership.state(rows, slot) === 'owned') {
-    return machine.access.isGuest(rows, slot, uid)
+  if (!isPresent(at.groups.member(at.rows, at.group, uid))) return false
+  return (yield* accessOf(parts, uid))?.guest !== undefined
+}
+
+/**
+ * Adding a user who has asked to join approves that request. It is valid only while the user could
+ * make it again, so the approval waits for the user's set.
+ */
+function* approvalRefusal(
+  parts: RouterParts,
+  at: GroupRows,
+  { uid, change }: PayloadOf<'GROUP_CHANGE'>
+): Steps<ErrorCode | undefined> {
+  const { groups, rows, group } = at
+  const { requests, settings } = groups.info(rows, group)
+  for (const applicant of requests.filter(one => change.uids.includes(one))) {
+    // Somebody who may not add users must learn nothing about the requests.
+    const refusal = memberRefusal(at, uid)
+    if (refusal !== undefined) return refusal
+    if (uid !== '' && !mayAdd(settings, groups.member(rows, group, uid)!.role)) return 'NOT_ADMIN'
+    const access = yield* accessOf(parts, applicant)
+    if (access === undefined) return retryLater
+    if (access.guest !== undefined || access.bannedSinceMs > 0) return 'JOIN_REQUEST_INVALID'
   }
-  return (yield* ask(parts, uid, 'LOOKUP', { uids: [uid] }))?.users[0]?.guest !== undefined
+  return undefined
+}
+
+/** Undefined if the user's set does not answer. */
+function* accessOf(parts: RouterParts, uid: string): Steps<UserAccess | undefined> {
+  const { env, machine, rows } = parts
+  const slot = env.table().slotOf(uid)
+  if (machine.ownership.state(rows, slot) === 'owned') {
+    return machine.access.of(rows, slot, uid, env.wallMs())
+  }
+  return (yield* ask(parts, uid, 'LOOKUP', { uids: [uid] }))?.users[0]
 }
 
 /** Reserves a name at the home of its lower-case form. For that form, the command does it. */

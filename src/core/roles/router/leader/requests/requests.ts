@@ -57,6 +57,7 @@ import {
   type SettingsRequest
 } from '../conversations/settings-requests.ts'
 import { blocks, readStateFor } from '../conversations/user-views.ts'
+import { unbanRefusal } from '../erasure/retired-uids.ts'
 import { ChangeBudget } from '../groups/change-budget.ts'
 import {
   checkChange,
@@ -505,6 +506,9 @@ export class Requests {
     const { uid } = request.payload
     checkUid(uid)
     if (!this.#admit(from, request, this.#slotOf(uid))) return
+    const refusal =
+      request.kind === 'USER_CHANGE' && unbanRefusal(this.#with.parts, request.payload)
+    if (refusal) throw new RingsetError(refusal)
     const { slot, slotEpoch } = request
     this.#with.proposer.propose(from, request, writer => {
       if (request.kind === 'USER_CHANGE') {

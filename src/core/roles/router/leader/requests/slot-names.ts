@@ -9,7 +9,7 @@ import { recordRows, recordSeparator } from '../../state/records/records.ts'
 import { type SlotRowName, slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import { userRows } from '../../state/users/user-index.ts'
 import type { RouterParts } from '../admission.ts'
-import { userOf } from '../conversations/user-views.ts'
+import { isRetired } from '../erasure/retired-uids.ts'
 import { readPage } from '../records/record-reads.ts'
 import type { Wait } from '../search/searched-session.ts'
 
@@ -56,15 +56,12 @@ function* namesOfSlot(
 
 /** A profile stands only for a user without a conversation, so each user has one row. */
 function listedUser(parts: RouterParts, { slot, kind, id }: SlotRowName): string | undefined {
-  const { machine, rows } = parts
+  const { rows } = parts
   const [uid = '', key = ''] = id.split(recordSeparator)
   if (kind === recordRows.name) {
     if (parseRecordKey(key).collection !== directoryRecords.profile.name) return undefined
     if (rows.get(slotRowKey(slot, userRows, uid)) !== undefined) return undefined
   }
   if (!isUid(uid) || uid.startsWith(probePrefix)) return undefined
-  const isErased =
-    machine.access.bannedSinceMs(rows, slot, uid) > 0 &&
-    machine.erasures.finishedAtMs(rows, userOf(parts, uid)) > 0
-  return isErased ? undefined : uid
+  return isRetired(parts, uid) ? undefined : uid
 }

@@ -16,7 +16,6 @@ import {
 } from '#protocol/revocations/revocations.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { Branches } from '../branches.ts'
-import type { Erasures } from '../erasure/erasures.ts'
 import type { RecordOwner, Records } from '../records/records.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { GroupTable, type RowReader } from '../rows/row-table.ts'
@@ -28,9 +27,6 @@ export const loggedSecrets = struct({
 /** A set has this row from the entry on that starts its log. */
 export const revocationLogRow = 'revocation-log'
 
-/** These kinds concern whoever holds a name, so their records say which holder that was. */
-const kindsOfHolder = new Set(['block', 'guest', 'ban', 'deactivation', 'erasure'])
-
 interface Entry {
   readonly rows: Rows
   readonly wallMs: number
@@ -39,7 +35,6 @@ interface Entry {
 interface Tables {
   readonly records: Records
   readonly branches: Branches
-  readonly erasures: Erasures
 }
 
 const { log } = revocationRecords
@@ -79,7 +74,7 @@ export class RevocationLog {
   add(entry: Entry, slot: number, change: AccessChange): void {
     const { rows, wallMs: atMs } = entry
     if (change.from === change.to || this.secrets(rows).length === 0) return
-    const { records, branches, erasures } = this.#tables
+    const { records, branches } = this.#tables
     const [at, key] = [{ slot, owner: change.name }, keyIn(log, newestKeyOf(change))]
     const stored = records.get(rows, at, key)
     const previous = stored && (recordFields(log, stored.value) as RevocationRecord | undefined)
@@ -90,9 +85,6 @@ export class RevocationLog {
     }
     const value = encodeValue({
       ...change,
-      erasedAtMs: kindsOfHolder.has(change.kind)
-        ? erasures.finishedAtMs(rows, { slot, uid: change.name })
-        : undefined,
       atMs,
       sequence: Math.max(atMs, (previous?.sequence ?? 0) + 1),
       branch: branches.current(rows) ?? 0

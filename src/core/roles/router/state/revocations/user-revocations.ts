@@ -36,13 +36,14 @@ export function withRevocationLog<T>(
 }
 
 export function logErasure(
-  { records, revocations }: RouterState,
+  { erasures, records, revocations }: RouterState,
   entry: AppliedEntry,
   { slot, uid: name }: UserRef
 ): void {
   const account = records.get(entry.rows, { slot, owner: name }, keyIn(accountRecords.account))
   const createdAtMs = account && recordFields(accountRecords.account, account.value)?.createdAtMs
-  revocations.add(entry, slot, { kind: 'erasure', name, subject: '', createdAtMs, ...revoked })
+  const subject = `${erasures.finishedAtMs(entry.rows, { slot, uid: name }) || ''}`
+  revocations.add(entry, slot, { kind: 'erasure', name, subject, createdAtMs, ...revoked })
   // The user stays locked out even if the operator declines to replay the erasure itself.
   revocations.add(entry, slot, { kind: 'ban', name, subject: '', ...revoked })
 }

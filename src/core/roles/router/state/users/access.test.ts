@@ -5,6 +5,9 @@ import { appendPayload, RouterWorld } from '@ringset/test/support/router-world.t
 import { describe, expect, it } from 'vitest'
 import type { UserChange } from '#protocol/packets/layouts.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
+import { keyIn } from '#protocol/records/declaration.ts'
+import { teamRecords } from '#protocol/records/team-records.ts'
+import { lastingContent } from '../groups/group-records.ts'
 
 const leader = 'router/s1/1'
 const control = 'control/n1'
@@ -37,6 +40,22 @@ describe('the access of a user', () => {
     expect(change(world, 'unban')).toEqual({ changed: true, connections: 0 })
     expect(change(world, 'unban')).toEqual({ changed: false, connections: 0 })
     expect(codeOf(world.register(leader, 'ann', route({ connId: 5, connSeq: 10 })))).toBe('OK')
+  })
+
+  it.each(['an erasure', 'a tombstone'])('cannot be restored after %s', cause => {
+    const world = start()
+    const [uid, routing] = ['ann', world.routedBy('ann')]
+    if (cause === 'an erasure') {
+      world.ask(leader, 'ERASE', { uid, session: '', from: 0, inArchive: false }, routing, control)
+    } else {
+      const changes = [
+        { key: keyIn(teamRecords.tombstone), version: 0, content: lastingContent({}) }
+      ]
+      world.ask(leader, 'RECORDS_WRITE', { owner: uid, id: 1, changes }, routing, control)
+      change(world, 'ban')
+    }
+    expect(codeOf(request(world, 'unban', 1))).toBe('UID_RETIRED')
+    expect(codeOf(world.register(leader, uid, route({ connId: 1 })))).toBe('BANNED')
   })
 
   it.each([

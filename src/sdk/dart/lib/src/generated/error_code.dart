@@ -229,6 +229,9 @@ extension type const ErrorCode(String name) {
   /// The user has joined this group too often in the last hour.
   static const tooManyJoins = ErrorCode('TOO_MANY_JOINS');
 
+  /// The user has become a guest or has lost access since asking to join.
+  static const joinRequestInvalid = ErrorCode('JOIN_REQUEST_INVALID');
+
   /// The user has asked to join this group less than a minute ago.
   static const requestTooSoon = ErrorCode('REQUEST_TOO_SOON');
 
@@ -304,6 +307,9 @@ extension type const ErrorCode(String name) {
 
   /// The link was already used, has expired, or was replaced by a newer one.
   static const invitationInvalid = ErrorCode('INVITATION_INVALID');
+
+  /// The uid belongs to an erased user or a deleted bot, and is never reused.
+  static const uidRetired = ErrorCode('UID_RETIRED');
 
   /// An account with this name exists.
   static const accountExists = ErrorCode('ACCOUNT_EXISTS');

@@ -7468,8 +7468,7 @@ export const ServerApi: GenService<{
   /**
    * Bans a user, and begins to erase the user's messages and settings everywhere. It cannot be
    * undone. The cluster continues by itself; call `GetErasure` until the state is `finished`.
-   * A retry can begin another erasure, even with an `Idempotency-Key`, so never retry the call
-   * after `UnbanUser`.
+   * The uid is retired: it stays banned, and calls that would reuse it fail with `UID_RETIRED`.
    *
    * @generated from rpc ringset.api.v1.ServerApi.EraseUser
    */
@@ -7491,6 +7490,7 @@ export const ServerApi: GenService<{
   /**
    * Creates a built-in account, or replaces its unused link. The holder of the link becomes this
    * user. An account with a role in the console also needs the scope `accounts:roles`.
+   * If an erased user had the name, the account gets a new uid, which the response contains.
    *
    * @generated from rpc ringset.api.v1.ServerApi.InviteAccount
    */
@@ -7638,6 +7638,7 @@ export const ServerApi: GenService<{
   },
   /**
    * Ends the key and the webhook of a bot, and removes it from its groups. Its messages stay.
+   * Its uid is retired, so a new bot needs another one. Its handle becomes free.
    *
    * @generated from rpc ringset.api.v1.ServerApi.DeleteBot
    */

@@ -1,0 +1,53 @@
+/*
+ * A uid is never reused (I-10).
+ *
+ * Conversations, groups, scheduled messages and devices refer to a person by uid, so a second
+ * holder of a uid would inherit all of that. The uid of an erased user or a deleted bot is therefore
+ * *retired*: it is banned, and its set refuses to lift the ban.
+ *
+ * The uid of an account is derived from its user name. If that uid is retired, the name passes to a
+ * *successor*, such as `ann~417`. Successors are computed, so no index has to survive a restore.
+ */
+
+import { isUid } from '../../session.ts'
+import { type SlotSpace, slotOfKey } from '../slot-of.ts'
+
+/** The most successors of one user name. A sign-in reads the tombstones of all earlier holders. */
+export const successorsMax = 20
+
+/** What the set of a banned user has stored. Times are by the wall clock, and 0 means never. */
+interface BanFacts {
+  readonly bannedSinceMs: number
+  readonly isBeingErased: boolean
+  /** When the last erasure finished. */
+  readonly erasedAtMs: number
+  /** Whether the record `teamRecords.tombstone` exists. */
+  readonly hasTombstone: boolean
+}
+
+/**
+ * Whether a ban retires its uid. Version 3.0 could unban an erased uid and give it to another
+ * person. A ban of that person began after the erasure, and is an ordinary one.
+ */
+export function isPermanentBan(facts: BanFacts): boolean {
+  const { bannedSinceMs, isBeingErased, erasedAtMs, hasTombstone } = facts
+  return bannedSinceMs > 0 && (hasTombstone || isBeingErased || erasedAtMs >= bannedSinceMs)
+}
+
+/**
+ * The uids that the holders of a user name get, in order. They all have the slot of the name, so a
+ * sign-in needs only one set. The list is shorter if the name leaves no room for a suffix.
+ *
+ * Accounts are stored under these uids, so the results must never change.
+ */
+export function* uidsOfName(userName: string, space: SlotSpace): Generator<string> {
+  yield userName
+  const slot = slotOfKey(userName, space)
+  for (let number = 2, found = 0; found < successorsMax && number < 10 ** 7; number++) {
+    const uid = `${userName}~${number}`
+    if (slotOfKey(uid, space) !== slot) continue
+    if (!isUid(uid)) return
+    found++
+    yield uid
+  }
+}

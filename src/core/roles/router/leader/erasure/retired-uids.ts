@@ -1,0 +1,38 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { keyIn } from '#protocol/records/declaration.ts'
+import { teamRecords } from '#protocol/records/team-records.ts'
+import { isPermanentBan } from '#protocol/table/access/retirement.ts'
+import type { RouterParts } from '../admission.ts'
+import { userOf } from '../conversations/user-views.ts'
+
+const tombstoneKey = keyIn(teamRecords.tombstone)
+
+/** Whether a uid of this set belongs to an erased user or a deleted bot. */
+export function isRetired(parts: RouterParts, uid: string): boolean {
+  const { rows } = parts
+  const { access, erasures, records } = parts.machine
+  const user = userOf(parts, uid)
+  const bannedSinceMs = access.bannedSinceMs(rows, user.slot, uid)
+  if (bannedSinceMs === 0) return false
+  return isPermanentBan({
+    bannedSinceMs,
+    isBeingErased: erasures.of(rows, user) !== undefined,
+    erasedAtMs: erasures.finishedAtMs(rows, user),
+    hasTombstone: records.get(rows, { slot: user.slot, owner: uid }, tombstoneKey) !== undefined
+  })
+}
+
+/**
+ * Why the leader must not propose an unban. Each retirement counts as a change of the user, so one
+ * that is logged but not applied yet makes the command fail, unless `after` anticipates it.
+ */
+export function unbanRefusal(
+  parts: RouterParts,
+  { uid, change, after }: PayloadOf<'USER_CHANGE'>
+): ErrorCode | undefined {
+  if (change !== 'unban') return undefined
+  if (isRetired(parts, uid)) return 'UID_RETIRED'
+  const applied = parts.machine.access.changes(parts.rows, userOf(parts, uid).slot, uid)
+  return after > applied ? 'USER_CHANGED' : undefined
+}

@@ -1,0 +1,65 @@
+/*
+ * Retired uids and their successors, for services: see protocol/table/access/retirement.ts. All
+ * functions also reject with the errors of the user's set.
+ */
+
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { checkUid, userNameOf } from '@ringset/core/protocol/session.ts'
+import { isPermanentBan, uidsOfName } from '@ringset/core/protocol/table/access/retirement.ts'
+import type { ServiceContext } from '../context/context.ts'
+
+/** Whether a uid belongs to an erased user or a deleted bot. */
+export async function isRetired(context: ServiceContext, uid: string): Promise<boolean> {
+  const { asBackend, records } = context
+  checkUid(uid)
+  const { bannedSinceMs } = (await asBackend().request(uid, 'LOOKUP', { uids: [uid] })).users[0]!
+  if (bannedSinceMs === 0) return false
+  const [erasure, tombstone] = await Promise.all([
+    asBackend().erasure(uid),
+    records.collection(teamRecords.tombstone).get(uid)
+  ])
+  return isPermanentBan({
+    bannedSinceMs,
+    isBeingErased: erasure.state === 'running',
+    erasedAtMs: erasure.finishedAtMs ?? 0,
+    hasTombstone: tombstone !== undefined
+  })
+}
+
+/** Retires a uid and frees its handle, but keeps its messages and its name. It is idempotent. */
+export async function retire(context: ServiceContext, uid: string): Promise<void> {
+  // In this order, the ban invalidates an unban that was admitted before the tombstone existed.
+  await context.records.collection(teamRecords.tombstone).put(uid, '', {})
+  await context.asBackend().ban(uid)
+  await context.directory.retire(uid)
+}
+
+/**
+ * The uid of the present or the next holder of a user name. If all its uids are retired, the result
+ * is the name itself, which is banned.
+ */
+export async function currentUid(context: ServiceContext, userName: string): Promise<string> {
+  const { table } = context.table()
+  if (table === undefined) throw new RingsetError('NO_TABLE')
+  for (const uid of uidsOfName(userName, table)) if (!(await isRetired(context, uid))) return uid
+  return userName
+}
+
+/** The uid to invite, given its user name or itself. Rejects with UID_RETIRED and BAD_UID. */
+export async function uidToInvite(context: ServiceContext, given: string): Promise<string> {
+  const userName = userNameOf(given)
+  const uid = await currentUid(context, userName)
+  await refuseRetired(context, given === userName ? uid : given)
+  if (given === userName || given === uid) return uid
+  throw new RingsetError('BAD_UID', 'a user name cannot contain ~')
+}
+
+/** Rejects with UID_RETIRED. The message names the account that has the user name now. */
+export async function refuseRetired(context: ServiceContext, uid: string): Promise<void> {
+  if (!(await isRetired(context, uid))) return
+  const successor = await currentUid(context, userNameOf(uid) || uid)
+  const isInUse = successor !== uid && (await context.accounts.get(successor)) !== undefined
+  const advice = isInUse ? `its user name now belongs to ${successor}` : 'a uid is never reused'
+  throw new RingsetError('UID_RETIRED', `${uid} was erased or deleted, and ${advice}`)
+}
