@@ -159,5 +159,5 @@ export const botSuffix = ':bot'
 
 export const isBotUid = (uid: string): boolean => uid.endsWith(botSuffix)
 
-/** The user name of an account: its uid, without the suffix that `uidsOfName` may have added. */
+/** The user name of a built-in account. If an erased user had that name, the uid has a suffix. */
 export const userNameOf = (uid: string): string => uid.replace(/~\d{1,7}$/, '')

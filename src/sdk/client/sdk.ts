@@ -31,7 +31,7 @@ export type {
   Profile,
   ProfileChange
 } from '@ringset/core/protocol/records/profile.ts'
-export { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
+export { groupSession, p2pSession, userNameOf } from '@ringset/core/protocol/session.ts'
 export * from './accounts/accounts.ts'
 export * from './accounts/second-factor.ts'
 export type * from './api.ts'

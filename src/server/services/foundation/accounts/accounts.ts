@@ -90,7 +90,7 @@ export function accountUid(userName: string): string | undefined {
     : undefined
 }
 
-/** Like `accountUid`, but it also accepts the uid of a later holder of a name, such as `ann~417`. */
+/** Like `accountUid`, but also accepts the uid of a later holder of a name, such as `ann~417`. */
 export function accountNameOrUid(given: string): string | undefined {
   const userName = userNameOf(given)
   if (userName === given) return accountUid(given)

@@ -1,12 +1,12 @@
 /*
- * Retired uids and their successors, for services: see protocol/table/access/retirement.ts. All
+ * Retired uids and their successors, for services: see protocol/revocations/retirement.ts. All
  * functions also reject with the errors of the user's set.
  */
 
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { isPermanentBan, uidsOfName } from '@ringset/core/protocol/revocations/retirement.ts'
 import { checkUid, userNameOf } from '@ringset/core/protocol/session.ts'
-import { isPermanentBan, uidsOfName } from '@ringset/core/protocol/table/access/retirement.ts'
 import type { ServiceContext } from '../context/context.ts'
 
 /** Whether a uid belongs to an erased user or a deleted bot. */

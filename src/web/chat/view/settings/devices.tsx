@@ -1,6 +1,5 @@
 import { useSignal } from '@preact/signals'
-import { userNameOf } from '@ringset/core/protocol/session.ts'
-import { Account, type SignedInDevice } from '@ringset/sdk/client'
+import { Account, type SignedInDevice, userNameOf } from '@ringset/sdk/client'
 import { useEffect, useMemo } from 'preact/hooks'
 import { t } from '../../language/language.ts'
 import type { Notices } from '../../model/notices.ts'

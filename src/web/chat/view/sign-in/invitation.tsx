@@ -1,6 +1,5 @@
 import { useSignal } from '@preact/signals'
-import { userNameOf } from '@ringset/core/protocol/session.ts'
-import { type InvitedAccount, Onboarding } from '@ringset/sdk/client'
+import { type InvitedAccount, Onboarding, userNameOf } from '@ringset/sdk/client'
 import { useEffect } from 'preact/hooks'
 import { t } from '../../language/language.ts'
 import { teamTexts } from '../../language/team-texts.ts'

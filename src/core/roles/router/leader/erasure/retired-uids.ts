@@ -2,7 +2,7 @@ import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { keyIn } from '#protocol/records/declaration.ts'
 import { teamRecords } from '#protocol/records/team-records.ts'
-import { isPermanentBan } from '#protocol/table/access/retirement.ts'
+import { isPermanentBan } from '#protocol/revocations/retirement.ts'
 import type { RouterParts } from '../admission.ts'
 import { userOf } from '../conversations/user-views.ts'
 

@@ -2,15 +2,15 @@
  * A uid is never reused (I-10).
  *
  * Conversations, groups, scheduled messages and devices refer to a person by uid, so a second
- * holder of a uid would inherit all of that. The uid of an erased user or a deleted bot is therefore
+ * holder of a uid would inherit all of that. The uid of an erased user or a deleted bot is thus
  * *retired*: it is banned, and its set refuses to lift the ban.
  *
  * The uid of an account is derived from its user name. If that uid is retired, the name passes to a
  * *successor*, such as `ann~417`. Successors are computed, so no index has to survive a restore.
  */
 
-import { isUid } from '../../session.ts'
-import { type SlotSpace, slotOfKey } from '../slot-of.ts'
+import { isUid } from '../session.ts'
+import { type SlotSpace, slotOfKey } from '../table/slot-of.ts'
 
 /** The most successors of one user name. A sign-in reads the tombstones of all earlier holders. */
 export const successorsMax = 20

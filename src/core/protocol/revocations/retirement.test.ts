@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { userNameOf } from '../../session.ts'
-import { slotOfKey } from '../slot-of.ts'
+import { userNameOf } from '../session.ts'
+import { slotOfKey } from '../table/slot-of.ts'
 import { isPermanentBan, successorsMax, uidsOfName } from './retirement.ts'
 
 const space = { slotCount: 1_024, tenants: [] }
