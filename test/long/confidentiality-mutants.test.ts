@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { leakMutants } from '../support/confidentiality/mutants.ts'
 
 const timeout = 900_000
-const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'test/integration/confidentiality.test.ts']
+const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'test/integration/confidentiality']
 
 it.each(Object.entries(leakMutants))(
   'the short confidentiality test fails if %s',

@@ -21,7 +21,8 @@ export interface ProviderCluster {
  */
 export async function startProviderCluster(
   config: ClusterConfigInput,
-  users: TestProvider['users']
+  users: TestProvider['users'],
+  spawning?: Parameters<typeof TestCluster.startIn>[2]
 ): Promise<ProviderCluster> {
   const first = config.nodes.flatMap(({ roles }) => roles).find(role => role.role === 'entry')!
   const url = `http://127.0.0.1:${first.httpPort}`
@@ -29,10 +30,12 @@ export async function startProviderCluster(
   const provider = await TestProvider.start(url, users)
   const oidc = { ...config.entry?.oidc, ...provider.settings(directory) }
   const entry = { ...config.entry, signIn: 'oidc', publicUrl: url, oidc } as const
-  const test = await TestCluster.startIn(directory, { ...config, entry }).catch(async error => {
-    await provider.close()
-    throw error
-  })
+  const test = await TestCluster.startIn(directory, { ...config, entry }, spawning).catch(
+    async error => {
+      await provider.close()
+      throw error
+    }
+  )
   return { test, provider, url, close: () => test.close().finally(() => provider.close()) }
 }
 

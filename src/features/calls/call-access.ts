@@ -4,6 +4,8 @@ import { checkRoom } from '@ringset/core/protocol/room.ts'
 import { isBotUid, parseSession } from '@ringset/core/protocol/session.ts'
 import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
 import { sameTenant } from '@ringset/core/protocol/table/tenants.ts'
+import { allowsEveryone } from '@ringset/server/config/allow-lists.ts'
+import { everyone } from '@ringset/server/config/schema/fields.ts'
 import { isNumberAllowed } from '@ringset/server/config/schema/phone-numbers.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 
@@ -31,6 +33,11 @@ export function callTargetOf(id: string): CallTarget {
   return { id, kind: names[0] === names[1] ? 'phone' : 'pair', owner, names }
 }
 
+/** Whether `calls.streamers` lists a user by name. The wildcard gives no privileges. */
+export function isNamedStreamer(streamers: readonly string[], uid: string): boolean {
+  return uid !== everyone && streamers.includes(uid)
+}
+
 /** Checks the permissions for calls. Taking part requires permission to send messages. */
 export class CallAccess {
   readonly #context: ServiceContext
@@ -44,7 +51,7 @@ export class CallAccess {
     const { enabled, mediaServers, streamers, phone } = config.calls
     if (!enabled) return false
     if (kind === 'stream')
-      return mediaServers.length > 0 && (streamers.length === 0 || streamers.includes(uid))
+      return mediaServers.length > 0 && (allowsEveryone(streamers) || streamers.includes(uid))
     if (kind === 'phone')
       return phone.trunk !== undefined && phone.users.includes(uid) && isProduction(table().table)
     return kind === 'conference' || !names.some(isBotUid)
@@ -83,7 +90,7 @@ export class CallAccess {
     if (place.kind !== 'stream') {
       await this.#context.asUser(uid).check(place.id)
     } else if (
-      !config.calls.streamers.includes(uid) &&
+      !isNamedStreamer(config.calls.streamers, uid) &&
       (await asBackend().roomInfo(place.owner)).readOnly
     ) {
       throw new RingsetError('CALL_NOT_ALLOWED', 'the room is read-only')

@@ -104,8 +104,9 @@ export const calls = z.strictObject({
     isSettable: true
   }),
   streamers: listOf(uid, 1_000, {
-    about: 'The uid of a user who may publish live streams, also in read-only rooms.',
-    tradeOff: 'Without any, all users who may write to a room may publish there.',
+    about:
+      'The uid of a user who may publish live streams, even in read-only rooms. `"*"` lets all users publish in the rooms that they may write to.',
+    tradeOff: 'An empty list is a deprecated form of `"*"`.',
     isSettable: true
   }),
   turn: turn.prefault({}),
@@ -138,6 +139,12 @@ export const settings: FeatureSettings = {
       }
     }
   },
+  allowLists: [
+    {
+      field: 'calls.streamers',
+      entries: ({ calls }) => (calls.mediaServers.length > 0 ? calls.streamers : undefined)
+    }
+  ],
   prerequisites: [
     {
       field: 'calls.streamers',

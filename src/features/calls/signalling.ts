@@ -9,7 +9,7 @@ import type {
 import type { Caller } from '@ringset/server/services/foundation/callers/callers.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import { ActiveCalls } from './active-calls.ts'
-import { callTargetOf } from './call-access.ts'
+import { callTargetOf, isNamedStreamer } from './call-access.ts'
 import type { CallRequest } from './call-requests.ts'
 import { type Device, infoOf, memberOf } from './call-rules.ts'
 import type { CallStore } from './call-store.ts'
@@ -91,7 +91,7 @@ export class Signalling {
       kind === 'pair' &&
       mayRing &&
       (await this.#activeCalls.isBusy(place.names.find(name => name !== uid)!, place))
-    const isUnlimited = wanted.hasEncoder && this.#config.calls.streamers.includes(uid)
+    const isUnlimited = wanted.hasEncoder && isNamedStreamer(this.#config.calls.streamers, uid)
     if (!isUnlimited) await this.#activeCalls.take({ uid, leg }, place)
     // The first attempts may only end the previous call, and announce that.
     for (let attempt = 0; attempt < 3; attempt++) {

@@ -139,7 +139,11 @@ export function configuration(path: string): {
     ...warnings
       .filter(({ rule }) => rule !== 'shared-file-store')
       .map(warning =>
-        warn('config', describeProblem(path, warning), 'ringset config explain nodes')
+        warn(
+          'config',
+          describeProblem(path, warning),
+          `ringset config explain ${warning.field.split('[')[0]}`
+        )
       )
   ]
   return { config, findings: orOk(findings, 'config', path) }

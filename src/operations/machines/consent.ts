@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { emptiedAllowLists } from '@ringset/server/config/allow-lists.ts'
 import { checkConfigText } from '@ringset/server/config/config.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import {
@@ -81,6 +82,7 @@ export async function mustKeepPromises(
     const foundation = table ?? (former.hasData ? foundationOf(before) : undefined)
     const faults = idleEdits(before, config, foundation, table?.settings)
     if (faults.length > 0) throw new RingsetError('CHANGE_WITHOUT_EFFECT', faults.join('\n'))
+    risks.push(...emptiedAllowLists(before, config))
     if (foundation) risks.push(...abandonedFiles(before, config), ...renumbered(before, config))
   }
   mustConsent(site, risks)

@@ -6,6 +6,7 @@ import { defaultRouterLimits } from '@ringset/core/roles/router'
 import { defaultTransferLimits, defaultTransferTimes } from '@ringset/core/roles/transfer'
 import fc from 'fast-check'
 import { afterAll, describe, expect, it } from 'vitest'
+import { emptiedAllowLists } from './allow-lists.ts'
 import { describeProblem, readYaml } from './checked-yaml.ts'
 import { checkConfigText, loadConfig, parseConfig } from './config.ts'
 import { explainField, fieldDocs } from './explain.ts'
@@ -417,5 +418,27 @@ describe('explain', () => {
     expect(nearest('slotcuont', ['slotCount', 'name'])).toBe('slotCount')
     expect(nearest('ab', ['xyz'])).toBeUndefined()
     expect(nearest('x'.repeat(10_000), ['slotCount'])).toBeUndefined()
+  })
+})
+
+describe('an allow list', () => {
+  const admitting = (values?: string[]) => {
+    const oidc = { issuer: 'https://id.test', clientId: 'ringset', admission: values && { values } }
+    const entry = { signIn: 'oidc', publicUrl: 'https://chat.test', oidc }
+    return checkConfigText(`${single}entry: ${JSON.stringify(entry)}`)
+  }
+
+  it('gets a warning if it allows everyone without saying so', () => {
+    const warning = { field: 'entry.oidc.admission.values' }
+    const warnings = [undefined, [], ['*'], ['staff']].map(values => admitting(values).warnings)
+    expect(warnings).toMatchObject([[warning], [warning], [], []])
+  })
+
+  it('cannot be opened by removing its last entry', () => {
+    const change = (before: string[], after?: string[]) =>
+      emptiedAllowLists(admitting(before).config!, admitting(after).config!).join()
+    expect(change(['staff'], [])).toContain('allows everyone')
+    expect(change(['staff'])).toContain('allows everyone')
+    expect([change(['staff'], ['*']), change([], [])]).toEqual(['', ''])
   })
 })

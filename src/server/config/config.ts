@@ -1,3 +1,4 @@
+import { allowListWarnings } from './allow-lists.ts'
 import {
   accepted,
   type CheckedYaml,
@@ -58,7 +59,10 @@ export function parseConfig(value: unknown, name = '(config)'): ClusterConfig {
 /** Checks the text of a configuration file without throwing. */
 export function checkConfigText(text: string): ConfigVerdict {
   const { value: config, problems, locate, raw } = checkYaml(text, rules())
-  const warnings = config === undefined ? [] : [...zoneWarnings(config), ...fileWarnings(config)]
+  const warnings =
+    config === undefined
+      ? []
+      : [...zoneWarnings(config), ...fileWarnings(config), ...allowListWarnings(config)]
   return {
     config,
     raw,

@@ -30,7 +30,7 @@ interface JsonSchema {
   readonly enum?: readonly string[]
   readonly const?: string
   readonly default?: string | number | boolean
-  readonly initial?: number
+  readonly initial?: string | number
   readonly minimum?: number
   readonly maximum?: number
   readonly description?: string

@@ -18,6 +18,13 @@ export interface Prerequisite {
   missing(config: ClusterConfig): string | false | undefined
 }
 
+/** A setting that lists who may do something: see allow-lists.ts. */
+export interface AllowList {
+  readonly field: string
+  /** Returns the value of the field, or undefined if the configuration does not use it. */
+  entries(config: ClusterConfig): readonly string[] | undefined
+}
+
 /** What one feature adds to the configuration. */
 export interface FeatureSettings {
   /** Top-level sections by name. Each must accept `{}`. Add their types to `FeatureSections`. */
@@ -28,6 +35,7 @@ export interface FeatureSettings {
   /** Checks that involve several fields, by the name that an error shows. */
   readonly rules?: Readonly<Record<string, Rule>>
   readonly prerequisites?: readonly Prerequisite[]
+  readonly allowLists?: readonly AllowList[]
   /** The console's title of each field with `isSettable`, by the full name of the field. */
   readonly titles?: Readonly<Record<string, string>>
 }

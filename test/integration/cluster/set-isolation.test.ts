@@ -370,8 +370,9 @@ describe.each(outages)('while %s is down, users of %s', (down, up) => {
         iss: provider.issuer,
         sub: subject
       })
-      if (setOf(uid) !== up) continue
-      provider.users[subject] = {}
+      const email = `${subject}@example.org`
+      if (setOf(uid) !== up || setOf(email) !== up) continue
+      provider.users[subject] = { email, email_verified: true }
       const { url } = await atEntry('oidc/start', { secret })
       const response = (await provider.signIn(url, subject)).search.slice(1)
       const callback = await fetch(`${entry}/v1/oidc/callback?${response}`, { redirect: 'manual' })

@@ -131,6 +131,28 @@ describe('a guest', () => {
     expect((await api.getGroup({ group })).owner).toBe('bob')
   })
 
+  it('finds the handles of the people in its conversations, and no others', async () => {
+    const { group, token } = await newGuest('fay')
+    const uids = ['colleague', 'writer', 'stranger']
+    for (const uid of uids) {
+      const own = await signIn((await api.inviteAccount({ uid })).code)
+      await call('profile', { handle: `the.${uid}` }, own)
+    }
+    await ann.group(group).add(['colleague'])
+    await api.sendMessage({ from: 'writer', to: 'fay', text: 'hello' })
+    const find = async (name: string) => {
+      const { uid, code } = await call('find-handle', { handle: `the.${name}` }, token)
+      return uid ?? code
+    }
+    await eventually(() => Promise.all(uids.map(find))).toEqual([
+      'colleague',
+      'writer',
+      'USER_UNKNOWN'
+    ])
+    const groups = [group, 'project', 'unused']
+    expect((await call('groups-with-guests', { groups }, token)).groups).toEqual([group])
+  })
+
   it('reaches the members of the own groups, and afterwards only those who have written', async () => {
     const { client, group } = await newGuest('ned')
     const names = async () =>
@@ -338,7 +360,12 @@ it('with OpenID Connect, an invitation or a claim makes a guest', async () => {
       directory: { defaultGroups: ['all'] },
       entry: { oidc: { roles: { guest: ['ext'] } } }
     },
-    { kim: { email, email_verified: true }, eve: { email }, lou: { groups: ['ext'] }, max: {} }
+    {
+      kim: { email, email_verified: true },
+      eve: { email },
+      lou: { groups: ['ext'] },
+      max: { groups: ['staff'] }
+    }
   )
   onTestFinished(close)
   const { api } = test.cluster.control

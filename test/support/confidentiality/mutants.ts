@@ -54,6 +54,13 @@ export const leakMutants: Readonly<Record<string, LeakMutant>> = {
       Erasures.prototype.finishedAtMs = () => 0
     }
   },
+  'a user without an address counts as not invited': {
+    tests: 'withholding the address',
+    report: /expected 'reads general' to be 'NOT_ADMITTED'/,
+    plant() {
+      Guests.prototype.hasInvitations = async () => false
+    }
+  },
   'a guest never expires': {
     tests: 'an open connection',
     report: /an expired guest gets by .*: late text/,

@@ -22,6 +22,8 @@ export const erasedMember = 'acme-erin'
 export const clusterName = 'confidential'
 export const setIds = ['s1', 's2']
 const mutantNode = fileURLToPath(new URL('mutant-node.ts', import.meta.url))
+/** Starts the nodes with the planted leak, if there is one. */
+export const spawning = process.env.RINGSET_LEAK ? { program: ['--import', 'tsx', mutantNode] } : {}
 
 /** A viewer with its token or key. An anonymous one has none. */
 export interface Caller extends Viewer {
@@ -123,7 +125,6 @@ export class World {
     const push = await PushEndpoint.start()
     const node = { id: 'n1', peerPort: take(), controlPort: take(), roles: rolesOf(ports) }
     try {
-      const spawning = process.env.RINGSET_LEAK ? { program: ['--import', 'tsx', mutantNode] } : {}
       return new World(await TestCluster.start(configOf(node), spawning), push, ports)
     } catch (error) {
       push.close()

@@ -9,7 +9,9 @@ export const guestLimits = {
   /** The groups that one call gives to a guest. */
   addedGroups: 50,
   /** The groups that one request examines for guests. */
-  examinedGroups: 100
+  examinedGroups: 100,
+  /** The users among whom a handle is looked up for a guest. */
+  contacts: 1_000
 } as const
 
 /** The status of a guest in an answer. A user who is no guest has none. */

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import {
   count,
+  everyone,
   type FieldNote,
   file,
   line,
@@ -75,8 +76,8 @@ export const oidc = z.strictObject({
     .strictObject({
       claim: claim('The claim that decides who may sign in.'),
       values: listOf(claimValue(), 256, {
-        about: 'A user needs one of these values.',
-        tradeOff: 'Without any, all users of the provider may sign in.'
+        about: 'A user needs one of these values. `"*"` admits all users of the provider.',
+        tradeOff: 'An empty list is a deprecated form of `"*"`.'
       })
     })
     .prefault({}),
@@ -92,6 +93,13 @@ export const oidc = z.strictObject({
         tradeOff:
           'A member with it loses all groups and their history. Only an administrator ends the role.'
       }),
+      member: listOf(claimValue().meta({ initial: everyone }), 256, {
+        about:
+          'A value that makes the user a member. `"*"` stands for every admitted user who is not a guest.',
+        tradeOff: 'Users without it need another role or a guest invitation.'
+      })
+        .unwrap()
+        .default([everyone]),
       viewer: listOf(claimValue(), 256, {
         about: 'A value that gives the role viewer.',
         tradeOff: 'A device keeps its role until its sign-in ends.'

@@ -173,6 +173,9 @@ export const listOf = (item: z.ZodString, limit: number, { isSettable, ...note }
   return isSettable ? settable(list) : list
 }
 
+/** The entry that stands for all users in a list of who is allowed. */
+export const everyone = '*'
+
 /** Required: the prefix of uids. */
 export const prefix = (limitBytes: number, note: FieldNote) =>
   z

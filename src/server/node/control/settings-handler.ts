@@ -10,6 +10,7 @@ import {
 import type { Setting, Settings } from '@ringset/core/protocol/table/table.ts'
 import { tableLimits, validSettings } from '@ringset/core/protocol/table/table-rules.ts'
 import { commentBytes, type SettingsRevision } from '@ringset/core/roles/arbiter'
+import { emptiedAllowLists } from '#config/allow-lists.ts'
 import { changedFields, idleChanges } from '#config/promises/configuration.ts'
 import { isDeployment } from '#config/promises/promises.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
@@ -115,10 +116,11 @@ export class SettingsHandler {
 /** The nginx of a deployment has these limits from the file, and would still apply them. */
 const proxyLimits = ['limits.connectionsPerAddress', 'presence.heartbeatMaxMs']
 
-/** Throws SETTING_INVALID for a change that would have no effect, or lock the users out. */
+/** Throws SETTING_INVALID for a change that has no effect, locks users out, or lets everyone in. */
 function mustTakeEffect({ settings, keeper }: NodeParts, next: ClusterConfig): void {
   const { config, file } = settings
   const faults = idleChanges(config, next, keeper.view().table)
+  faults.push(...emptiedAllowLists(config, next))
   const lockout = isDeployment(file) && proxyLockout(config, next)
   if (lockout) faults.push(lockout)
   for (const name of isDeployment(file) ? changedFields(config, next) : []) {

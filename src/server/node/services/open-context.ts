@@ -12,6 +12,7 @@ import { NodeBackend } from '#services/foundation/context/node-backend.ts'
 import { UserCalls } from '#services/foundation/context/user-calls.ts'
 import { UserGateway } from '#services/foundation/context/user-gateway.ts'
 import { Directory } from '#services/foundation/directory/directory.ts'
+import { guestContacts } from '#services/foundation/users/guest-contacts.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
@@ -54,7 +55,8 @@ export function openContext(
       wallMs: clock.wallMs,
       tenants,
       splits,
-      isVisible: (viewer, uid) => guestScopes.isVisible(viewer, uid)
+      isVisible: (viewer, uid) => guestScopes.isVisible(viewer, uid),
+      guestContacts: viewer => guestContacts(context, viewer)
     }),
     guestScopes,
     accounts: new Accounts(records, clock.wallMs, () => keeper.view()),

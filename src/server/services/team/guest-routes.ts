@@ -2,7 +2,6 @@ import { guestLimits } from '@ringset/core/protocol/guests/guest-kinds.ts'
 import { isUid } from '@ringset/core/protocol/session.ts'
 import { z } from 'zod'
 import { mailAddressOf } from '../foundation/accounts/link-mail.ts'
-import { readAvailable } from '../foundation/records/sets.ts'
 import type { EntryContext } from '../foundation/routes/service.ts'
 import { Guests } from '../foundation/users/guests.ts'
 import { apiOf, personalLink, type TeamOptions, uidInTenant } from './administrators.ts'
@@ -41,12 +40,7 @@ export function addGuestMarks({ routes }: EntryContext, options: TeamOptions): v
         isPartial: z.boolean().describe('Groups of a set that is down may be missing.')
       })
     },
-    async ({ caller, body }) => {
-      const { found, hasGaps } = await readAvailable([...new Set(body.groups)], async name =>
-        (await guests.areIn(name, caller.uid)) ? name : undefined
-      )
-      return { groups: found, isPartial: hasGaps }
-    }
+    ({ caller, body }) => guests.groupsWithGuests(body.groups, caller.uid)
   )
 }
 

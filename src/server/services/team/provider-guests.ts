@@ -1,7 +1,8 @@
 import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
 import { userNameOf } from '@ringset/core/protocol/session.ts'
+import { everyone } from '#config/schema/fields.ts'
 import { accountUid } from '../foundation/accounts/accounts.ts'
-import type { ProviderUser } from '../foundation/accounts/oidc-provider.ts'
+import { notAdmitted, type ProviderUser } from '../foundation/accounts/oidc-provider.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { Deactivations } from '../foundation/users/deactivations.ts'
 import { Guests } from '../foundation/users/guests.ts'
@@ -21,9 +22,10 @@ export function invitedUid(
 }
 
 /**
- * Makes a user of the identity provider a guest if an invitation or a claim says so. It runs before
- * the user gets a token or joins a default group. Rejects with NOT_ADMITTED and BANNED, and with
- * the errors of the routers: an invited guest must not become a member during an outage.
+ * Makes a user of the identity provider a guest if an invitation or a claim says so, and refuses a
+ * user who is neither a guest nor a member. It runs before the user gets a token or joins a default
+ * group. Rejects with NOT_ADMITTED and BANNED, and with the errors of the routers: an
+ * invited guest must not become a member during an outage.
  */
 export async function applyGuestRole(context: ServiceContext, user: ProviderUser): Promise<void> {
   const { uid, claims, statedAddress = '' } = user
@@ -36,13 +38,14 @@ export async function applyGuestRole(context: ServiceContext, user: ProviderUser
   const isReturning = isNew && uid !== userNameOf(uid) && !(await guests.has(uid))
   if (isReturning && invitation === undefined) throw new RingsetError('BANNED')
   if (invitation && (await guests.hasLostInviter(address!))) {
-    const cause = new Error('whoever has invited this address may no longer invite guests')
-    throw new RingsetError('NOT_ADMITTED', undefined, {}, cause)
+    throw notAdmitted('whoever has invited this address may no longer invite guests')
   }
-  if (invitation === undefined && (!user.isGuest || (await guests.has(uid)))) return
+  if (invitation === undefined) {
+    if (await guests.has(uid)) return
+    if (user.membership !== 'guest') return await requireMembership(context, user, isNew)
+  }
   if (invitation && user.address === undefined) {
-    const cause = new Error('the provider has not verified the invited address')
-    throw new RingsetError('NOT_ADMITTED', undefined, {}, cause)
+    throw notAdmitted('the provider has not verified the invited address')
   }
   if (invitation && (await new Deactivations(context).has(address!)))
     throw new RingsetError('BANNED')
@@ -57,4 +60,30 @@ export async function applyGuestRole(context: ServiceContext, user: ProviderUser
   }
   // This deletes the record of the address, so that the invitation works once.
   await guests.promote(address!)
+}
+
+/**
+ * Rejects with NOT_ADMITTED unless the claims show that the user is a member. Users can withhold
+ * any claim by editing `scope=` in the address bar. So if everyone but guests is a member, each
+ * claim that could have marked this user as a guest must be present.
+ */
+async function requireMembership(
+  context: ServiceContext,
+  { membership, address }: ProviderUser,
+  isNew: boolean
+): Promise<void> {
+  if (membership === 'member') return
+  const { roles, uidPrefix } = context.config.entry.oidc
+  if (!roles.member.includes(everyone)) {
+    throw notAdmitted(`the claim "${roles.claim}" has no value of entry.oidc.roles.member`)
+  }
+  if (membership === 'missing' && roles.guest.length > 0) {
+    throw notAdmitted(`the claim "${roles.claim}" is missing, and entry.oidc.roles.guest needs it`)
+  }
+  if (!isNew || address !== undefined) return
+  if (await new Guests(context).hasInvitations(context.directory.prefixOf(uidPrefix))) {
+    throw notAdmitted(
+      'while a guest invitation is unused, a new user needs a verified "email" claim or a value of entry.oidc.roles.member'
+    )
+  }
 }

@@ -4,6 +4,8 @@ import type { UserRole } from '@ringset/core/protocol/records/account-records.ts
 import { outboundFetch } from '@ringset/net/http-client.ts'
 import { createRemoteJWKSet, customFetch, jwtVerify } from 'jose'
 import * as oidc from 'openid-client'
+import { allowsEveryone } from '#config/allow-lists.ts'
+import { everyone } from '#config/schema/fields.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { readKeyFile } from '#config/secrets.ts'
 import { userClaims, type VerifiedUser } from '../sign-in/user-verifier.ts'
@@ -32,8 +34,11 @@ export interface ProviderUser extends VerifiedUser {
   readonly address?: string | undefined
   /** The e-mail address, verified or not. */
   readonly statedAddress?: string | undefined
-  /** A claim makes the user a guest. */
-  readonly isGuest?: boolean
+  /**
+   * What the role claim says. `unlisted`: it has values, but none that `entry.oidc.roles` lists.
+   * `missing`: it has no value, possibly because the user has withheld its scope.
+   */
+  readonly membership: 'guest' | 'member' | 'unlisted' | 'missing'
   readonly role: UserRole
   readonly provider: { readonly issuer: string; readonly subject: string }
   readonly refreshToken?: string | undefined
@@ -91,7 +96,7 @@ export class OidcProvider {
       state: statePrefix + state,
       nonce,
       // OpenID Connect Core 1.0, section 11.
-      ...(this.#isOffline && { prompt: 'consent' }),
+      ...(this.isOffline && { prompt: 'consent' }),
       ...(statePrefix === consoleState && { max_age: '300' }),
       code_challenge: await oidc.calculatePKCECodeChallenge(verifier),
       code_challenge_method: 'S256'
@@ -120,11 +125,14 @@ export class OidcProvider {
       this.#authenticated
     ).finally(() => this.#exchanges--)
     const user = { ...providerUser(this.#settings, claims), session: sessionOf(claims) ?? '' }
-    return this.#isOffline ? { ...user, refreshToken } : user
+    return this.isOffline ? { ...user, refreshToken } : user
   }
 
-  /** Other refresh tokens expire within minutes at some providers. */
-  get #isOffline(): boolean {
+  /**
+   * Whether sign-ins are rechecked with a refresh token. That needs the scope `offline_access`,
+   * because other refresh tokens expire within minutes at some providers.
+   */
+  get isOffline(): boolean {
     return this.#settings.scopes.split(' ').includes('offline_access')
   }
 
@@ -137,11 +145,10 @@ export class OidcProvider {
     })
     if (!tokens) return undefined
     const refreshToken = tokens.refresh_token ?? given
-    // Incomplete claims must not end a sign-in, and the new token must not be lost.
+    // A failure to read the claims must not end a sign-in, and the new token must not be lost.
     if (tokens.id_token === undefined) return { refreshToken }
     try {
-      const { claim, values } = this.#settings.admission
-      const claims = await claimsOf(client, tokens, values.length > 0 ? claim : 'sub')
+      const claims = await claimsOf(client, tokens, decidingClaims(this.#settings))
       return { refreshToken, user: providerUser(this.#settings, claims) }
     } catch (error) {
       return (error as RingsetError).code === 'NOT_ADMITTED' ? undefined : { refreshToken }
@@ -246,18 +253,18 @@ async function exchange(
 
 /**
  * The claims of the ID token and of the UserInfo endpoint.
- * @param needed if the endpoint refuses the request, an ID token with this claim is sufficient.
+ * @param needed if the endpoint refuses the request, an ID token with these claims is sufficient.
  */
 async function claimsOf(
   client: oidc.Configuration,
   tokens: oidc.TokenEndpointResponse & oidc.TokenEndpointResponseHelpers,
-  needed = 'sub'
+  needed: readonly string[] = []
 ): Promise<Claims> {
   const claims = tokens.claims()!
   if (client.serverMetadata().userinfo_endpoint === undefined) return claims
   const info = await oidc.fetchUserInfo(client, tokens.access_token, claims.sub).catch(error => {
     const isRefused = userInfoRefusals.includes(error.status ?? error.cause?.status)
-    if (isRefused && valuesOf(claims, needed).length > 0) return {}
+    if (isRefused && needed.every(name => valuesOf(claims, name).length > 0)) return {}
     throw unavailable(error)
   })
   return { ...info, ...claims }
@@ -269,24 +276,42 @@ export function providerUser(settings: Settings, claims: Claims): ProviderUser {
   const provider = { issuer: claims.iss as string, subject: claims.sub as string }
   const has = (claim: string, wanted: readonly string[]): boolean =>
     valuesOf(claims, claim).some(value => wanted.includes(value))
-  if (admission.values.length > 0 && !has(admission.claim, admission.values)) {
+  if (!allowsEveryone(admission.values) && !has(admission.claim, admission.values)) {
     const values = JSON.stringify(valuesOf(claims, admission.claim)).slice(0, 200)
-    const cause = new Error(`the claim "${admission.claim}" has ${values}`)
-    throw new RingsetError('NOT_ADMITTED', undefined, {}, cause)
+    throw notAdmitted(`the claim "${admission.claim}" has ${values}`)
   }
   const viewer = has(roles.claim, roles.viewer) ? 'viewer' : 'none'
   const role = has(roles.claim, roles.administrator) ? 'administrator' : viewer
   const preferred = claims.preferred_username ?? claims.email
   const userName = typeof preferred === 'string' ? preferred.split('@')[0] : undefined
+  const statedAddress = typeof claims.email === 'string' ? claims.email : undefined
   return {
     uid: uidOf(settings, provider.issuer, provider.subject),
     claims: userClaims({ ...claims, preferred_username: userName }),
     role,
     provider,
-    address: valuesOf(claims, 'email')[0],
-    statedAddress: typeof claims.email === 'string' ? claims.email : undefined,
-    ...(has(roles.claim, roles.guest) && { isGuest: true })
+    address: valuesOf(claims, 'email').find(address => address === statedAddress),
+    statedAddress,
+    membership: membershipOf(settings, valuesOf(claims, roles.claim))
   }
+}
+
+function membershipOf({ roles }: Settings, values: readonly string[]): ProviderUser['membership'] {
+  if (values.length === 0) return 'missing'
+  if (values.some(value => roles.guest.includes(value))) return 'guest'
+  const ofMembers = [...roles.member, ...roles.viewer, ...roles.administrator]
+  return values.some(value => value !== everyone && ofMembers.includes(value))
+    ? 'member'
+    : 'unlisted'
+}
+
+/** The claims without which a member is refused. */
+function decidingClaims({ admission, roles }: Settings): string[] {
+  const needsRole = roles.guest.length > 0 || !roles.member.includes(everyone)
+  return [
+    ...(allowsEveryone(admission.values) ? [] : [admission.claim]),
+    ...(needsRole ? [roles.claim] : [])
+  ]
 }
 
 /** Names and e-mail addresses change, and are given to other people later. */
@@ -311,6 +336,12 @@ function valuesOf(claims: Claims, name: string): string[] {
   return [claims[name] ?? nested()]
     .flat()
     .flatMap(value => (['string', 'number', 'boolean'].includes(typeof value) ? `${value}` : []))
+    .filter(value => value !== '')
+}
+
+/** The error NOT_ADMITTED. @param reason is logged, but not shown to the user. */
+export function notAdmitted(reason: string): RingsetError {
+  return new RingsetError('NOT_ADMITTED', undefined, {}, new Error(reason))
 }
 
 function refused(cause: unknown): RingsetError {

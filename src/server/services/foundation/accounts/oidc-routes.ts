@@ -87,11 +87,15 @@ export function addOidcRoutes(
     async ({ body, request }) => {
       const callback = new URL(redirectUriOf(settings))
       callback.search = body.response
-      const finish = () => provider.finish(tokenKeys.value, body.secret, callback)
-      const confirmed = await verifier.attempt(finish, request.ip)
-      const user = { ...confirmed, uid: await currentUid(confirmed.uid) }
+      const finish = async () => {
+        const confirmed = await provider.finish(tokenKeys.value, body.secret, callback)
+        const user = { ...confirmed, uid: await currentUid(confirmed.uid) }
+        await onConfirmed(user)
+        return user
+      }
+      const user = await verifier.attempt(finish, request.ip)
       const { uid, role, claims } = user
-      const signIn = await sessions.signIn(user, request)
+      const signIn = await sessions.signIn(user, request, settings.tokenMs)
       const name = claims?.name ?? claims?.userName ?? ''
       const { id: accountId } = await accounts.note(uid, { name, role, provider: user.provider })
       context.callers.forget(uid)

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import { reasonOf } from '@ringset/core/base/errors.ts'
+import { type RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { Log } from '@ringset/core/base/ports.ts'
 import { accountRecords } from '@ringset/core/protocol/records/account-records.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
@@ -57,12 +57,21 @@ export class OidcSessions {
     this.#addLogoutRoute(currentUid)
   }
 
-  /** Rejects as `Devices.signIn`. */
-  async signIn(user: ProviderUser, request: DeviceRequest): Promise<SignInClaim> {
+  /**
+   * Begins the sign-in of a user whom `onConfirmed` has accepted. Rejects as `Devices.signIn`.
+   * @param recheckMs the longest interval between two rechecks.
+   */
+  async signIn(
+    user: ProviderUser,
+    request: DeviceRequest,
+    recheckMs: number
+  ): Promise<SignInClaim> {
     const { uid, session, refreshToken } = user
-    await this.#onConfirmed(user)
     const proof = await this.#encrypt(uid, refreshToken)
-    const claim = await this.#context.devices.signIn({ ...user, proof }, request)
+    // A user who withholds the scope `offline_access` must not escape the rechecks.
+    const lacksProof = this.#provider.isOffline && proof === undefined
+    const untilMs = lacksProof ? this.#context.records.wallMs() + recheckMs : undefined
+    const claim = await this.#context.devices.signIn({ ...user, proof, untilMs }, request)
     if (session)
       await this.#users.write(uid, { owner: session, value: uid, dueAtMs: claim.untilMs })
     return claim
@@ -81,12 +90,16 @@ export class OidcSessions {
     const answer = opened && (await this.#provider.refresh(`${Buffer.from(opened.plaintext)}`))
     if (answer === undefined) return undefined
     const { refreshToken, user } = answer
-    // The new refresh token must be stored also after a failure. The next recheck tries again.
-    if (user)
-      await this.#onConfirmed({ ...user, uid }).catch(error =>
-        this.#failures.warn('', { reason: reasonOf(error) })
-      )
-    return { ...(user && { role: user.role }), proof: await this.#encrypt(uid, refreshToken) }
+    try {
+      if (user) await this.#onConfirmed({ ...user, uid })
+    } catch (error) {
+      if ((error as RingsetError).code === 'NOT_ADMITTED') return undefined
+      // The new refresh token must be stored even after a failure. The next recheck tries again.
+      this.#failures.warn('', { reason: reasonOf(error) })
+    }
+    const next = await this.#encrypt(uid, refreshToken)
+    // Without a proof, the sign-in would never be checked again.
+    return next === undefined ? undefined : { ...(user && { role: user.role }), proof: next }
   }
 
   async #encrypt(uid: string, token: string | undefined): Promise<string | undefined> {

@@ -3,7 +3,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { guestLimits } from '@ringset/core/protocol/guests/guest-kinds.ts'
 import { type GuestScope, scopeRefusal } from '@ringset/core/protocol/guests/guest-rules.ts'
 import type { AnswerKind, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import { isBotUid } from '@ringset/core/protocol/session.ts'
+import { groupSession, isBotUid } from '@ringset/core/protocol/session.ts'
 import { RecentAnswers } from './recent-answers.ts'
 
 /** Sends a request to the set of a user. */
@@ -42,9 +42,17 @@ export class GuestScopes {
     if (refused !== undefined) throw new RingsetError(scopeRefusal(refused))
   }
 
+  /** For a guest, those of these groups that the guest is a member of. For other users, all. */
+  async groupsInScope(uid: string, names: readonly string[]): Promise<readonly string[]> {
+    if (!(await this.isGuest(uid))) return names
+    const sessions = names.map(name => groupSession(name))
+    const { writable } = await this.#request(uid, 'GUEST_SCOPE', { uid, sessions, uids: [] })
+    return names.filter(name => writable.includes(groupSession(name)))
+  }
+
   /** False if the viewer is a guest who must not see the profile of this user. */
   async isVisible(viewer: string, uid: string): Promise<boolean> {
-    if (viewer === uid || isBotUid(viewer) || !(await this.#isGuest(viewer))) return true
+    if (viewer === uid || !(await this.isGuest(viewer))) return true
     const open = this.#batches.get(viewer)
     const batch = open && open.uids.length < guestLimits.names ? open : this.#begin(viewer)
     batch.uids.push(uid)
@@ -62,8 +70,10 @@ export class GuestScopes {
     return batch
   }
 
-  #isGuest(uid: string): Promise<boolean> {
-    return this.#guests.get(uid, async () => {
+  /** Whether a user is a guest. A change takes effect within a second. */
+  async isGuest(uid: string): Promise<boolean> {
+    if (isBotUid(uid)) return false
+    return await this.#guests.get(uid, async () => {
       const { users } = await this.#request(uid, 'LOOKUP', { uids: [uid] })
       return users[0]!.guest !== undefined
     })

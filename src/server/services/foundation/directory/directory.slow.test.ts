@@ -10,13 +10,20 @@ import { checkedHandle, handlesFor } from './names.ts'
 import { checkedPicture } from './pictures.ts'
 
 const tenants = [{ id: 'acme', prefix: 'acme-', first: 1_000, count: 24 }]
+const withoutGuests = { isVisible: async () => true, guestContacts: async () => undefined }
 
 function setUp() {
   const clock = { wallMs: 1_000 }
   const store = new MemoryRecords(() => clock.wallMs)
   const cluster = { isolateTenants: false }
   const open = (records: Records) =>
-    new Directory({ records, cluster, wallMs: store.wallMs, tenants: () => tenants })
+    new Directory({
+      ...withoutGuests,
+      records,
+      cluster,
+      wallMs: store.wallMs,
+      tenants: () => tenants
+    })
   const directory = open(store.records)
   const find = async (text: string, prefix = '') =>
     (await directory.search(prefix, text)).profiles.map(({ uid }) => uid)
@@ -304,6 +311,7 @@ describe('a tenant that is added or removed', () => {
     const split = { prefix: 'acme-', epoch: 2, tenant: 'acme', changedEpoch: 0 }
     const table = { tenants: [] as typeof tenants, splits: [split] }
     const directory = new Directory({
+      ...withoutGuests,
       records: store.records,
       cluster,
       wallMs: store.wallMs,

@@ -49,9 +49,18 @@ export interface DirectoryOptions {
   /** Sorted by prefix. Undefined without a routing table. */
   tenants(): readonly Tenant[] | undefined
   /** False if the viewer is a guest who must not see this user. */
-  isVisible?(viewer: string, uid: string): Promise<boolean>
+  isVisible(viewer: string, uid: string): Promise<boolean>
+  /** Undefined if the viewer is not a guest. */
+  guestContacts(viewer: string): Promise<Contacts | undefined>
   /** The tenant splits of the routing table, if it has any. */
   splits?(): readonly TenantSplit[] | undefined
+}
+
+/** The users in a guest's conversations. */
+export interface Contacts {
+  readonly uids: readonly string[]
+  /** The members of groups in a set that is down are missing. */
+  readonly isPartial: boolean
 }
 
 /** A profile as its user and operators see it. */
@@ -133,11 +142,33 @@ export class Directory {
     const own = viewer === undefined ? '' : this.prefixOf(viewer)
     const prefix = label === undefined ? own : this.#prefixNamed(label)
     const isAllowed = prefix !== undefined && (prefix === own || !this.#isConfined(viewer))
-    const holder = isAllowed && handle ? await this.#store.holderOf(prefix, handle) : undefined
+    const holder = isAllowed && handle ? await this.#holderOf(prefix, handle, viewer) : undefined
     if (holder?.value.handle === handle && (await this.#maySee(viewer, holder.owner))) {
       return this.#shown(holder.owner, holder.value, viewer)
     }
     throw new RingsetError('USER_UNKNOWN', `no user has the handle @${handle.slice(0, 64)}`)
+  }
+
+  /**
+   * For a guest, this compares the handle with the profiles within the guest's scope. It never
+   * reads the handle index, because the latency would reveal whether the handle exists (I-9).
+   */
+  async #holderOf(prefix: string, handle: string, viewer: Viewer) {
+    const contacts = viewer === undefined ? undefined : await this.#options.guestContacts(viewer)
+    if (contacts === undefined) return await this.#store.holderOf(prefix, handle)
+    // Many handles are user names, which also finds people beyond the limit on contacts.
+    const uids = [...new Set([prefix + handle, ...contacts.uids])]
+    const { found, hasGaps } = await readAvailable(uids, async owner => {
+      if (this.prefixOf(owner) !== prefix || !(await this.#maySee(viewer, owner))) return undefined
+      if ((await this.#cached(owner))?.handle !== handle) return undefined
+      // The cached handle may have gone to another user.
+      const value = await this.#store.get(owner)
+      return value?.handle === handle ? { owner, value } : undefined
+    })
+    if (found.length === 0 && (hasGaps || contacts.isPartial)) {
+      throw new RingsetError('SET_UNAVAILABLE')
+    }
+    return found[0]
   }
 
   /** The listed users of the tenant with this prefix who match `text`, the best match first. */
@@ -358,7 +389,7 @@ export class Directory {
     if (!isUid(uid)) return false
     if (viewer === undefined) return true
     if (this.#isConfined(viewer) && this.prefixOf(uid) !== this.prefixOf(viewer)) return false
-    return (await this.#options.isVisible?.(viewer, uid)) ?? true
+    return await this.#options.isVisible(viewer, uid)
   }
 
   /** A handle is unique only in its tenant, so users of other tenants see that too. */

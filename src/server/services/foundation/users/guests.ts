@@ -138,6 +138,21 @@ export class Guests {
     await directory.label(uid, 'isGuest', true)
   }
 
+  /**
+   * Whether any address has an unused invitation, even an expired one. Rejects with SET_UNAVAILABLE
+   * if a set that is down may have one. @param prefix of a tenant.
+   */
+  async hasInvitations(prefix: string): Promise<boolean> {
+    let after: string | undefined
+    do {
+      const page = await this.#guests.find({ prefix, tenant: prefix, after })
+      if (page.items.some(({ value }) => value.invitedTo !== undefined)) return true
+      if (page.isPartial) throw new RingsetError('SET_UNAVAILABLE')
+      after = page.next
+    } while (after !== undefined)
+    return false
+  }
+
   /** The pending invitation of an address, if it has one. */
   async invitationOf(address: string): Promise<GuestAccess | undefined> {
     const { value } = (await this.#guests.get(address, address)) ?? {}
@@ -224,8 +239,16 @@ export class Guests {
     return { guests: found, next, isPartial: isPartial || hasGaps }
   }
 
-  /** Whether a group of the viewer has a guest with access. False for any other name. */
-  async areIn(group: string, viewer: string): Promise<boolean> {
+  /** Those of these groups that the viewer is a member of, and that have a guest with access. */
+  async groupsWithGuests(names: readonly string[], viewer: string) {
+    const inScope = await this.#context.guestScopes.groupsInScope(viewer, [...new Set(names)])
+    const { found, hasGaps } = await readAvailable(inScope, async name =>
+      (await this.#areIn(name, viewer)) ? name : undefined
+    )
+    return { groups: found, isPartial: hasGaps }
+  }
+
+  async #areIn(group: string, viewer: string): Promise<boolean> {
     const roster = this.#context.asUser(viewer).group(group)
     let after: string | undefined
     do {
