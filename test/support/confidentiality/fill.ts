@@ -14,7 +14,7 @@ import {
   Push,
   Schedule
 } from '@ringset/sdk/client'
-import { expect } from 'vitest'
+import { expect, vi } from 'vitest'
 import type { GroupSettings } from '../../../src/core/protocol/group-settings.ts'
 import { post } from '../entry-harness.ts'
 import { RawMqtt } from '../mqtt.ts'
@@ -247,9 +247,8 @@ export class Filler {
       atMs: Date.now() + timeUnits.d
     })
     await this.#api.eraseUser({ uid })
-    await expect
-      .poll(() => this.#api.checkUser({ uid }), { timeout: 60_000 })
-      .toMatchObject({ unknown: true })
+    const isGone = async () => (await this.#api.checkUser({ uid })).unknown
+    await vi.waitUntil(isGone, { timeout: 60_000, interval: 200 })
     // This is refused. If it were not, the guest would get the old uid.
     await this.#api.unbanUser({ uid }).catch(ignoring('UID_RETIRED'))
     const invited = await this.#api.inviteAccount({ uid })
