@@ -143,7 +143,7 @@ const coreCommands: readonly ListedCommand[] = [
   },
   {
     name: 'tenant',
-    summary: 'add, move or remove a tenant',
+    summary: 'add, move, suspend or remove a tenant',
     load: async () => (await import('./commands/routing/tenant.ts')).configureTenant
   },
   {

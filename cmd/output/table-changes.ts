@@ -48,6 +48,7 @@ function parts(table: RoutingTable): Map<string, Fields> {
   for (const { version, ...rule } of table.grey) found.set(`rule for ${version}`, rule)
   for (const { match, value, setId } of table.pins) found.set(`pin ${match} ${value}`, { setId })
   for (const { id, prefix } of table.tenants) found.set(`tenant ${id}`, { prefix })
+  for (const { id, prefix } of table.suspended ?? []) found.set(`suspension of ${id}`, { prefix })
   for (const { tenant, ...rest } of table.placements ?? [])
     found.set(`placement of ${tenant}`, rest)
   for (const { name, json } of table.settings?.values ?? []) {

@@ -14,6 +14,7 @@ const tableFields: Record<keyof RoutingTable, boolean> = {
   settings: true,
   closure: true,
   cutoffs: true,
+  suspended: true,
   clusterId: false,
   epoch: false,
   level: false,

@@ -747,7 +747,8 @@ routerScript.push(
   writeAccount(502, { createdAtMs: 1, role: 'none', passwordHash: 'b' }),
   step('revokeUser', { ...ofRevoked, change: 'ban', after: 0 }),
   step('userChange', { ...ofRevoked, change: 'unban', after: 1 }),
-  step('beginErasure', { ...ofRevoked, after: 2 })
+  step('revokeUser', { ...ofRevoked, change: 'tenant-ban', after: 2 }),
+  step('beginErasure', { ...ofRevoked, after: 3 })
 )
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
@@ -848,7 +849,9 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'access', order: { type: 'signOut', tenant: undefined }, atMs: 6_000 },
   { type: 'reject', version: '2.0', services: ['orders'] },
   { type: 'logRevocations', logged: { atMs: 7_000, records: ['{}'] } },
-  { type: 'copyRevocations', logged: { atMs: 8e9, records: ['[]'] } }
+  { type: 'copyRevocations', logged: { atMs: 8e9, records: ['[]'] } },
+  { type: 'level', level: 9 },
+  { type: 'suspend', tenant: { id: 'acme', prefix: 'acme-' }, isSuspended: true }
 ]
 
 /**

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { timeUnits } from '@ringset/core/base/units/units.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { TenantOperator } from '@ringset/operations/operators/tenant-operator.ts'
 import { hasEffects } from '@ringset/server/services/api/dispatcher.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { groupChoices } from '../../src/core/protocol/group-settings.ts'
@@ -291,6 +292,31 @@ it('the routes that only the owner may use show no secret', { timeout }, async (
     untried.filter(({ family }) => family === 'route')
   )
   expect(takeLeaks()).toEqual([])
+})
+
+it('no operation works for a suspended tenant', { timeout }, async () => {
+  const tenants = new TenantOperator(world.test.cluster.control)
+  const { otherTenant, foreignBot } = world.people
+  const served = new Set<string>()
+  await tenants.changeSuspension('beta', 'suspend')
+  for (const caller of [otherTenant, foreignBot, keys.foreign]) {
+    const device = new Device(world, caller)
+    for (const operation of operations.filter(one => !needsSecret(one))) {
+      const [request] = requestsOf(
+        operation,
+        scenesOf(caller, operation, [world.pair], false).at(-1)!
+      )
+      for (const port of portsOf[operation.family]) {
+        const works = async (one: Device) => (await one.call(port, operation, request!)) === 'ok'
+        if ((await works(device)) && !(await works(deviceOf(world.anonymous)))) {
+          served.add(`${caller.name}: ${operation.name} by ${port}`)
+        }
+      }
+    }
+    device.close()
+  }
+  await tenants.changeSuspension('beta', 'resume')
+  expect([...served, ...takeLeaks()]).toEqual([])
 })
 
 /** They end the access or the data that other operations need, so they come last, in this order. */

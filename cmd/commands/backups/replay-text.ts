@@ -26,6 +26,7 @@ const descriptions: Record<RevocationKind, (change: AccessChange) => [string, st
   keyScope: ({ name, subject }) => ['API key scopes', `${subject.split(' ')[1]} of ${name}`],
   listed: ({ name, subject }) => [name, subject],
   cutoff: ({ name }) => ['sign-outs', name === '' ? 'all users' : `all users with prefix ${name}`],
+  suspension: ({ name }) => ['suspended tenants', name],
   recall: ({ subject }) => ['recalled messages', subject],
   invitation: ({ name }) => ['group invitations', name],
   membership: ({ name, subject, to }) =>

@@ -31,6 +31,10 @@ interface TenantOptions extends ClusterOptions, MovePace {
 }
 
 const deletionHelp = 'confirm that a stricter retention policy deletes messages of these users'
+const suspensionHelp = {
+  suspend: "close a tenant's connections, and refuse its users, bots and keys; nothing is deleted",
+  resume: 'end a suspension; sign-ins and keys work again'
+}
 /** A plan names this many groups or users; `--json` has all. */
 const namedMax = 20
 
@@ -67,6 +71,14 @@ export function configureTenant(command: Command): void {
   remove.action((id: string, options: TenantOptions) =>
     carry(options, operator => operator.planRemove(id))
   )
+  for (const change of ['suspend', 'resume'] as const) {
+    const sub = command
+      .command(change)
+      .argument('<tenant>', 'name of the tenant')
+      .description(suspensionHelp[change])
+    withCluster(sub, `ringset tenant ${change} acme`)
+    sub.action((id: string, options: ClusterOptions) => runSuspension(id, change, options))
+  }
   const list = command.command('list').description('show the tenants, and the sets of their slots')
   withCluster(list, 'ringset tenant list')
   list.action(runList)
@@ -203,6 +215,20 @@ function reportLines({ tenant, orders }: TenantPlan, report: TenantReport): stri
   ]
 }
 
+async function runSuspension(
+  tenant: string,
+  change: keyof typeof suspensionHelp,
+  options: ClusterOptions
+): Promise<void> {
+  const pending = await withControl(options, control =>
+    new TenantOperator(control).changeSuspension(tenant, change)
+  )
+  if (options.json) printJson({ tenant, isSuspended: change === 'suspend', pending })
+  else print(`tenant ${tenant} is ${change === 'suspend' ? 'suspended' : 'resumed'}`)
+  if (pending.length > 0)
+    note(`warning: these nodes apply it only when they reconnect: ${pending.join(', ')}`)
+}
+
 async function runList(options: ClusterOptions): Promise<void> {
   const tenants = await withControl(options, control => new TenantOperator(control).list())
   if (options.json) return printJson({ tenants })
@@ -210,7 +236,7 @@ async function runList(options: ClusterOptions): Promise<void> {
   const rows = tenants.map(view => [
     view.tenant,
     view.prefix,
-    view.state,
+    view.isSuspended ? 'suspended' : view.state,
     `${view.sets.join(', ') || 'any'}${view.isExclusive ? ' (own)' : ''}`,
     Object.entries(view.owners)
       .sort()

@@ -92,6 +92,7 @@ async function signOutUsers(
   if (json) return printJson({ tenant: tenant ?? null, change: 'sign-out', pending })
   print(`all users of ${tenant === undefined ? 'the cluster' : `tenant ${tenant}`} are signed out`)
   note('Passwords, links, API keys and the keys of bots still work.')
+  if (tenant !== undefined) note(`To stop those too, run \`ringset tenant suspend ${tenant}\`.`)
 }
 
 async function changeUser(uid: string, change: UserChange, options: UidOptions): Promise<void> {

@@ -3,6 +3,7 @@ import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
 import { pause } from '@ringset/core/base/wait.ts'
 import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isSuspended } from '@ringset/core/protocol/table/access/access-rules.ts'
 import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
 import { HttpClient, PublicHttpClient } from '@ringset/net/http-client.ts'
 import { parseWebhookSecrets, webhookHeaders } from '@ringset/server/config/secrets.ts'
@@ -133,8 +134,8 @@ export class BotWebhook {
   }
 
   async #poll(): Promise<void> {
-    if (this.#webhook === undefined) return
     const uid = this.#uid
+    if (this.#webhook === undefined || isSuspended(this.#context.table().table, uid)) return
     const position = this.#position ?? { slotEpoch: 0, index: 0 }
     const changes = await this.#context
       .asBackend()

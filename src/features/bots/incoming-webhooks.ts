@@ -131,6 +131,7 @@ export class IncomingWebhooks {
     if (webhook?.value.secretHash !== secretHash)
       throw new RingsetError('FORBIDDEN', 'no webhook has this address')
     const { uid, createdBy } = webhook.value
+    requireOpen(this.#context.table().table, uid)
     this.#posts.of(uid).take()
     this.#postsOfUser.of(createdBy).take()
     const manager = await this.#managerOf(webhook)

@@ -1,3 +1,4 @@
+import { isSuspended } from '@ringset/core/protocol/table/access/access-rules.ts'
 import type { Caller } from '@ringset/server/services/foundation/callers/callers.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import type { EntryService } from '@ringset/server/services/foundation/routes/service.ts'
@@ -47,7 +48,7 @@ export function callService(context: ServiceContext): EntryService {
         async call => Object(await handle(call.caller, call.body))
       )
     store.runTasks(
-      caller => callers.hasEnded(caller),
+      async caller => isSuspended(context.table().table, caller.uid) || callers.hasEnded(caller),
       call => pollers.takeOver(call)
     )
     for (const name of ['started', 'ended', 'failed', 'moved'])

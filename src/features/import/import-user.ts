@@ -92,5 +92,5 @@ async function createUser(context: ServiceContext, uid: string, person: Person):
   await directory.ensure(hints, true)
   if (isGuest) await directory.label(uid, 'isGuest', true)
   if (person.deactivated || (person.guest && !isGuest))
-    await new Deactivations(context).deactivate(uid)
+    await new Deactivations(context).deactivate(uid, 'tenant')
 }

@@ -32,6 +32,7 @@ export const importMethods = {
   importMessages: {
     // It continues `ImportConversation`.
     audit: { of: 'all', title: () => undefined },
+    authors: ({ messages }) => messages.flatMap(one => uidsOf({ ...one, leaving: [] })),
     names: ({ prefix, session, messages }) => [
       prefix,
       ...namesOfSession(session),

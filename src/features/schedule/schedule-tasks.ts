@@ -10,6 +10,7 @@ import {
   scheduleLimits
 } from '@ringset/core/protocol/records/schedule-records.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { isSuspended } from '@ringset/core/protocol/table/access/access-rules.ts'
 import {
   credentialRefusal,
   refusalError,
@@ -84,7 +85,8 @@ export async function holdsOf(
     const refusal = credentialRefusal({ uid, issuedAtMs, accountId }, view.table, access)
     if (refusal === 'SET_UNAVAILABLE') throw refusalError(refusal)
     // The attempt to send reports a ban.
-    return refusal === undefined || refusal === 'BANNED' ? undefined : 'SCHEDULE_SIGNED_OUT'
+    const isOver = refusal === 'TOKEN_REVOKED' || refusal === 'TOKEN_EXPIRED'
+    return isOver ? 'SCHEDULE_SIGNED_OUT' : undefined
   })
 }
 
@@ -131,8 +133,9 @@ export class ScheduleTasks {
   async #run(item: StoredItem): Promise<void> {
     if (hasEnded(item.value)) return
     const msgid = await this.#store.settle(item)
+    const { table } = this.#context.table()
     if (msgid > 0) await this.#finish(item, msgid)
-    else if (!isProduction(this.#context.table().table)) await this.#pause(item)
+    else if (!isProduction(table) || isSuspended(table, item.owner)) await this.#pause(item)
     else if (item.value.state === 'failed') await this.#notify(item, unsentContent(item))
     else {
       const [content] = await this.#store.contents([item])

@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Clock } from '@ringset/core/base/ports.ts'
 import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
-import { refusalError } from '@ringset/core/protocol/table/access/credentials.ts'
+import { keyRefusal, refusalError } from '@ringset/core/protocol/table/access/credentials.ts'
 import { handlersScope } from '@ringset/core/protocol/table/api-keys.ts'
 import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
 import { outlineOf } from '@ringset/core/protocol/table/handlers/outline.ts'
@@ -86,9 +86,8 @@ export class KeyLinks {
     if (isClosed(table)) return refusalError('SET_UNAVAILABLE')
     const key = table.apiKeys?.find(key => key.hash === hash)
     if (key === undefined) return new RingsetError('API_KEY_INVALID')
-    if (key.expiresAtMs !== 0 && this.#clock.wallMs() >= key.expiresAtMs) {
-      return new RingsetError('API_KEY_EXPIRED')
-    }
+    const refusal = keyRefusal(key, table, this.#clock.wallMs())
+    if (refusal !== undefined) return new RingsetError(refusal)
     if (key.scopes.some(scope => scope.split(':')[0] === handlersScope)) return undefined
     return new RingsetError(
       'SCOPE_MISSING',

@@ -2,6 +2,7 @@ import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { exactDuration } from '@ringset/core/base/units/units.ts'
 import { type Policies, policyFor, stricterPolicy } from '@ringset/core/protocol/stricter-limits.ts'
+import { isSuspended } from '@ringset/core/protocol/table/access/access-rules.ts'
 import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
 import { slotsOfRange } from '@ringset/core/protocol/table/slot-of.ts'
@@ -35,7 +36,13 @@ import {
 const tenantSettings = ['entry.rules', 'handlers.endpoints', 'handlers.services']
 
 type TenantNode = Callable<
-  'changeTenant' | 'visitTenant' | 'getSettings' | 'moveSlots' | 'abortMoves' | 'measureSlots'
+  | 'changeTenant'
+  | 'changeAccess'
+  | 'visitTenant'
+  | 'getSettings'
+  | 'moveSlots'
+  | 'abortMoves'
+  | 'measureSlots'
 >
 
 /** The sets for a tenant: these, or those whose home is a site. With neither, all shared sets. */
@@ -104,6 +111,7 @@ export interface TenantView {
    * `removed` tenant leaves its slots.
    */
   readonly state: 'declared' | 'added' | 'adding' | 'removing' | 'removed'
+  readonly isSuspended: boolean
   /** The sets in which the tenant is placed. Empty if it may be in all shared sets. */
   readonly sets: readonly string[]
   readonly isExclusive: boolean
@@ -220,6 +228,16 @@ export class TenantOperator {
       ...removed.map(split => ({ id: split.tenant, ...rangeOfSplit(table, split) }))
     ]
     return ranges.map(range => viewOf(table, range))
+  }
+
+  /**
+   * Suspends or resumes a tenant. Rejects with TENANT_UNKNOWN and FEATURE_DISABLED.
+   * @returns the nodes that have not confirmed the change.
+   */
+  async changeSuspension(tenant: string, change: 'suspend' | 'resume'): Promise<string[]> {
+    const request = { change, tenant, sets: [] }
+    const { epoch } = await this.#arbiters.ask(({ calls }) => calls.changeAccess(request))
+    return await this.#arbiters.spread(epoch)
   }
 
   async #plan(table: RoutingTable, id: string, orders: TenantOrder[]): Promise<TenantPlan> {
@@ -380,7 +398,7 @@ function judged(table: RoutingTable, order: TenantOrder): RoutingTable {
     const isDeclared = rangeOf(table, order.id).first < table.slotCount
     texts.fixedTenant = isDeclared
       ? `tenant ${order.id} was declared before the first start`
-      : `tenant ${order.id} has API keys: ${keys.join(', ')}`
+      : `tenant ${order.id} ${keys.length > 0 ? `has API keys: ${keys.join(', ')}` : 'is suspended'}`
   }
   throw new RingsetError(codeOfRefusal[next], texts[next])
 }
@@ -456,6 +474,7 @@ function viewOf(table: RoutingTable, range: SlotRange & { id: string }): TenantV
     first,
     slots: count,
     state: split === undefined ? 'declared' : split.changedEpoch > 0 ? during : after,
+    isSuspended: isSuspended(table, prefix),
     sets: placement?.sets ?? [],
     isExclusive: placement?.isExclusive ?? false,
     owners,

@@ -2,10 +2,10 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import * as rules from '@ringset/core/protocol/arguments.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
 import {
+  type AnyUserChange,
   type Cursor,
   hardLimits,
-  type Route,
-  type UserChange
+  type Route
 } from '@ringset/core/protocol/packets/layouts.ts'
 import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { isBotUid, parseSession } from '@ringset/core/protocol/session.ts'
@@ -464,7 +464,7 @@ export class BackendCalls {
   }
 
   /** `kick`, `signOut`, `ban` or `unban`, with both of their results. */
-  async changeUser(uid: string, change: UserChange): Promise<PayloadOf<'USER_CHANGE_OK'>> {
+  async changeUser(uid: string, change: AnyUserChange): Promise<PayloadOf<'USER_CHANGE_OK'>> {
     const user = rules.uid(uid, `${change}.uid`)
     return (await this.#start<'USER_CHANGE'>(options => this.#users.change(user, change, options)))
       .payload

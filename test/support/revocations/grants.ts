@@ -226,6 +226,18 @@ const userKinds: Record<string, GrantKind> = {
     ({ api }, uid) => api.banUser({ uid, exact: true }),
     ({ api }, uid) => api.unbanUser({ uid, exact: true })
   ),
+  suspension: {
+    storedIn: ['table suspended'],
+    async create(site, tenant) {
+      const uid = `${tenant}.ann`
+      await site.cli.json('tenant', 'add', tenant, '--prefix', `${tenant}.`)
+      return {
+        use: site => site.call('profiles', { uids: [] }, site.test.token(uid)),
+        end: ({ cli }) => cli.json('tenant', 'suspend', tenant),
+        reverse: ({ cli }) => cli.json('tenant', 'resume', tenant)
+      }
+    }
+  },
   deactivation: userUntil(
     ['deactivated', 'record local-deactivation'],
     ({ api }, uid) => api.deactivateUser({ uid, exact: true }),

@@ -1,4 +1,4 @@
-import { refusal } from './error-code-entry.ts'
+import { refusal, temporaryRefusal } from './error-code-entry.ts'
 
 /** Errors of profiles, the directory and tenants. */
 export const directoryErrors = {
@@ -6,6 +6,16 @@ export const directoryErrors = {
     458,
     'The request names a user, group or room outside the tenant of the API key or of the user.',
     'Use only names with the prefix of the tenant.'
+  ),
+  TENANT_SUSPENDED: temporaryRefusal(
+    793,
+    'The operator has suspended this tenant.',
+    'Contact the operator. Credentials work again after `ringset tenant resume`.'
+  ),
+  BANNED_BY_OPERATOR: refusal(
+    794,
+    'The operator has banned this user, so the key of a tenant cannot lift the ban or act as the user.',
+    'Contact the operator.'
   ),
   USER_UNKNOWN: refusal(
     530,

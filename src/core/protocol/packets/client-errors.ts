@@ -33,6 +33,7 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'ORIGIN_REFUSED',
   'WRONG_CLUSTER',
   'SET_UNAVAILABLE',
+  'TENANT_SUSPENDED',
   'SET_OVERLOADED',
   'NO_TABLE',
   'DISK_NEARLY_FULL',

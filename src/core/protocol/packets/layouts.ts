@@ -336,8 +336,12 @@ export const signInIds = list(uint(), signInLimits.endedAtOnce)
  * `kick`: ends all connections · `sign-out`: also revokes the tokens issued so far · `ban`: also
  * refuses later ones · `unban`.
  */
-export const userChanges = ['kick', 'ban', 'unban', 'sign-out'] as const
+const userChanges = ['kick', 'ban', 'unban', 'sign-out'] as const
 export type UserChange = (typeof userChanges)[number]
+
+/** With the changes on behalf of the user's tenant, which leave an operator's ban as it is. */
+export const allUserChanges = [...userChanges, 'tenant-ban', 'tenant-unban'] as const
+export type AnyUserChange = (typeof allUserChanges)[number]
 
 /**
  * `sessions`: the list of sessions with their latest msgids · `messages`: those of `ranges` ·

@@ -27,6 +27,7 @@ import { shareMax } from '../share.ts'
 import { conversationLimits } from './conversation-layouts.ts'
 import { request } from './kind.ts'
 import {
+  allUserChanges,
   body,
   changeFields,
   conversation,
@@ -52,7 +53,6 @@ import {
   stagedBase,
   startMs,
   uid,
-  userChanges,
   visibility
 } from './layouts.ts'
 import { appendCodec } from './message-codecs.ts'
@@ -79,7 +79,8 @@ const users = list(
     routeSignIns: added(optional(list(uint(), 1_000)), undefined),
     guest: guestStatus,
     /** Only if the request names one user. */
-    accountId
+    accountId,
+    isTenantBan: added(optional(bool()), undefined)
   }),
   1_000
 )
@@ -250,7 +251,7 @@ export const requestKinds = {
   ...request(
     'USER_CHANGE',
     82,
-    struct({ uid, change: oneOf(userChanges), after: uint() }),
+    struct({ uid, change: oneOf(allUserChanges), after: uint() }),
     struct({ changed: bool(), connections: uint() }),
     fromClients
   ),

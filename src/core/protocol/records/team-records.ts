@@ -66,6 +66,8 @@ export const teamRecords = {
     schema: z.looseObject({
       sinceMs: z.number(),
       staysBanned: z.boolean(),
+      /** It began with a `tenant-ban`, so any other ban is the operator's. Missing before 4.0. */
+      hasTenantBan: z.literal(true).optional(),
       isExpiry: z.boolean().optional()
     }),
     access: { read: exporters },

@@ -31,8 +31,9 @@ export const revocationKeepMs = 90 * 24 * 3_600_000
  * | `keyScope` | the key | its hash, a space, and the scope |
  * | `listed` | one of `accessLists` | the item |
  * | `cutoff` | a tenant's prefix; empty for all users | earlier sign-ins than this time |
+ * | `suspension` | the tenant | its prefix |
  */
-export const tableKinds = ['apiKey', 'keyScope', 'listed', 'cutoff'] as const
+export const tableKinds = ['apiKey', 'keyScope', 'listed', 'cutoff', 'suspension'] as const
 
 /**
  * The kinds whose records are stored in the slot of their name, in the order of their replay.

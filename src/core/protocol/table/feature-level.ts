@@ -25,6 +25,8 @@ export const featureLevels = {
   keyedUploads: 9,
   /** The routing table tells a set from an earlier one with the same name. */
   setIncarnations: 9,
+  /** Tenants can be suspended, and routers tell their bans from those of the operator. */
+  tenantControl: 9,
   /** Routers and arbiters record each revocation, so that a recovery can replay it. */
   revocationLog: 9
 } as const

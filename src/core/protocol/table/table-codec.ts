@@ -33,7 +33,7 @@ import {
   uint,
   type ValueOf
 } from '#base/fields.ts'
-import { closureField, cutoffsField } from './access/access-rules.ts'
+import { closureField, cutoffsField, suspendedField } from './access/access-rules.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
 import { featureLevels, highestLevel, tableLevels } from './feature-level.ts'
 import { incarnationsField, lineageField, replacedAtField, resumptionsField } from './lineage.ts'
@@ -399,6 +399,9 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   if (table.level >= featureLevels.setIncarnations) {
     incarnationsField.write(writer, table.incarnations && [...table.incarnations])
   }
+  if (table.level >= featureLevels.tenantControl) {
+    suspendedField.write(writer, table.suspended && [...table.suspended])
+  }
   return writer
 }
 
@@ -429,6 +432,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const cutoffs = isVersion3 ? cutoffsField.read(reader) : undefined
   const incarnations =
     level >= featureLevels.setIncarnations ? incarnationsField.read(reader) : undefined
+  const suspended = level >= featureLevels.tenantControl ? suspendedField.read(reader) : undefined
   const moves = [...table.moves, ...further]
   return {
     ...table,
@@ -439,6 +443,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
     ...(replacedAtMs && { replacedAtMs }),
     ...(incarnations && { incarnations }),
     ...(closure && { closure }),
+    ...(suspended && { suspended }),
     ...(cutoffs && { cutoffs }),
     ...(resumptions && { resumptions })
   }

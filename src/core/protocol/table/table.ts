@@ -81,6 +81,8 @@ export interface RoutingTable {
   readonly closure?: Closure | undefined
   /** The times before which the sign-ins of many users do not count; missing if there are none. */
   readonly cutoffs?: readonly Cutoff[] | undefined
+  /** The suspended tenants; missing if there are none. */
+  readonly suspended?: readonly Pick<Tenant, 'id' | 'prefix'>[] | undefined
   /** The rejected versions of handlers, the oldest one first; missing if there are none. */
   readonly rejectedVersions?: readonly RejectedVersion[] | undefined
   /** The stable versions of handlers, sorted by tenant and name; missing if there are none. */

@@ -18,7 +18,7 @@ import { featureLevels } from '#protocol/table/feature-level.ts'
 import { stableChanges } from '#protocol/table/handlers/stable-changes.ts'
 import { tableLimits } from '#protocol/table/table-rules.ts'
 import { setMark } from '#protocol/witnesses/set-marks.ts'
-import { accessOrder } from './access/access-orders.ts'
+import { accessOrder, suspension } from './access/access-orders.ts'
 import { loggedRevocations } from './access/table-revocations.ts'
 import { orderField } from './orders.ts'
 import { settingsRevision } from './settings.ts'
@@ -123,6 +123,7 @@ const layouts = {
   takeOverAt: struct({ atMs: uint() }),
   resume: struct({ order: resumeOrder }),
   access: struct({ order: accessOrder, atMs: uint() }),
+  suspend: suspension,
   /** Logs the revocations of the preceding command, if that has succeeded. It has no result. */
   logRevocations: struct({ logged: loggedRevocations }),
   /** Stores the records of another history, which a recovery has replayed or declined. */
@@ -145,7 +146,8 @@ const numbers = {
   resume: 90,
   access: 99,
   logRevocations: 100,
-  copyRevocations: 101
+  copyRevocations: 101,
+  suspend: 102
 }
 const commands = list(variant(layouts, numbers))
 export const commandTypes = Object.keys(layouts)
@@ -154,7 +156,8 @@ export type ArbiterCommand = ValueOf<typeof commands>[number]
 /** The feature levels of the commands that version 3.0.0 does not know. */
 export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
   logRevocations: featureLevels.revocationLog,
-  copyRevocations: featureLevels.revocationLog
+  copyRevocations: featureLevels.revocationLog,
+  suspend: featureLevels.tenantControl
 }
 
 /** First byte of every entry. */

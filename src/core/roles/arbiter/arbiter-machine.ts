@@ -37,7 +37,7 @@ import {
   storedRow
 } from '#raft/replica/row-format.ts'
 import type { Rows, StateMachine } from '#raft/replica/state-machine.ts'
-import { closedForTakeover, withAccessOrder } from './access/access-orders.ts'
+import { closedForTakeover, withAccessOrder, withSuspension } from './access/access-orders.ts'
 import { appendRevocations } from './access/table-revocations.ts'
 import { type KeyRefusal, withKey, withoutKey, withScopes } from './api-keys.ts'
 import {
@@ -224,6 +224,7 @@ function applyCommand(
   if (command.type === 'replaced') return withReplacement(table, command.knownEpoch)
   if (command.type === 'resume') return withResumed(table, command.order, epoch)
   if (command.type === 'access') return withAccessOrder(table, command, epoch)
+  if (command.type === 'suspend') return withSuspension(table, command)
   if (command.type === 'mark') {
     applyMark(table, command.setId, command.mark, rows)
     return table

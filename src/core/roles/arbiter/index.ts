@@ -1,6 +1,6 @@
 /** The interface of the arbiter role, and of the commands that change the routing table. */
 
-export type { AccessOrder } from './access/access-orders.ts'
+export type { AccessOrder, Suspension } from './access/access-orders.ts'
 export { revocationRows, revocationsInRow } from './access/table-revocations.ts'
 export { Arbiter } from './arbiter.ts'
 export type { PlacedReplica, SetChange } from './arbiter-commands.ts'

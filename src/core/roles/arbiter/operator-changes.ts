@@ -15,8 +15,13 @@ import {
   type Settings,
   type SlotMove
 } from '#protocol/table/table.ts'
-import { type AccessOrder, withAccessOrder } from './access/access-orders.ts'
-import { keyChanges, signOutChanges } from './access/table-revocations.ts'
+import {
+  type AccessOrder,
+  type Suspension,
+  withAccessOrder,
+  withSuspension
+} from './access/access-orders.ts'
+import { keyChanges, signOutChanges, suspensionChange } from './access/table-revocations.ts'
 import { withKey, withoutKey, withScopes } from './api-keys.ts'
 import type { PlacedReplica, SetChange } from './arbiter-commands.ts'
 import { type GetRow, judgePlace } from './arbiter-machine.ts'
@@ -183,6 +188,17 @@ export class OperatorChanges {
       caller: done
     }
     this.#submit(change, table => withAccessOrder(table, command, table.epoch + 1))
+  }
+
+  /** Suspends or resumes a tenant. */
+  changeSuspension(order: Suspension, done: Done): void {
+    const change = {
+      subject: `suspension/${order.tenant.prefix}`,
+      command: { type: 'suspend', ...order } as const,
+      accessChanges: () => [suspensionChange(order)],
+      caller: done
+    }
+    this.#submit(change, table => withSuspension(table, order))
   }
 
   /**

@@ -1,5 +1,5 @@
 import { RingsetError } from '#base/errors.ts'
-import type { UserChange } from '#protocol/packets/layouts.ts'
+import type { AnyUserChange } from '#protocol/packets/layouts.ts'
 import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 
@@ -17,7 +17,7 @@ export class UserChanges {
   }
 
   /** Options as for `RouteClient.request`. */
-  change(uid: string, change: UserChange, options: RequestOptions<'USER_CHANGE'>): void {
+  change(uid: string, change: AnyUserChange, options: RequestOptions<'USER_CHANGE'>): void {
     const { deadlineMs, onDone } = options
     const deadlineAtMs = this.#env.nowMs() + deadlineMs
     const place = { key: uid }

@@ -120,6 +120,8 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "FILE_STORE_NOT_OWNED": (602, False, False, "The store for files does not name this cluster as its owner.", "An operator must mount or configure the right store. `ringset restore --stores-only` shows how to use the present one."),
     "FILE_STORE_FAILED": (558, False, True, "The store for files is full or has failed.", "Try again later. An operator finds the reason with `ringset doctor`."),
     "OUTSIDE_TENANT": (458, False, False, "The request names a user, group or room outside the tenant of the API key or of the user.", "Use only names with the prefix of the tenant."),
+    "TENANT_SUSPENDED": (793, False, True, "The operator has suspended this tenant.", "Contact the operator. Credentials work again after `ringset tenant resume`."),
+    "BANNED_BY_OPERATOR": (794, False, False, "The operator has banned this user, so the key of a tenant cannot lift the ban or act as the user.", "Contact the operator."),
     "USER_UNKNOWN": (530, False, False, "No user has this uid or handle.", "Check the spelling. A user is known after the first sign-in."),
     "USER_DEACTIVATED": (791, False, False, "The user is deactivated.", "An administrator can reactivate the user."),
     "BAD_PROFILE": (531, False, False, "The name, handle, status or picture is not allowed.", "The message says why."),

@@ -15,10 +15,11 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   replayEvents: ({ sink }) => `Replay the events of sink ${sink}`,
   openSnapshot: ({ set }) => `Read ${groupName(set)} for a backup`,
   takeOver: () => 'Put the cluster into production',
-  changeAccess: ({ change, sets, tenant }) =>
-    change === 'signOut'
-      ? `Sign out all users${tenant ? ` of tenant ${tenant}` : ''}`
-      : `${capital(change)} ${sets.map(groupName).join(', ') || 'the cluster'} for users`,
+  changeAccess: ({ change, sets, tenant }) => {
+    if (change === 'signOut') return `Sign out all users${tenant ? ` of tenant ${tenant}` : ''}`
+    if (tenant !== undefined) return `${capital(change)} tenant ${tenant}`
+    return `${capital(change)} ${sets.map(groupName).join(', ') || 'the cluster'} for users`
+  },
   readAccessRows: ({ set }) => `Read the revocations and accounts of ${groupName(set)}`,
   replayRevocations: () => 'Replay the revocations of an abandoned history',
   takeFileStore: () => 'Take over the store for files',

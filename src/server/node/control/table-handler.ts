@@ -11,12 +11,14 @@ import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { decodeTable, encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import { validStableVersion } from '@ringset/core/protocol/table/table-rules.ts'
+import { tenantNamed } from '@ringset/core/protocol/table/tenants.ts'
 import {
   type AccessOrder,
   type Arbiter,
   arbiterGroupId,
   type PlacedReplica,
   type SetChange,
+  type Suspension,
   skippedEpochs,
   withMoves
 } from '@ringset/core/roles/arbiter'
@@ -264,6 +266,9 @@ export class TableHandler {
   /** Returns the epoch of a table with the change. */
   async changeAccess(request: RequestOf<'changeAccess'>): Promise<number> {
     const { changes } = this.#leading()
+    if (request.change === 'suspend' || request.change === 'resume') {
+      return await this.#changeSuspension(suspensionOf(request, this.#parts.keeper.view().table))
+    }
     await this.#changed(
       accessOrderOf(request),
       (order, done) => changes.changeAccess(order, done, request.beforeMs),
@@ -272,10 +277,23 @@ export class TableHandler {
     return this.#parts.keeper.view().epoch
   }
 
+  async #changeSuspension(order: Suspension): Promise<number> {
+    await this.#changed(
+      this.#leading().changes,
+      (changes, done) => changes.changeSuspension(order, done),
+      refusal => (refusal === 'FEATURE_DISABLED' ? 'the upgrade is not finalized' : undefined)
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
   /** Replays a revocation of one of `tableKinds`. */
   async replay({ kind, name, subject }: AccessChange): Promise<void> {
     const { apiKeys = [], tenants = [] } = this.#parts.keeper.view().table ?? {}
     if (kind === 'listed') return await this.settings.removeListed(name, subject)
+    if (kind === 'suspension') {
+      await this.#changeSuspension({ tenant: { id: name, prefix: subject }, isSuspended: true })
+      return
+    }
     if (kind === 'cutoff') {
       const tenant = tenants.find(({ prefix }) => prefix === name)?.id
       // For a tenant that this history lacks, the plan signs all users out instead.
@@ -337,6 +355,18 @@ function accessOrderOf(request: RequestOf<'changeAccess'>): AccessOrder {
   if (type === 'open') return { type, epoch, voidsSignIns }
   if (type === 'signOut') return { type, tenant }
   throw new RingsetError('USAGE', 'the change of access is malformed')
+}
+
+/** Throws TENANT_UNKNOWN and NO_TABLE. */
+function suspensionOf(
+  { change, tenant: id = '' }: RequestOf<'changeAccess'>,
+  table: RoutingTable | undefined
+): Suspension {
+  if (table === undefined) throw new RingsetError('NO_TABLE')
+  const isSuspended = change === 'suspend'
+  // A restore replays the suspension of a tenant that was added after the backup.
+  const stored = isSuspended ? undefined : table.suspended?.find(one => one.id === id)
+  return { tenant: { id, prefix: (stored ?? tenantNamed(table, id)).prefix }, isSuspended }
 }
 
 /** Throws USAGE. */

@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { type Budget, Limiter, limiterEnv } from '@ringset/core/limits'
-import { requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
+import { keyRefusal, requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
 import { type ApiKey, rolesScope } from '@ringset/core/protocol/table/api-keys.ts'
 import type { RoutingTable, Tenant } from '@ringset/core/protocol/table/table.ts'
 import { hashOfApiKey } from '@ringset/net/clients/token.ts'
@@ -251,12 +251,18 @@ export class UserCallers {
     const claim = this.#tokens.claimOf(token)
     const { uid, issuedAtMs } = claim
     if (this.#ports.table().table === undefined) throw new RingsetError('NO_TABLE')
-    if (!isConnected) await this.#tokens.check(claim)
+    if (isConnected) requireOpen(this.#ports.table().table, uid)
+    else await this.#tokens.check(claim)
     const known = this.#byUid.get(uid)
     const caller =
       known?.signInId === issuedAtMs ? known : new UserCaller(uid, '', this.#limits, issuedAtMs)
     this.#byUid.set(uid, caller)
     return caller
+  }
+
+  /** See `hasOperatorBan`. A change takes effect within a second. */
+  hasOperatorBan(uid: string): Promise<boolean> {
+    return this.#tokens.hasOperatorBan(uid)
   }
 
   /** Whether an authenticated user is a guest. A promotion takes effect within a second. */
@@ -312,7 +318,7 @@ export class KeyCallers {
     this.#limits = limits
   }
 
-  /** Throws API_KEY_INVALID, API_KEY_EXPIRED and NO_TABLE. */
+  /** Throws API_KEY_INVALID, API_KEY_EXPIRED, TENANT_SUSPENDED and NO_TABLE. */
   authenticate(authorization: string | undefined): KeyCaller {
     const secret = secretOf(authorization)
     if (secret === undefined) {
@@ -322,9 +328,9 @@ export class KeyCallers {
     // The time of this look-up depends only on a hash, which reveals nothing about a key.
     const caller = this.#byHash.get(hashOfApiKey(secret))
     if (caller === undefined) throw new RingsetError('API_KEY_INVALID')
-    const { expiresAtMs } = caller.key
-    if (expiresAtMs === 0 || this.#limits.context.clock.wallMs() < expiresAtMs) return caller
-    throw new RingsetError('API_KEY_EXPIRED')
+    const refusal = keyRefusal(caller.key, this.#table!, this.#limits.context.clock.wallMs())
+    if (refusal !== undefined) throw new RingsetError(refusal)
+    return caller
   }
 
   #refresh(): void {

@@ -5,6 +5,7 @@ import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import type { RecordRequest } from '@ringset/core/protocol/handlers/request-record.ts'
 import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
+import { isUid } from '@ringset/core/protocol/session.ts'
 import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
 import { afterEffect } from '@ringset/core/protocol/work/effects.ts'
 import { prices } from '@ringset/core/protocol/work/work.ts'
@@ -23,6 +24,7 @@ import { LRUCache } from 'lru-cache'
 import type { AuditLog } from '../foundation/audit/audit-log.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
 import type { CallWork } from '../foundation/budgets/call-work.ts'
+import { hasTenantBans } from '../foundation/users/tenant-bans.ts'
 import { type AnswerFormat, encodeAnswer } from './answers/answer-pieces.ts'
 import {
   BotCallers,
@@ -346,6 +348,7 @@ export class Dispatcher {
       const isExact = 'exact' in request && request.exact === true
       if (method.targets && !isExact) await refuseMistakenUids(call, method.targets(request))
       await refuseCreator(call, method, request)
+      if (caller.key?.tenant) await this.#refuseBanned(authorsOf(described, method, request))
       return await method.run(request, call, methods.stateFor(described, this.#ports))
     }
     const title = this.#auditTitle(method, request, caller)
@@ -353,6 +356,15 @@ export class Dispatcher {
     const { audit, nodeId: node } = this.#options
     const facts = { actor: caller.name, via: caller.via, node, title }
     return await this.#once(call, described, () => audit.record(facts, run))
+  }
+
+  async #refuseBanned(authors: readonly string[]): Promise<void> {
+    if (!hasTenantBans(this.#ports)) return
+    for (const uid of new Set(authors.filter(isUid))) {
+      if (await this.#userCallers.hasOperatorBan(uid)) {
+        throw new RingsetError('BANNED_BY_OPERATOR', `the operator has banned ${uid}`)
+      }
+    }
   }
 
   /** The test users of drills and of `roll` share an entry, or they would hide all others. */
@@ -388,6 +400,13 @@ export class Dispatcher {
       this.#answers.end(owner, id, call.isPartial ? undefined : answer && JSON.stringify(answer))
     }
   }
+}
+
+function authorsOf(described: DescMethod, method: Method<object, object>, request: object) {
+  if (method.authors) return method.authors(request)
+  const isRead = described.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS
+  const author: unknown = Reflect.get(request, method.users?.ownField || 'from')
+  return !isRead && typeof author === 'string' ? [author] : []
 }
 
 function idempotencyOf(

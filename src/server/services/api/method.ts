@@ -126,6 +126,11 @@ export interface Method<Request, Response, State = unknown> {
    * all. Data that the request does not name must be filtered with `call.caller.owns`.
    */
   names(request: Request): readonly string[]
+  /**
+   * The users in whose name the call writes. Default: `users.ownField` or `from`, unless the call
+   * only reads. A key with a tenant cannot write as a user whom the operator has banned.
+   */
+  authors?(request: Request): readonly string[]
   /** Required for a method with effects. */
   readonly audit?: Audit<Request>
   readonly confirmation?: Confirmation<Request, Response>

@@ -30,6 +30,7 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
     'TENANT_NOT_ISOLATED',
     'FORBIDDEN',
     'BANNED',
+    'BANNED_BY_OPERATOR',
     'NOT_MEMBER',
     'NOT_AUTHOR'
   ],
@@ -56,7 +57,14 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
   422: ['IDEMPOTENCY_KEY_REUSED'],
   429: ['RATE_LIMITED', 'ROOM_BUSY'],
   500: ['INTERNAL', 'HANDLER_FAILED', 'HANDLER_CRASHED'],
-  503: ['OVERLOADED', 'SET_UNAVAILABLE', 'TIMEOUT', 'NO_HANDLER', 'HANDLER_LOST']
+  503: [
+    'OVERLOADED',
+    'SET_UNAVAILABLE',
+    'TENANT_SUSPENDED',
+    'TIMEOUT',
+    'NO_HANDLER',
+    'HANDLER_LOST'
+  ]
 }
 
 const statuses = new Map(

@@ -190,6 +190,7 @@ function addContents(
       try {
         const isValid = isSigned && (!key || (await mayUpload?.(key, uid)))
         if (!isValid) throw new RingsetError('FILE_NOT_FOUND')
+        callers.requireOpen(uid)
         return await receive(uid, { session, id }, request, reply)
       } catch (error) {
         callers.limitAddress(request)

@@ -55,6 +55,7 @@ export const chineseErrors: Texts['errors'] = {
   TOO_MANY_REACTIONS: '这条消息的表情回应种类过多。',
   TOO_MANY_REPLIES: '此话题的回复过多。',
   TRANSFER_TOO_SLOW: '网络太慢，无法传输此文件。',
+  TENANT_SUSPENDED: '你所在的组织已被暂停使用，请联系管理员。',
   SET_UNAVAILABLE: '部分服务器不可用，请稍后再试。',
   UNREACHABLE: '服务器没有响应。',
   USER_BLOCKED: '你已屏蔽此用户。',

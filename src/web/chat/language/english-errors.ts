@@ -60,6 +60,7 @@ export const englishErrors = {
   TOO_MANY_REACTIONS: 'This message has too many different reactions.',
   TOO_MANY_REPLIES: 'This thread has too many replies.',
   TRANSFER_TOO_SLOW: 'The connection is too slow for this file.',
+  TENANT_SUSPENDED: 'Your organization is suspended. Contact an administrator.',
   SET_UNAVAILABLE: 'Some servers are down. Try again later.',
   UNREACHABLE: 'Cannot reach the server.',
   USER_BLOCKED: 'You have blocked this user.',

@@ -22,6 +22,8 @@ export function Banner({ account, chat }: { readonly account: Account; readonly 
   const interruption = chat.connection.interruption.value
   const waiting = chat.connection.waiting.value
   const lost = account.wouldLoseMessages ? t.connection.lostKeepOpen : t.connection.lost
+  const isSuspended = chat.connection.status.value.error?.code === 'TENANT_SUSPENDED'
+  const cause = isSuspended ? t.errors.TENANT_SUSPENDED : lost
   const failures = chat.drafts.unseenFailures.value
   const [isLossSeen, setLossSeen] = useState(false)
   const showsLoss = chat.connection.hasLostUnsent.value && !isLossSeen && !interruption
@@ -55,7 +57,7 @@ export function Banner({ account, chat }: { readonly account: Account; readonly 
       {interruption && (
         <p>
           <Rings class={interruption} />
-          {interruption === 'disconnected' ? lost : t.connection.sending(waiting)}
+          {interruption === 'disconnected' ? cause : t.connection.sending(waiting)}
           {interruption === 'disconnected' && (
             <button type="button" class="text-button" onClick={() => chat.client.reconnect()}>
               {t.connection.tryNow}

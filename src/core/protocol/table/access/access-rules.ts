@@ -2,17 +2,17 @@
  * The rules of the routing table that apply to many users at once.
  *
  * A user's own bans and sign-outs are rows in the user's set. Writing a row for each user of a
- * tenant would take long, and rows go back in time with their set. So the table holds two things
- * that every port can check without a request: the closure, which admits nobody, and the cutoffs,
- * which end all sign-ins before a time. `credentialRefusal` applies both.
+ * tenant would take long, and rows go back in time with their set. So the table holds what every
+ * port can check without a request: the closure, which admits nobody, the cutoffs, which end all
+ * sign-ins before a time, and the suspended tenants. `credentialRefusal` applies them.
  */
 
 import { bool, list, optional, struct, text, uint } from '#base/fields.ts'
 import { type SlotSpace, slotOfKey, slotTotal } from '../slot-of.ts'
-import type { Closure, Cutoff, SlotSet } from '../table.ts'
+import type { Closure, Cutoff, RoutingTable, SlotSet } from '../table.ts'
 
 /** The part of a routing table that these rules need. */
-export interface AccessRules extends SlotSpace {
+export interface AccessRules extends SlotSpace, Pick<RoutingTable, 'suspended'> {
   /** Missing while all users are admitted. */
   readonly closure?: Closure | undefined
   /** In the order of their creation; missing if there are none. */
@@ -24,6 +24,8 @@ export const closureField = optional(struct({ slots, sinceMs: optional(uint()), 
 export const cutoffsField = optional(
   list(struct({ prefix: text(64), slots, beforeMs: uint(), isVoid: bool() }))
 )
+export const suspendedTenant = struct({ id: text(64), prefix: text(64) })
+export const suspendedField = optional(list(suspendedTenant))
 
 /** Builds a bitmap of the slots for which `includes` returns true. */
 export function slotSetOf(space: SlotSpace, includes: (slot: number) => boolean): SlotSet {
@@ -57,6 +59,11 @@ export function isClosedTo(rules: AccessRules | undefined, name: string): boolea
 /** Whether the whole cluster is closed, so that only the operator's certificate is admitted. */
 export function isClosed(rules: Pick<AccessRules, 'closure'> | undefined): boolean {
   return rules?.closure !== undefined && rules.closure.slots === undefined
+}
+
+/** Whether a uid, a group or a prefix belongs to a suspended tenant. */
+export function isSuspended(rules: AccessRules | undefined, name: string): boolean {
+  return rules?.suspended?.some(({ prefix }) => name.startsWith(prefix)) === true
 }
 
 /** The cutoffs that end a credential of this user with this time of issue. */

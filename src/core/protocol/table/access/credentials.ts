@@ -7,17 +7,21 @@
  *
  * The facts come from two places. The user's set stores bans, sign-outs and the account id
  * (`UserAccess`). The routing table has the rules for many users at once (access-rules.ts): a
- * *closure* keeps users out after a restore, and a *cutoff* ends all sign-ins before some time.
+ * *closure* keeps users out after a restore, a *cutoff* ends all sign-ins before some time, and a
+ * *suspension* keeps a tenant out until the operator resumes it.
  *
  * Invariants:
  * - A credential that ringset has issued for an account counts only for that account, never for
  *   another one with the same name.
  * - A revocation is reported before an expiry. A device deletes its data after the former, and
  *   keeps it after the latter, because it may have the only copy of lost messages.
+ * - A suspension is reported only for a credential that will work again after it.
  */
 
 import { RingsetError } from '#base/errors.ts'
-import { type AccessRules, cutoffsOf, isClosed, isClosedTo } from './access-rules.ts'
+import type { ApiKey } from '../api-keys.ts'
+import type { RoutingTable } from '../table.ts'
+import { type AccessRules, cutoffsOf, isClosed, isClosedTo, isSuspended } from './access-rules.ts'
 
 /** What a token, a renewal secret or a stored sign-in states. */
 export interface UserCredential {
@@ -34,6 +38,8 @@ export interface UserCredential {
 export interface UserAccess {
   /** When the user was banned; 0 if the user is not banned. */
   readonly bannedSinceMs: number
+  /** The user's tenant has imposed the ban, and so may lift it. */
+  readonly isTenantBan?: boolean | undefined
   /** The state of a guest's access. Undefined for a user who is not a guest. */
   readonly guest?: 'active' | 'expired' | undefined
   /** Credentials that were issued earlier are revoked. */
@@ -67,7 +73,12 @@ export const isGuestOrigin = (origin: string | undefined): boolean =>
  * Why a credential is refused. SET_UNAVAILABLE means that access is closed after a restore or a
  * recovery. That code is used because clients of all versions retry after it and keep their data.
  */
-export type CredentialRefusal = 'SET_UNAVAILABLE' | 'BANNED' | 'TOKEN_REVOKED' | 'TOKEN_EXPIRED'
+export type CredentialRefusal =
+  | 'SET_UNAVAILABLE'
+  | 'BANNED'
+  | 'TOKEN_REVOKED'
+  | 'TOKEN_EXPIRED'
+  | 'TENANT_SUSPENDED'
 
 /**
  * Returns why a credential with a valid signature is refused, or undefined if it is accepted.
@@ -90,7 +101,19 @@ export function credentialRefusal(
   const isRevokedByCutoff = cutoffs.some(({ isVoid }) => !isVoid)
   if (isRevokedByCutoff) return 'TOKEN_REVOKED'
   if (cutoffs.length > 0) return 'TOKEN_EXPIRED'
-  return access !== undefined && isOfOtherAccount(credential, access) ? 'TOKEN_EXPIRED' : undefined
+  if (access !== undefined && isOfOtherAccount(credential, access)) return 'TOKEN_EXPIRED'
+  return isSuspended(rules, uid) ? 'TENANT_SUSPENDED' : undefined
+}
+
+/** Like `credentialRefusal`, for an API key that is in the table. */
+export function keyRefusal(
+  { expiresAtMs, tenant }: ApiKey,
+  table: RoutingTable,
+  wallMs: number
+): 'API_KEY_EXPIRED' | 'TENANT_SUSPENDED' | undefined {
+  if (expiresAtMs !== 0 && wallMs >= expiresAtMs) return 'API_KEY_EXPIRED'
+  const prefix = table.tenants.find(({ id }) => id === tenant)?.prefix ?? ''
+  return isSuspended(table, prefix) ? 'TENANT_SUSPENDED' : undefined
 }
 
 /** Whether the user, or the one sign-in with this time of issue, was signed out. */
@@ -100,6 +123,11 @@ export function isSignedOut(
 ): boolean {
   return issuedAtMs < access.notBeforeMs || access.endedSignIns?.includes(issuedAtMs) === true
 }
+
+/** Whether a user has a ban that the user's tenant can neither lift nor bypass. */
+export const hasOperatorBan = (
+  access: Pick<UserAccess, 'bannedSinceMs' | 'isTenantBan'>
+): boolean => access.bannedSinceMs > 0 && !access.isTenantBan
 
 function isOfOtherAccount({ accountId, origin }: UserCredential, access: UserAccess): boolean {
   const areKnown = accountId !== undefined && access.accountId !== undefined
@@ -128,11 +156,13 @@ export function requireCredential(...facts: Parameters<typeof credentialRefusal>
 }
 
 /**
- * Throws SET_UNAVAILABLE while a stored secret, such as a key or a link, may be outdated.
+ * Throws SET_UNAVAILABLE while a stored secret, such as a key or a link, may be outdated, and
+ * TENANT_SUSPENDED while the tenant of its owner is suspended.
  * @param owner the name in whose slot the secret is stored. Omit it for the routing table.
  */
 export function requireOpen(rules: AccessRules | undefined, owner?: string): void {
   if (owner === undefined ? isClosed(rules) : isClosedTo(rules, owner)) {
     throw refusalError('SET_UNAVAILABLE')
   }
+  if (owner !== undefined && isSuspended(rules, owner)) throw refusalError('TENANT_SUSPENDED')
 }

@@ -1,5 +1,10 @@
 import { bool, list, optional, struct, text, uint, type ValueOf, variant } from '#base/fields.ts'
-import { hasSlot, isClosed, slotSetOf } from '#protocol/table/access/access-rules.ts'
+import {
+  hasSlot,
+  isClosed,
+  slotSetOf,
+  suspendedTenant
+} from '#protocol/table/access/access-rules.ts'
 import { modeOf } from '#protocol/table/lineage.ts'
 import { ownersOf } from '#protocol/table/runs.ts'
 import type { Cutoff, RoutingTable } from '#protocol/table/table.ts'
@@ -14,6 +19,10 @@ export const accessOrder = variant({
   signOut: struct({ tenant: optional(text(64)) })
 })
 export type AccessOrder = ValueOf<typeof accessOrder>
+
+/** Suspends or resumes a tenant by its prefix, because a restored table may lack the tenant. */
+export const suspension = struct({ tenant: suspendedTenant, isSuspended: bool() })
+export type Suspension = ValueOf<typeof suspension>
 
 /** The table keeps this many cutoffs of recoveries. Above it, the two oldest are merged. */
 const recoveryCutoffsMax = 4
@@ -38,6 +47,18 @@ export function withAccessOrder(
   const tenant = table.tenants.find(({ id }) => id === order.tenant)
   if (order.tenant !== undefined && tenant === undefined) return 'unknownTenant'
   return withCutoff(table, { prefix: tenant?.prefix ?? '', beforeMs: atMs, isVoid: false })
+}
+
+/** The table with a tenant suspended or resumed; the same object if it already is. */
+export function withSuspension(
+  table: RoutingTable,
+  { tenant, isSuspended }: Suspension
+): RoutingTable {
+  const { suspended: before = [], ...rest } = table
+  const others = before.filter(({ prefix }) => prefix !== tenant.prefix)
+  const suspended = isSuspended ? [...others, tenant] : others
+  if (suspended.length === before.length) return table
+  return suspended.length === 0 ? rest : { ...rest, suspended }
 }
 
 /**

@@ -4,6 +4,7 @@ import { list, struct, text, uint, type ValueOf } from '#base/fields.ts'
 import { recordLimits } from '#protocol/packets/record-kinds.ts'
 import {
   type AccessChange,
+  granted,
   listChanges,
   type RevocationRecord,
   revocationKeepMs,
@@ -12,7 +13,7 @@ import {
 import type { RoutingTable } from '#protocol/table/table.ts'
 import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
-import type { AccessOrder } from './access-orders.ts'
+import type { AccessOrder, Suspension } from './access-orders.ts'
 
 /** Records as JSON, and the leader's wall clock when it proposed them. */
 export const loggedRevocations = struct({
@@ -81,4 +82,9 @@ export function signOutChanges(
   if (order.type !== 'signOut') return []
   const name = table.tenants.find(({ id }) => id === order.tenant)?.prefix ?? ''
   return [{ kind: 'cutoff', name, subject: `${beforeMs}`, ...revoked }]
+}
+
+export function suspensionChange({ tenant, isSuspended }: Suspension): AccessChange {
+  const levels = isSuspended ? revoked : granted
+  return { kind: 'suspension', name: tenant.id, subject: tenant.prefix, ...levels }
 }

@@ -1,3 +1,4 @@
+import { isSuspended } from '#protocol/table/access/access-rules.ts'
 import { pinnedSlots } from '#protocol/table/pins.ts'
 import { appendRuns, runsWithin } from '#protocol/table/runs.ts'
 import { parentSlot, slotTotal } from '#protocol/table/slot-of.ts'
@@ -77,7 +78,8 @@ export function withoutTenant(
   const tenant = table.tenants.find(other => other.id === id)
   if (tenant === undefined) return table
   const hasKeys = table.apiKeys?.some(key => key.tenant === id)
-  if (tenant.first < table.slotCount || hasKeys) return 'fixedTenant'
+  if (tenant.first < table.slotCount || hasKeys || isSuspended(table, tenant.prefix))
+    return 'fixedTenant'
   return {
     ...withChangedSplit(withoutPlacement(table, id), tenant.prefix, { changedEpoch: epoch }),
     tenants: table.tenants.filter(other => other !== tenant),

@@ -6,6 +6,7 @@ import { isHandlerName } from '#protocol/handlers/handler-kinds.ts'
 import type { EndpointFacts } from '#protocol/handlers/handler-runs.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { RoleEnv } from '#protocol/role.ts'
+import { keyRefusal } from '#protocol/table/access/credentials.ts'
 import { type ApiKey, mayHandle } from '#protocol/table/api-keys.ts'
 import { poolIdOf } from '#protocol/table/table-rules.ts'
 import type { HandlerSettings } from '../transfer-options.ts'
@@ -166,15 +167,16 @@ export class Instances {
   #keyFor(hash: string, names: readonly string[]): ApiKey | RingsetError {
     const key = this.#env.table().table?.apiKeys?.find(key => key.hash === hash)
     if (key === undefined) return new RingsetError('API_KEY_INVALID')
-    if (this.#isExpired(key)) return new RingsetError('API_KEY_EXPIRED')
+    const refusal = this.#refusalOf(key)
+    if (refusal !== undefined) return new RingsetError(refusal)
     const foreign = names.find(name => !mayHandle(key.scopes, name))
     if (foreign === undefined) return key
     const scopes = `handlers or handlers:${foreign.split('.')[0]}`
     return new RingsetError('SCOPE_MISSING', `${foreign} needs the scope ${scopes}`)
   }
 
-  #isExpired({ expiresAtMs }: ApiKey): boolean {
-    return expiresAtMs !== 0 && this.#env.wallMs() >= expiresAtMs
+  #refusalOf(key: ApiKey): ReturnType<typeof keyRefusal> {
+    return keyRefusal(key, this.#env.table().table!, this.#env.wallMs())
   }
 
   remove(endpoint: EndpointId): void {
@@ -197,7 +199,7 @@ export class Instances {
     if (nowMs < this.#checkAtMs) return
     const { silenceMs } = this.#ports.settings
     for (const { endpoint, heardAtMs, key } of this.#byEndpoint.values()) {
-      if (nowMs - heardAtMs > silenceMs || (key && this.#isExpired(key))) this.remove(endpoint)
+      if (nowMs - heardAtMs > silenceMs || (key && this.#refusalOf(key))) this.remove(endpoint)
     }
     this.#checkAtMs = nowMs + checkMs
     this.#roster.expire(nowMs)

@@ -167,6 +167,8 @@ export const messageMethods = {
     }
   },
   recallMessage: {
+    // A tenant may clean up after a banned user.
+    authors: () => [],
     audit: {
       of: 'people',
       title: request => `Recall a message in ${sessionAt(request.from, request)}`

@@ -10,6 +10,7 @@ import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { isRetired, refuseRetired } from '../../foundation/users/retired-uids.ts'
+import { byTenant } from '../../foundation/users/tenant-bans.ts'
 import { KeyCaller } from '../callers.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, ownsItem, requireIsolation } from '../method.ts'
@@ -53,7 +54,8 @@ function changing(change: UserChange, verb: string, effect: string): Methods['ba
         await deactivations.keepBanned(uid)
       }
       if (change === 'sign-out' && isBotUid(uid)) await (await call.userKeys())?.revoke(uid)
-      return await call.asBackend().changeUser(uid, change)
+      const permitted = call.caller.key?.tenant ? byTenant(call, change) : change
+      return await call.asBackend().changeUser(uid, permitted)
     }
   }
 }
@@ -106,7 +108,8 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
         const text = 'the access of this guest has expired: extend it with `ringset user guest`'
         throw new RingsetError('BAD_REQUEST', text)
       }
-      const { groups, ...outcome } = await new Deactivations(call)[change](uid)
+      const cause = call.caller.key?.tenant ? 'tenant' : 'operator'
+      const { groups, ...outcome } = await new Deactivations(call)[change](uid, cause)
       return {
         ...outcome,
         groups: groups.filter(({ group }) => call.caller.owns(group)),

@@ -1,7 +1,8 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { silentLog } from '@ringset/core/base/ports.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { AuditLog, unstoredOfKeysMax } from './audit-log.ts'
+import { AuditLog, refusalWindowMs, unstoredOfKeysMax } from './audit-log.ts'
 
 it('a key cannot displace entries while the log is not available, and operators continue', async () => {
   const memory = new MemoryRecords()
@@ -42,4 +43,29 @@ it('another set stores the entries while that of the log is down', async () => {
   const { entries, isPartial } = await audit.list(9)
   expect([entries.map(({ state }) => state), isPartial]).toEqual([['done', 'done'], false])
   expect((await audit.list(9, entries[0]!.id)).entries).toEqual([entries[1]])
+})
+
+it('the refusals of a key share an entry, and hide nothing that may have had an effect', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const info = vi.fn()
+  const audit = new AuditLog(new MemoryRecords().records, { ...silentLog, info })
+  const call = (actor: string, title: string, error?: RingsetError) =>
+    audit
+      .record({ actor, title, node: 'n1', via: 'api' }, async () => error && Promise.reject(error))
+      .catch(thrown => expect(thrown).toBe(error))
+  for (let i = 0; i < 500; i++) await call('a', `Ban ${i}`, new RingsetError('FORBIDDEN'))
+  await call('a', 'Done')
+  await call('a', 'Timed out', new RingsetError('TIMEOUT'))
+  await call('b', 'Other key', new RingsetError('FORBIDDEN'))
+  await vi.advanceTimersByTimeAsync(refusalWindowMs)
+  const titles = (await audit.list(50)).entries.map(({ title }) => title)
+  expect(titles.sort()).toEqual([
+    'Ban 0',
+    'Done',
+    'Further refused calls: 499 FORBIDDEN',
+    'Other key',
+    'Timed out'
+  ])
+  expect(info).toHaveBeenCalledTimes(titles.length)
 })

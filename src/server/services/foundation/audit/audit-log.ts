@@ -7,7 +7,7 @@ import {
   type AuditEntry,
   operatorRecords
 } from '@ringset/core/protocol/records/operator-records.ts'
-import { uncharged } from '../budgets/call-work.ts'
+import { currentWork, uncharged } from '../budgets/call-work.ts'
 import { type Collection, type FoundPage, newestFirst } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 import { ignoreUnavailable, readAvailable } from '../records/sets.ts'
@@ -26,6 +26,8 @@ const entriesPerWrite = 32
 const storeWaitMs = 1_000
 const retryMs = 1_000
 const textMax = 400
+/** The refusals of one API key share an entry for this time. */
+export const refusalWindowMs = 60_000
 
 /**
  * Who has changed what. While the set of the log is down, another one takes the entries. An action
@@ -41,6 +43,8 @@ export class AuditLog {
   readonly #head: Collection<string>
   readonly #log: Log
   readonly #unstored = new Map<string, AuditEntry>()
+  /** By API key: the number of refusals with each code since its first one in this window. */
+  readonly #refusals = new Map<string, Map<string, number>>()
   #storing: Promise<void> | undefined
   #isClosed = false
 
@@ -77,18 +81,48 @@ export class AuditLog {
     if (facts.via === 'api' && this.#unstored.size >= unstoredOfKeysMax) {
       throw new RingsetError('OVERLOADED', 'the audit log cannot store its entries')
     }
-    let entry: AuditEntry = { ...this.begin(facts), state: 'done' }
-    try {
-      return await action()
-    } catch (error) {
-      entry = { ...entry, state: 'failed', text: failureText(error) }
-      throw error
-    } finally {
+    const isKey = facts.via === 'api'
+    // A key that is being refused must not fill the log of the node either.
+    const begun = isKey && this.#refusals.has(facts.actor) ? undefined : this.begin(facts)
+    const finish = async (state: AuditEntry['state'], text = ''): Promise<void> => {
       // With a backlog, the set of the log may be down.
       const isIdle = this.#storing === undefined
-      const stored = this.write(entry)
+      const stored = this.write({ ...(begun ?? this.begin(facts)), state, text })
       if (isIdle) await within(storeWaitMs, stored)
     }
+    try {
+      const result = await action()
+      await finish('done')
+      return result
+    } catch (error) {
+      const isRefusal =
+        isKey &&
+        error instanceof RingsetError &&
+        error.outcome !== 'unknown' &&
+        !currentWork()?.effect
+      if (!isRefusal || !this.#aggregate(facts, error.code))
+        await finish('failed', failureText(error))
+      throw error
+    }
+  }
+
+  /** Counts a refusal. False for the first one of a window, which gets its own entry. */
+  #aggregate(facts: AuditFacts, code: string): boolean {
+    const counts = this.#refusals.get(facts.actor)
+    if (counts !== undefined) counts.set(code, (counts.get(code) ?? 0) + 1)
+    else {
+      this.#refusals.set(facts.actor, new Map())
+      setTimeout(() => this.#writeRefusals(facts), refusalWindowMs).unref()
+    }
+    return counts !== undefined
+  }
+
+  #writeRefusals(facts: AuditFacts): void {
+    const counts = [...this.#refusals.get(facts.actor)!]
+    this.#refusals.delete(facts.actor)
+    if (counts.length === 0 || this.#isClosed) return
+    const title = `Further refused calls: ${counts.map(([code, n]) => `${n} ${code}`).join(', ')}`
+    void this.write({ ...this.begin({ ...facts, title }), state: 'failed' })
   }
 
   /** Changes whenever an entry is written, and all the time while the set of the log is down. */

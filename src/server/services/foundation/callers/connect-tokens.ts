@@ -4,6 +4,7 @@ import { isClosedTo } from '@ringset/core/protocol/table/access/access-rules.ts'
 import {
   type CredentialRefusal,
   credentialRefusal,
+  hasOperatorBan,
   refusalError,
   type UserAccess,
   type UserCredential
@@ -57,12 +58,17 @@ export class ConnectTokens {
     return (await this.#accessOf(uid)).guest !== undefined
   }
 
+  /** Like `isGuest`, for a ban that the user's tenant must respect. */
+  async hasOperatorBan(uid: string): Promise<boolean> {
+    return hasOperatorBan(await this.#accessOf(uid))
+  }
+
   #accessOf(uid: string): Promise<UserAccess> {
     return this.#access.get(uid, async () => {
       // The cache would keep the other fields of the answer in memory.
-      const { bannedSinceMs, notBeforeMs, endedSignIns, guest, accountId } =
+      const { bannedSinceMs, isTenantBan, notBeforeMs, endedSignIns, guest, accountId } =
         await this.#options.accessOf(uid)
-      return { bannedSinceMs, notBeforeMs, endedSignIns, guest, accountId }
+      return { bannedSinceMs, isTenantBan, notBeforeMs, endedSignIns, guest, accountId }
     })
   }
 

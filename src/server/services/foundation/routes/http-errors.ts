@@ -68,6 +68,7 @@ const statuses = {
   NO_TABLE: 503,
   OVERLOADED: 503,
   SET_UNAVAILABLE: 503,
+  TENANT_SUSPENDED: 503,
   TIMEOUT: 503,
   UNREACHABLE: 503
 } as const satisfies Partial<Record<ErrorCode, number>>

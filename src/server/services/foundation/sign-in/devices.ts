@@ -12,8 +12,8 @@ import {
   credentialRefusal,
   guestOrigin,
   noAccountId,
+  refusalError,
   requireCredential,
-  requireOpen,
   type UserAccess
 } from '@ringset/core/protocol/table/access/credentials.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
@@ -343,10 +343,11 @@ export class Devices {
   async logOut(renewal: string): Promise<boolean> {
     const { uid, signInId, accountId } = this.claimOf(renewal)
     const access = await this.#options.accessOf(uid)
-    requireOpen(this.#table, uid)
-    // An ended sign-in must not cause writes, for example after the erasure of its user.
-    if (credentialRefusal({ uid, issuedAtMs: signInId, accountId }, this.#table, access))
-      return false
+    const refusal = credentialRefusal({ uid, issuedAtMs: signInId, accountId }, this.#table, access)
+    if (refusal === 'SET_UNAVAILABLE') throw refusalError(refusal)
+    // An ended sign-in must not cause writes, for example after the erasure of its user. A
+    // suspended one would work again, so its user must be able to end it.
+    if (refusal !== undefined && refusal !== 'TENANT_SUSPENDED') return false
     await this.end(uid, [signInId])
     return true
   }
@@ -397,9 +398,9 @@ export class Devices {
   async #valid(uid: string, access: UserAccess): Promise<Map<number, StoredSignIn>> {
     const valid = new Map<number, StoredSignIn>()
     for await (const { key, value, dueAtMs } of this.#list.all(uid)) {
+      const refusal = credentialRefusal({ uid, issuedAtMs: Number(key) }, this.#table, access)
       const isOver =
-        dueAtMs <= this.#options.clock.wallMs() ||
-        credentialRefusal({ uid, issuedAtMs: Number(key) }, this.#table, access)
+        dueAtMs <= this.#options.clock.wallMs() || (refusal && refusal !== 'TENANT_SUSPENDED')
       if (!isOver) valid.set(Number(key), value)
     }
     return valid

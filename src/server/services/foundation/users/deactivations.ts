@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
 import { type GroupMember, groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
 import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
@@ -10,12 +10,16 @@ import { taskRetryMs } from '../records/records.ts'
 import { ignoreUnavailable, readAvailable, type Sets } from '../records/sets.ts'
 import { conversationsOf } from './known-users.ts'
 import { isRetired } from './retired-uids.ts'
+import { byTenant, hasTenantBans } from './tenant-bans.ts'
 
 const informedOwner = '#deactivations'
 /** Members whose state is read at once. */
 const candidatesAtOnce = 16
 
 type Group = ReturnType<ReturnType<ServiceContext['asBackend']>['group']>
+
+/** Who deactivates or reactivates a user. `expiry` is the end of a guest's access. */
+type Cause = 'operator' | 'tenant' | 'expiry'
 
 interface Outcome {
   /** The groups that the user owned. `owner` is still the user if no other member is active. */
@@ -58,39 +62,53 @@ export class Deactivations {
 
   /**
    * Deactivates a user. A retry also passes on the groups that have got an active member since.
-   * @param isExpiry the access of a guest has ended. A deactivation by an operator has precedence.
+   * Any other cause takes precedence over an expiry.
    */
-  async deactivate(uid: string, isExpiry?: true): Promise<Outcome & { changed: boolean }> {
+  async deactivate(uid: string, cause: Cause): Promise<Outcome & { changed: boolean }> {
+    const isExpiry = cause === 'expiry' || undefined
     checkUid(uid)
     return await compareAndSet(async () => {
       const stored = await this.#states.get(uid, uid)
       const changed = stored === undefined
       const staysBanned = await this.#context.asBackend().isBanned(uid)
-      const before = stored?.value ?? { sinceMs: this.#context.records.wallMs(), staysBanned }
+      const before = stored?.value ?? {
+        sinceMs: this.#context.records.wallMs(),
+        staysBanned,
+        hasTenantBan: hasTenantBans(this.#context) || undefined
+      }
       const isWritten = changed || (stored.value.isExpiry && !isExpiry)
       const version = stored?.version ?? 0
       const outcome = await this.#change(
         uid,
         isWritten ? [this.#states.putting(uid, { ...before, isExpiry }, { version })] : []
       )
-      return outcome ? { ...outcome, changed } : conflict
+      if (!outcome) return conflict
+      // The ban of `#reconcile` is one that the user's tenant could lift.
+      if (cause === 'operator') await this.#context.asBackend().ban(uid)
+      return { ...outcome, changed }
     })
   }
 
   /**
    * Reactivates a user. Only this call ends the ban. A late task could end a later ban.
-   * @param isExpiry only a deactivation by the expiry of a guest ends.
+   * Rejects with BANNED_BY_OPERATOR. The cause `expiry` ends only a deactivation with that cause.
    */
-  async reactivate(uid: string, isExpiry?: true): Promise<Outcome & { changed: boolean }> {
+  async reactivate(uid: string, cause: Cause): Promise<Outcome & { changed: boolean }> {
     const { asBackend } = this.#context
     checkUid(uid)
     return await compareAndSet(async () => {
       const stored = await this.#states.get(uid, uid)
-      if (stored === undefined || (isExpiry && !stored.value.isExpiry)) {
+      if (stored === undefined || (cause === 'expiry' && !stored.value.isExpiry)) {
         return { changed: false, groups: [], isComplete: true }
       }
-      if (!stored.value.staysBanned && !(await isRetired(this.#context, uid)))
-        await asBackend().unban(uid)
+      if (!stored.value.staysBanned && !(await isRetired(this.#context, uid))) {
+        const isLimited = cause === 'tenant' || (cause === 'expiry' && stored.value.hasTenantBan)
+        const unban = asBackend().changeUser(
+          uid,
+          isLimited ? byTenant(this.#context, 'unban') : 'unban'
+        )
+        await (cause === 'expiry' ? unban.catch(ignoring('BANNED_BY_OPERATOR')) : unban)
+      }
       const outcome = await this.#change(uid, [this.#states.deleting(uid, stored.version)])
       return outcome ? { ...outcome, changed: true } : conflict
     })
@@ -119,7 +137,7 @@ export class Deactivations {
       const sets = this.#context.records.requireSets()
       const isDeactivated = await this.has(uid)
       if (isDeactivated && !(await this.#context.asBackend().isBanned(uid)))
-        await asBackend().ban(uid)
+        await asBackend().changeUser(uid, byTenant(this.#context, 'ban'))
       await directory.label(uid, 'isDeactivated', isDeactivated)
       const { hasGaps } = await readAvailable(sets.ids(), setId =>
         notices.put(sets.ownerIn(setId), uid, { isDeactivated }, { dueAtMs: records.wallMs() })

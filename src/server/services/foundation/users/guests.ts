@@ -297,7 +297,9 @@ export class Guests {
       const untilMs = stored?.value.untilMs ?? 0
       const hasExpired = this.#isPast(untilMs)
       const deactivations = new Deactivations(this.#context)
-      await (hasExpired ? deactivations.deactivate(uid, true) : deactivations.reactivate(uid, true))
+      await (hasExpired
+        ? deactivations.deactivate(uid, 'expiry')
+        : deactivations.reactivate(uid, 'expiry'))
       await this.#context.directory.label(uid, 'isGuest', stored !== undefined)
       if (stored?.value.keeps) {
         const { keeps, ...settled } = stored.value

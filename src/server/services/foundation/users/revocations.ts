@@ -163,7 +163,7 @@ const executors: Record<SlotKind, Executor> = {
     await new Deactivations(context).keepBanned(name)
     await context.asBackend().ban(name)
   },
-  deactivation: ({ name }, context) => new Deactivations(context).deactivate(name),
+  deactivation: ({ name }, context) => new Deactivations(context).deactivate(name, 'operator'),
   retirement: ({ name }, context) => retire(context, name),
   async erasure({ name, createdAtMs }, { accounts, asBackend }) {
     const account = await accounts.get(name)

@@ -31,7 +31,7 @@ export function unbanRefusal(
   parts: RouterParts,
   { uid, change, after }: PayloadOf<'USER_CHANGE'>
 ): ErrorCode | undefined {
-  if (change !== 'unban') return undefined
+  if (change !== 'unban' && change !== 'tenant-unban') return undefined
   if (isRetired(parts, uid)) return 'UID_RETIRED'
   const applied = parts.machine.access.changes(parts.rows, userOf(parts, uid).slot, uid)
   return after > applied ? 'USER_CHANGED' : undefined

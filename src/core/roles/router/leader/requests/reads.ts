@@ -618,6 +618,7 @@ export class Reads {
         notBeforeMs: access.notBeforeMs,
         changes: machine.access.changes(rows, slot, uid),
         guest: access.guest,
+        isTenantBan: access.isTenantBan || undefined,
         ...(uids.length === 1 && {
           endedSignIns: access.endedSignIns?.slice(),
           accountId: accountIdOf(machine.records, rows, { slot, owner: uid }),

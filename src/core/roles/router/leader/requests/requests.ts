@@ -37,6 +37,7 @@ import {
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RetentionPolicy } from '#protocol/packets/retention-kinds.ts'
 import { checkUid, isGroup, p2pSession, positionOf } from '#protocol/session.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { workOfValue } from '#protocol/work/work.ts'
 import type { Readiness } from '#raft/replica/read-ahead.ts'
 import { type AppendResult, type AppendRouting, writeAppend } from '../../state/commands/append.ts'
@@ -506,13 +507,18 @@ export class Requests {
     const { uid } = request.payload
     checkUid(uid)
     if (!this.#admit(from, request, this.#slotOf(uid))) return
-    const refusal =
-      request.kind === 'USER_CHANGE' && unbanRefusal(this.#with.parts, request.payload)
-    if (refusal) throw new RingsetError(refusal)
+    if (request.kind === 'USER_CHANGE') {
+      const { parts } = this.#with
+      const isTooNew =
+        request.payload.change.startsWith('tenant-') &&
+        !hasLevel(parts.env.table().table, featureLevels.tenantControl)
+      const refusal = isTooNew ? 'FEATURE_DISABLED' : unbanRefusal(parts, request.payload)
+      if (refusal) throw new RingsetError(refusal)
+    }
     const { slot, slotEpoch } = request
     this.#with.proposer.propose(from, request, writer => {
       if (request.kind === 'USER_CHANGE') {
-        const revokes = ['sign-out', 'ban'].includes(request.payload.change)
+        const revokes = ['sign-out', 'ban', 'tenant-ban'].includes(request.payload.change)
         writeCommand(writer, revokes ? 'revokeUser' : 'userChange', {
           slot,
           slotEpoch,

@@ -1,9 +1,10 @@
 import { bool, id48, oneOf, struct, text, u8, uint, type ValueOf } from '#base/fields.ts'
 import type { DisconnectReason } from '#protocol/packets/event-kinds.ts'
-import { name, route, signInIds, uid, userChanges } from '#protocol/packets/layouts.ts'
+import { allUserChanges, name, route, signInIds, uid } from '#protocol/packets/layouts.ts'
 import { credentialRefusal, isSignedOut } from '#protocol/table/access/credentials.ts'
 import { withRevocationLog } from '../revocations/user-revocations.ts'
 import type { RouterState } from '../router-state.ts'
+import { isBan } from '../users/access.ts'
 import { accountIdOf } from '../users/account-id.ts'
 import {
   type AppliedEntry,
@@ -16,7 +17,7 @@ import {
 
 const registrationFields = { ...owned, uid, route, issuedAtMs: uint(), devicesMax: u8() }
 const registration = struct(registrationFields)
-const userChange = struct({ ...owned, uid, change: oneOf(userChanges), after: uint() })
+const userChange = struct({ ...owned, uid, change: oneOf(allUserChanges), after: uint() })
 
 /** The commands for the data of users, and for named sequences. */
 export const userCommands = {
@@ -198,13 +199,13 @@ function changeUser(
 ): object {
   const { slot, uid, change, after } = fields
   const { rows, wallMs } = entry
-  const reason = change === 'ban' ? 'banned' : change === 'kick' ? 'kicked' : 'signed-out'
+  const reason = isBan(change) ? 'banned' : change === 'kick' ? 'kicked' : 'signed-out'
   const answer = withRevocationLog(state, entry, fields, () =>
     state.access.change(rows, slot, uid, { change, after, wallMs }, () =>
       disconnect(state, entry, { slot, uid }, reason)
     )
   )
-  return answer ?? commandError('USER_CHANGED')
+  return typeof answer === 'string' ? commandError(answer) : answer
 }
 
 /** Ends all connections of a user, and returns their number. */

@@ -20,11 +20,12 @@ export function withRevocationLog<T>(
     revocations.add(entry, slot, { kind, name, subject, ...(isRevoked ? revoked : granted) })
   const before = access.of(rows, slot, name, wallMs)
   const result = change()
-  const { bannedSinceMs, notBeforeMs, endedSignIns = [] } = access.of(rows, slot, name, wallMs)
+  const after = access.of(rows, slot, name, wallMs)
+  const { bannedSinceMs, isTenantBan, notBeforeMs, endedSignIns = [] } = after
   if (notBeforeMs > before.notBeforeMs) log('signOut', `${notBeforeMs}`)
   const endedEarlier = new Set(before.endedSignIns)
   for (const id of endedSignIns) if (!endedEarlier.has(id)) log('signIn', `${id}`)
-  if (bannedSinceMs === before.bannedSinceMs) return result
+  if (bannedSinceMs === before.bannedSinceMs && isTenantBan === before.isTenantBan) return result
   // The ban that enforces a deactivation must not be replayed as one that outlasts it.
   const deactivation = records.get(
     rows,

@@ -3,7 +3,7 @@ import { route } from '@ringset/test/support/router-entries.ts'
 import { oneSetTable } from '@ringset/test/support/router-table.ts'
 import { appendPayload, RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
-import type { UserChange } from '#protocol/packets/layouts.ts'
+import type { AnyUserChange } from '#protocol/packets/layouts.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import { keyIn } from '#protocol/records/declaration.ts'
 import { teamRecords } from '#protocol/records/team-records.ts'
@@ -14,13 +14,34 @@ const control = 'control/n1'
 
 describe('the access of a user', () => {
   const start = () => new RouterWorld(oneSetTable(), ['s1'])
-  const request = (world: RouterWorld, change: UserChange, after: number) =>
+  const request = (world: RouterWorld, change: AnyUserChange, after: number) =>
     world.ask(leader, 'USER_CHANGE', { uid: 'ann', change, after }, world.routedBy('ann'), control)
-  const change = (world: RouterWorld, what: UserChange) =>
+  const change = (world: RouterWorld, what: AnyUserChange) =>
     request(world, what, lookup(world).changes).payload
   const lookup = (world: RouterWorld, to = leader) =>
     (world.ask(to, 'LOOKUP', { uids: ['ann'] }, world.routedBy('ann')) as Packet<'LOOKUP_OK'>)
       .payload.users[0]!
+
+  it.each([
+    [['tenant-ban'], 'OK'],
+    [['tenant-ban', 'kick', 'sign-out', 'tenant-ban'], 'OK'],
+    [['ban', 'unban', 'tenant-ban'], 'OK'],
+    [['ban'], 'BANNED_BY_OPERATOR'],
+    [['ban', 'tenant-ban'], 'BANNED_BY_OPERATOR'],
+    [['tenant-ban', 'ban'], 'BANNED_BY_OPERATOR']
+  ] as const)("after %j, a tenant's unban gets %s", (changes, code) => {
+    const world = start()
+    for (const one of changes) change(world, one)
+    expect(codeOf(world.register(leader, 'ann', route({ connId: 1 })))).toBe('BANNED')
+    expect(codeOf(request(world, 'tenant-unban', changes.length))).toBe(code)
+    expect(lookup(world).bannedSinceMs === 0).toBe(code === 'OK')
+  })
+
+  it("an operator's ban is not mistaken for the retry of a tenant's", () => {
+    const world = start()
+    request(world, 'tenant-ban', 0)
+    expect(codeOf(request(world, 'ban', 0))).toBe('USER_CHANGED')
+  })
 
   it('ends with a ban: every connection is evicted, new ones are refused', () => {
     const world = start()

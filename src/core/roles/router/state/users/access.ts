@@ -1,9 +1,9 @@
 import { bool, list, oneOf, struct, uint } from '#base/fields.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import {
+  type AnyUserChange,
+  allUserChanges,
   signInLimits,
-  type UserChange,
-  userChanges,
   type Visibility,
   visibility
 } from '#protocol/packets/layouts.ts'
@@ -17,12 +17,14 @@ type Answer = PayloadOf<'USER_CHANGE_OK'>
 interface AccessRow extends Row {
   /** When the user was banned; 0 for a user who is not. */
   sinceMs: number
+  /** See `UserAccess`. */
+  isTenantBan: boolean
   /** Tokens and renewal secrets that were issued earlier are revoked. Never decreases. */
   notBeforeMs: number
   /** Number of changes so far: a request names the number that it is based on. */
   changes: number
   /** The latest change, and its answer, for retries. */
-  change: UserChange
+  change: AnyUserChange
   answer: Answer
   /** Whether contacts see the user's presence. The user sets this. */
   visibility: Visibility
@@ -37,17 +39,20 @@ const stored = struct({
   sinceMs: uint(),
   notBeforeMs: uint(),
   changes: uint(),
-  change: oneOf(userChanges),
+  change: oneOf(allUserChanges),
   answer,
   visibility
 })
 
 /**
  * In a row, the ended sign-ins follow the fields of `stored`, and `guestUntilMs` follows them. A
- * row ends after the last part that has a value.
+ * tenant's ban adds `tenantBan`. A row ends after the last part that has a value.
  */
 const ended = list(uint(), signInLimits.ended)
+const tenantBan = struct({ isGuest: bool() })
 const noneEnded: readonly number[] = []
+
+export const isBan = (change: AnyUserChange): boolean => change === 'ban' || change === 'tenant-ban'
 
 const initialVisibility: Visibility = { visible: true, changes: 0 }
 
@@ -68,6 +73,7 @@ export class Access extends SlotTable<AccessRow> {
         key,
         dirty: false,
         sinceMs: 0,
+        isTenantBan: false,
         notBeforeMs: 0,
         changes: 0,
         change: 'unban',
@@ -80,14 +86,17 @@ export class Access extends SlotTable<AccessRow> {
         Object.assign(row, stored.read(reader))
         if (reader.remaining > 0) row.endedSignIns = ended.read(reader)
         if (reader.remaining > 0) row.guestUntilMs = reader.varint()
+        row.isTenantBan = reader.remaining > 0
+        if (row.isTenantBan && !tenantBan.read(reader).isGuest) row.guestUntilMs = undefined
       },
       write: (row, writer) => {
         stored.write(writer, row)
-        const { endedSignIns, guestUntilMs } = row
-        if (endedSignIns.length > 0 || guestUntilMs !== undefined) {
+        const { endedSignIns, guestUntilMs, isTenantBan } = row
+        const isGuest = guestUntilMs !== undefined
+        if (endedSignIns.length > 0 || isGuest || isTenantBan)
           ended.write(writer, [...endedSignIns])
-        }
-        if (guestUntilMs !== undefined) writer.varint(guestUntilMs)
+        if (isGuest || isTenantBan) writer.varint(guestUntilMs ?? 0)
+        if (isTenantBan) tenantBan.write(writer, { isGuest })
       }
     })
   }
@@ -127,9 +136,10 @@ export class Access extends SlotTable<AccessRow> {
 
   /** What `credentialRefusal` needs of a user at this time of the wall clock. */
   of(rows: RowReader, slot: number, uid: string, wallMs: number): UserAccess {
-    const { sinceMs: bannedSinceMs, notBeforeMs, endedSignIns } = this.ofSlot(rows, slot, uid)
+    const { sinceMs, isTenantBan, notBeforeMs, endedSignIns } = this.ofSlot(rows, slot, uid)
     return {
-      bannedSinceMs,
+      bannedSinceMs: sinceMs,
+      isTenantBan,
       notBeforeMs,
       endedSignIns,
       guest: this.guestStatus(rows, slot, uid, wallMs)
@@ -186,30 +196,35 @@ export class Access extends SlotTable<AccessRow> {
   }
 
   /**
-   * Applies the change of an operator. Undefined: another change came after number `after`.
+   * Applies a change. USER_CHANGED means that another one came after number `after`.
    * @param disconnect ends the connections of the user, and returns their number.
    */
   change(
     rows: RowReader,
     slot: number,
     uid: string,
-    { change, after, wallMs }: { change: UserChange; after: number; wallMs: number },
+    { change, after, wallMs }: { change: AnyUserChange; after: number; wallMs: number },
     disconnect: () => number
-  ): Answer | undefined {
+  ): Answer | 'USER_CHANGED' | 'BANNED_BY_OPERATOR' {
     const row = this.ofSlot(rows, slot, uid)
     if (row.changes !== after) {
       // A retry must not undo a later change.
       const repeated = row.changes === after + 1 && row.change === change
-      return repeated ? row.answer : undefined
+      return repeated ? row.answer : 'USER_CHANGED'
     }
     const before = row.sinceMs
-    if (change === 'unban') row.sinceMs = 0
-    else if (change === 'ban') row.sinceMs ||= wallMs
-    if (change === 'ban' || change === 'sign-out') {
+    const hasOperatorBan = before > 0 && !row.isTenantBan
+    if (change === 'tenant-unban' && hasOperatorBan) return 'BANNED_BY_OPERATOR'
+    const isUnban = change === 'unban' || change === 'tenant-unban'
+    if (isUnban || isBan(change)) {
+      row.sinceMs = isUnban ? 0 : before || wallMs
+      row.isTenantBan = change === 'tenant-ban' && !hasOperatorBan
+    }
+    if (isBan(change) || change === 'sign-out') {
       row.notBeforeMs = Math.max(row.notBeforeMs, wallMs)
       row.endedSignIns = row.endedSignIns.filter(id => id >= row.notBeforeMs)
     }
-    const connections = change === 'unban' ? 0 : disconnect()
+    const connections = isUnban ? 0 : disconnect()
     const changed =
       change === 'kick' ? connections > 0 : change === 'sign-out' || row.sinceMs !== before
     row.answer = { changed, connections }

@@ -371,6 +371,13 @@ extension type const ErrorCode(String name) {
   /// The request names a user, group or room outside the tenant of the API key or of the user.
   static const outsideTenant = ErrorCode('OUTSIDE_TENANT');
 
+  /// The operator has suspended this tenant.
+  static const tenantSuspended = ErrorCode('TENANT_SUSPENDED');
+
+  /// The operator has banned this user, so the key of a tenant cannot lift the ban or act as the
+  /// user.
+  static const bannedByOperator = ErrorCode('BANNED_BY_OPERATOR');
+
   /// No user has this uid or handle.
   static const userUnknown = ErrorCode('USER_UNKNOWN');
 

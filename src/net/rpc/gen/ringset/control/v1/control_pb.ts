@@ -7085,7 +7085,7 @@ export const GetDrillSettingsResponseSchema: GenMessage<GetDrillSettingsResponse
  */
 export type ChangeAccessRequest = Message<"ringset.control.v1.ChangeAccessRequest"> & {
   /**
-   * `close`, `open` or `signOut`.
+   * `close`, `open`, `signOut`, `suspend` or `resume`.
    *
    * @generated from field: string change = 1;
    */
@@ -7120,7 +7120,7 @@ export type ChangeAccessRequest = Message<"ringset.control.v1.ChangeAccessReques
   voidsSignIns?: boolean | undefined;
 
   /**
-   * For `signOut`: only the users of this tenant.
+   * The tenant to suspend or resume. For `signOut`: only the users of this tenant.
    *
    * @generated from field: optional string tenant = 6;
    */

@@ -1,0 +1,13 @@
+import type { AnyUserChange, UserChange } from '@ringset/core/protocol/packets/layouts.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import type { ServiceContext } from '../context/context.ts'
+
+/** Whether routers store who has imposed a ban. Until the upgrade is finalized, they do not. */
+export const hasTenantBans = ({ table }: ServiceContext): boolean =>
+  hasLevel(table().table, featureLevels.tenantControl)
+
+/** The form of a change that has only the authority of the user's tenant. */
+export function byTenant(context: ServiceContext, change: UserChange): AnyUserChange {
+  const isOfBan = change === 'ban' || change === 'unban'
+  return isOfBan && hasTenantBans(context) ? `tenant-${change}` : change
+}
