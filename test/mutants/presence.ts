@@ -36,6 +36,19 @@ export const presenceMutants: readonly Mutant[] = [
       })
   },
   {
+    name: 'offline-while-node-dead',
+    breaks: 'Lookups report everyone as offline while any node is dead.',
+    noticedBy: ['presence'],
+    world: {
+      lookups: true,
+      backends: 2,
+      users: 4,
+      lasting: false,
+      faults: [{ kind: 'crash', everyMs: 1_000 }]
+    },
+    tamper: ({ nodes }) => reportsOffline(() => nodes.some(({ alive }) => !alive))
+  },
+  {
     name: 'stale-delivery',
     breaks: 'A restarted gateway delivers messages for connections from before its restart.',
     noticedBy: ['foreign', 'loss'],
@@ -63,6 +76,17 @@ export const presenceMutants: readonly Mutant[] = [
     })
   }
 ]
+
+/** Lookups return no routes while the condition holds. */
+export function reportsOffline(isActive: () => boolean): Tampering {
+  return {
+    packet: sent => {
+      if (sent.kind !== 'LOOKUP_OK' || !isActive()) return sent
+      const users = sent.payload.users.map(user => ({ ...user, routes: [] }))
+      return { ...sent, payload: { users } }
+    }
+  }
+}
 
 function ofPresence(change: (presence: Presence) => void): Tampering {
   return {

@@ -1,5 +1,5 @@
 import type { RaftState } from '../../src/core/raft/state.ts'
-import { type Mutant, withMethods } from './mutant.ts'
+import { type Defects, type Mutant, withMethods } from './mutant.ts'
 
 /** The replicas of a set repeatedly die and restart at once. */
 const storms = {
@@ -64,6 +64,25 @@ export const voteMutants: readonly Mutant[] = [
     })
   },
   {
+    name: 'election-needs-arbiter',
+    breaks: 'No election starts while the arbiters are dead.',
+    noticedBy: ['liveness'],
+    world: {
+      frozen: true,
+      shared: true,
+      arbiters: 1,
+      newcomers: 0,
+      spare: false,
+      lasting: false,
+      users: 4,
+      faults: []
+    },
+    tamper: world =>
+      neverCampaigns(() =>
+        world.topology.replicasOf('arbiter').every(({ nodeId }) => !world.node(nodeId).alive)
+      )
+  },
+  {
     name: 'quarantine-votes',
     breaks: 'A replica that has lost its disk votes and campaigns before it has caught up.',
     noticedBy: ['leader-completeness', 'quorum', 'log-matching'],
@@ -84,6 +103,16 @@ export const voteMutants: readonly Mutant[] = [
     })
   }
 ]
+
+/** No replica starts an election while the condition holds. */
+export function neverCampaigns(isActive: () => boolean): Defects {
+  return {
+    core: state => {
+      const { promotable } = state
+      state.promotable = () => !isActive() && promotable.call(state)
+    }
+  }
+}
 
 function votesForAll(state: RaftState): void {
   let own = state.vote

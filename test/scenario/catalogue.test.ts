@@ -265,7 +265,9 @@ const plain = {
   mixed: false,
   tenants: false,
   handlers: false,
-  permits: false
+  permits: false,
+  frozen: false,
+  lookups: false
 }
 
 function run(scenario: Scenario, seed: number): SimVerdict {

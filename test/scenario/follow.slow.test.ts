@@ -11,7 +11,8 @@ const off = {
   journal: false,
   groups: false,
   amendments: false,
-  retention: false
+  retention: false,
+  frozen: false
 }
 const swarm = { ...off, users: 4, backends: 0, sendEveryMs: 200, pushLoss: 0, faults: [] }
 

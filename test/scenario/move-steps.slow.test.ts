@@ -17,6 +17,8 @@ const world: Partial<Swarm> = {
   diskMeanMs: 1,
   diskSpikes: 0,
   lasting: false,
+  frozen: false,
+  lookups: false,
   shared: false,
   faults: [
     { kind: 'moveSlots', everyMs: 250 },

@@ -17,6 +17,8 @@ class Calm {
       shared: false,
       tiny: false,
       lasting: false,
+      frozen: false,
+      lookups: false,
       repeats: 0,
       diskMeanMs: 1
     }

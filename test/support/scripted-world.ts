@@ -34,6 +34,8 @@ export const calm: Partial<Swarm> = {
   carry: 'stamp',
   repeats: 0,
   lasting: false,
+  frozen: false,
+  lookups: false,
   lanes: false,
   mixed: false,
   spare: false,

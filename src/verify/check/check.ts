@@ -24,7 +24,7 @@ import {
   operationNames,
   type Pending
 } from './operations.ts'
-import type { PresenceInput } from './presence.ts'
+import type { PresenceInput } from './presence/presence.ts'
 import { ReadStates, type StateRead } from './read-states.ts'
 import { Recipients } from './recipients.ts'
 import { ReplicatedState } from './replicated-state.ts'

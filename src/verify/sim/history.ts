@@ -4,6 +4,7 @@ import type { HistoryPage } from '@ringset/core/protocol/packets/layouts.ts'
 import { expiryIn } from '@ringset/core/protocol/packets/retention-kinds.ts'
 import type { HistoryLine, LineType } from '../check/history.ts'
 import { pageValue } from '../check/page-value.ts'
+import { PresenceRecorder } from '../check/presence/presence-recorder.ts'
 import { SimFailure } from './invariants/invariants.ts'
 
 /**
@@ -21,6 +22,7 @@ const unexpectedErrors: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 /** Records the history of a run in the format of `ringset check`. */
 export class SimHistory {
   readonly lines: HistoryLine[] = []
+  readonly presence = new PresenceRecorder()
   readonly #nowMs: () => number
 
   constructor(nowMs: () => number) {

@@ -6,7 +6,9 @@ import { storeAfterMs } from '@ringset/core/roles/router'
 import { getMessage } from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import { type JudgeName, judge } from '../check/check.ts'
 import type { HistoryLine } from '../check/history.ts'
+import type { Faults } from '../check/liveness/reachability.ts'
 import type { Recording } from '../follow/journey.ts'
+import { drawFrozenFaults } from './faults/frozen-faults.ts'
 import { type DueFault, Nemesis } from './faults/nemesis.ts'
 import { SetRollback } from './faults/set-rollback.ts'
 import { slotsOnTheirWay } from './faults/slot-operations.ts'
@@ -14,6 +16,7 @@ import { unbanUsers } from './faults/user-operations.ts'
 import { workInDrainedZones } from './faults/zone-operations.ts'
 import { expiryProblem } from './invariants/expiry-check.ts'
 import { SimFailure } from './invariants/invariants.ts'
+import { checkLiveness } from './invariants/liveness-check.ts'
 import { isMember } from './invariants/member-watch.ts'
 import { checkOrdinal } from './invariants/ordinals.ts'
 import { presenceProblem } from './invariants/presence-check.ts'
@@ -45,6 +48,8 @@ export interface SimOptions {
    * choose. It must be deterministic.
    */
   readonly script?: ((world: World) => void) | undefined
+  /** Chooses the permanent faults that follow the recovery, instead of the seed. */
+  readonly freeze?: ((world: World) => Faults) | undefined
   /** Checks to omit, because they do not know the events of a script. */
   readonly unjudged?: readonly JudgeName[] | undefined
   /** Gets the history at the end, in the format of `ringset check`. */
@@ -94,8 +99,8 @@ const patienceMs = 600_000
 const lateEventMs = 700
 /** Timeout for a slow disk to write all rows. */
 const writtenMs = 20_000
-/** Presence is not recorded, and ownership does not change. */
-const notRecorded: readonly JudgeName[] = ['presence', 'ownership', 'epochs', 'terms', 'leaders']
+/** The simulation checks these directly, without the history. */
+const notRecorded: readonly JudgeName[] = ['ownership', 'epochs', 'terms', 'leaders']
 
 /** These checks allow neither lost messages nor a message that is stored again after a break. */
 const notAfterLoss: readonly JudgeName[] = [
@@ -148,6 +153,8 @@ class Run {
   readonly #trace: Trace
   #world: World | undefined
   #nemesis: Nemesis | undefined
+  /** The history ends before the permanent faults, under which some messages never arrive. */
+  #judgedLines: number | undefined
 
   constructor(options: SimOptions, trace: Trace) {
     this.#options = options
@@ -186,13 +193,20 @@ class Run {
       this.#untilCalm(world, settledByMs())
     }
     world.transferWatch?.check()
+    world.history.presence.confirm()
     checkService(world)
     this.#compareReplicas(world, settledByMs() + writtenMs)
     this.#compareCopies(world, rollback)
     this.#checkErasure(world)
     this.#readLists(world)
     world.groups?.check()
+    world.history.presence.writeTo(world.history)
     this.#judge(world)
+    const { freeze = world.swarm.frozen ? drawFrozenFaults : undefined } = this.#options
+    if (freeze === undefined) return
+    this.#untilCalm(world, settledByMs())
+    this.#judgedLines = world.history.lines.length
+    checkLiveness(world, freeze(world))
   }
 
   /**
@@ -386,7 +400,8 @@ class Run {
       error === undefined || error instanceof SimFailure
         ? error
         : new SimFailure(error instanceof RingsetError ? error.code : 'throw', textOf(error))
-    if (world !== undefined) this.#options.history?.(world.history.lines)
+    if (world !== undefined)
+      this.#options.history?.(world.history.lines.slice(0, this.#judgedLines))
     return {
       seed: this.#options.seed,
       ok: failure === undefined,

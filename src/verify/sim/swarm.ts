@@ -101,6 +101,10 @@ export interface Swarm extends ClusterShape {
   readonly repeats: number
   /** When the faults end, a minority of each group dies permanently. */
   readonly lasting: boolean
+  /** After the recovery, random faults begin and never end: see `checkLiveness`. */
+  readonly frozen: boolean
+  /** Back ends look up users all the time, for the check `presence`. */
+  readonly lookups: boolean
   /**
    * Urgent packets do not wait for others on the same link, like on a real link with a full socket.
    */
@@ -326,6 +330,8 @@ function sometimes(kind: FaultKind, random: Random, timesMs: number[]): Swarm['f
 function drawFeatures(seed: number) {
   return {
     pushLoss: 0,
+    frozen: new Prng(seed, 'frozen').below(2) === 0,
+    lookups: new Prng(seed, 'lookups').below(2) === 0,
     rollback: 'none' as const,
     rooms: new Prng(seed, 'rooms').below(3) === 0,
     handlers: new Prng(seed, 'services').below(4) === 0,

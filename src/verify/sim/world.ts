@@ -91,6 +91,8 @@ export class World {
     this.trace = trace
     const varied = variant && {
       ...defaultShape,
+      frozen: false,
+      lookups: false,
       rooms: false,
       handlers: false,
       permits: false,

@@ -137,7 +137,7 @@ export function unserved(world: World, device: SimDevice): string | undefined {
 function wrongPresence(world: World, each: 0 | 1): () => string | undefined {
   const { backends, devices } = world
   const [backend] = backends
-  const shown = new Map<string, number>()
+  const shown = new Map<string, number | undefined>()
   const uids = new Set(devices.map(({ uid }) => uid))
   return () => {
     if (backend === undefined) return undefined

@@ -61,6 +61,9 @@ export class SimBackend extends RouteRole {
     this.#nextAtMs = nowMs + exponential(this.#env.random, thinkMs)
     if (this.#env.table().epoch === 0) return
     if (this.#world.swarm.rooms && !this.#hasConfiguredRoom) this.#configureRoom()
+    if (this.#world.swarm.lookups) {
+      this.lookup(this.#pick(this.#world.members(this.#pick(this.#world.sessions))), () => {})
+    }
     const choice = this.#env.random.below(10)
     if (choice < 1) this.#burst(this.#pick(this.#sessions))
     else if (choice < 4) this.#append(this.#pick(this.#sessions))
@@ -124,8 +127,9 @@ export class SimBackend extends RouteRole {
     this.#operate('sequence.next', name, null, 'SEQUENCE', { name, count }, range => range)
   }
 
-  /** @param onDone gets the number of connections of the user. Not called if the read fails. */
-  lookup(uid: string, onDone: (connections: number) => void): void {
+  /** @param onDone gets the number of connections of the user, or undefined if the read fails. */
+  lookup(uid: string, onDone: (connections: number | undefined) => void): void {
+    const record = this.#world.history.presence.lookup(this.#world.kernel.nowMs())
     this.route.request(
       { key: uid },
       'LOOKUP',
@@ -133,7 +137,9 @@ export class SimBackend extends RouteRole {
       {
         deadlineMs,
         onDone: result => {
-          if (!isFailure(result)) onDone(result.payload.users[0]!.routes.length)
+          const routes = isFailure(result) ? undefined : result.payload.users[0]!.routes
+          if (routes !== undefined) record(uid, routes)
+          onDone(routes?.length)
         }
       }
     )

@@ -218,6 +218,7 @@ export class SimDevice implements ClientEnd {
   stop(): void {
     this.#life++
     this.#unfinished = 0
+    this.#world.history.presence.disconnected(this.uid, this.deviceId)
     this.#world.gates.reset(this)
     this.#core = undefined
     this.reader.disconnected()
@@ -316,7 +317,12 @@ export class SimDevice implements ClientEnd {
       accessWatch.connected(this.uid, this.name, this.#attemptMs)
       this.reader.connected(this.#link!)
       this.presence.connected()
-    } else this.reader.disconnected()
+      const { connSeq } = this.#core!
+      world.history.presence.connected(this.uid, this.deviceId, route => route.connSeq === connSeq)
+    } else {
+      this.reader.disconnected()
+      world.history.presence.disconnected(this.uid, this.deviceId)
+    }
     if (error?.code === 'BANNED') accessWatch.refused(this.uid, this.name, this.#attemptMs)
     // There is no other connection of this device, so a kick is due to an earlier connection or an
     // operator.
@@ -364,12 +370,21 @@ export class SimDevice implements ClientEnd {
     for (let i = 0; i < count; i++) this.#send(this.#life)
   }
 
+  /** Sends one message. `onEnd` is not called if the device restarts first. */
+  sendTo(session: string, onEnd: (result: SendResult) => void): void {
+    this.#send(this.#life, session, onEnd)
+  }
+
   /** Repeats messages that were acknowledged long ago. */
   repeatLate(random: Random): void {
     if (this.state === 'connected') this.#repeats.send(this.#link!, random)
   }
 
-  #send(life: number, session = pick(this.#random, this.#sessions)): Outgoing {
+  #send(
+    life: number,
+    session = pick(this.#random, this.#sessions),
+    onEnd?: (result: SendResult) => void
+  ): Outgoing {
     const { history, kernel } = this.#world
     const { uid, deviceId } = this
     const clientMsgId = this.#world.nextMessage(session)
@@ -385,6 +400,7 @@ export class SimDevice implements ClientEnd {
     const onDone = (result: SendResult): void => {
       if (this.#life !== life) return
       this.#unfinished--
+      onEnd?.(result)
       if (isFailure(result)) history.failed(process, 'send', session, result)
       else {
         const { msgid, duplicate } = result

@@ -1,0 +1,85 @@
+import { describe, expect, it } from 'vitest'
+import { judgeLiveness, type TimedFaults, type Wait } from './liveness.ts'
+import { clients, dutyOf, type Faults, type Layout } from './reachability.ts'
+
+const setOn = (...voters: string[]) => {
+  return { voters, gateways: voters.slice(0, 2), logics: voters.slice(0, 2) }
+}
+const layout: Layout = {
+  nodes: [...'abcxyz', 'arbiter'],
+  sets: new Map([
+    ['s1', setOn(...'abc')],
+    ['s2', setOn(...'xyz')]
+  ])
+}
+const cut = (one: string[], other = layout.nodes.filter(node => !one.includes(node))): Faults => ({
+  cuts: one.flatMap(a => other.flatMap(b => [[a, b] as const, [b, a] as const]))
+})
+
+it.each<[string, Faults, string, string]>([
+  ['dead arbiters', { crashed: ['arbiter'] }, 'prompt', 'prompt'],
+  ['a minority of each set', { crashed: ['a'], silent: ['x'] }, 'prompt', 'prompt'],
+  ['a majority of the own set', { crashed: ['a'], silent: ['c'] }, 'none', 'none'],
+  ['a majority of the other set', { crashed: ['x', 'y'] }, 'prompt', 'none'],
+  ['an isolated node', cut(['a']), 'prompt', 'prompt'],
+  ['an isolated set', cut([...'abc']), 'prompt', 'none'],
+  ['one unreachable gateway', cut(['a'], [clients]), 'prompt', 'prompt'],
+  ['only unreachable gateways', cut(['a', 'b'], [clients]), 'none', 'none'],
+  ['pressure in the other set', { degraded: ['z'] }, 'prompt', 'progress'],
+  ['one broken link', cut(['a'], ['b']), 'partial', 'partial']
+])('the duty within a set and across sets, with %s', (_, faults, within, across) => {
+  expect(dutyOf(layout, faults, { sets: ['s1'] })).toBe(within)
+  expect(dutyOf(layout, faults, { sets: ['s1', 's2'] })).toBe(across)
+})
+
+describe('with a bound of 8 s and a heartbeat of 10 s', () => {
+  const timeouts = {
+    electionMinMs: 250,
+    linkMs: 1_500,
+    retryMs: 5_000,
+    heartbeatMs: 10_000,
+    idleHeartbeatMs: 40_000
+  }
+  const period = (from: number, until: number) => ({ fromMs: from * 1e3, untilMs: until * 1e3 })
+  const wait = (from: number, until: number, more: Partial<Wait> = {}): Wait => {
+    return {
+      kind: 'send',
+      who: 'u',
+      sets: ['s1'],
+      outcome: 'done',
+      ...period(from, until),
+      ...more
+    }
+  }
+  const late = (faults: TimedFaults[], ...waits: Wait[]): number =>
+    judgeLiveness(layout, faults, waits, timeouts).overdue.length
+  const minute = period(0, 60)
+
+  it.each<[string, TimedFaults[], number, Partial<Wait>?]>([
+    ['a crash', [{ crashed: ['a'], ...minute }], 9],
+    ['a crash that may lose a push', [{ crashed: ['a'], ...minute }], 19, { kind: 'delivery' }],
+    ['a silent router', [{ silent: ['c'], ...minute }], 9],
+    ['a silent gateway', [{ silent: ['a'], ...minute }], 19],
+    ['a silent gateway, for a back end', [{ silent: ['a'], ...minute }], 9, { backend: 'b0' }],
+    ['a silent gateway of a receiver', [{ silent: ['a'], ...minute }], 49, { kind: 'delivery' }],
+    ['faults elsewhere', [{ silent: ['arbiter', ...'xyz'], ...period(2, 5) }], 9],
+    ['a further failover', [{ crashed: ['a'], ...period(5, 60) }], 12],
+    ['an outage of the set', [{ crashed: ['a', 'b'], ...minute }], 78]
+  ])('limits a wait during %s', (_, faults, last, more = {}) => {
+    expect(late(faults, wait(1, last, more))).toBe(0)
+    expect(late(faults, wait(1, last + 0.1, more))).toBe(1)
+  })
+
+  it('requires only progress under pressure', () => {
+    const faults = [{ degraded: ['a'], ...minute }]
+    expect(late(faults, wait(1, 30), wait(14, 15))).toBe(0)
+    expect(late(faults, wait(1, 30))).toBe(1)
+  })
+
+  it('counts consecutive errors as one wait, unless a success or a fault separates them', () => {
+    const errors = [1, 10].map(from => wait(from, from, { outcome: 'failed' }))
+    expect(late([], ...errors)).toBe(1)
+    expect(late([], ...errors, wait(5, 5))).toBe(0)
+    expect(late([{ crashed: ['a'], ...period(9.5, 60) }], ...errors)).toBe(0)
+  })
+})

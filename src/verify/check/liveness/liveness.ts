@@ -1,0 +1,210 @@
+/*
+ * The liveness rule (I-11), which drills and the simulation share. A cluster that serves nobody
+ * passes every safety check, and one that waits for the repair passes every check at the end. This
+ * rule checks the service *during* a fault, like the liveness mode of TigerBeetle's simulator.
+ *
+ * The starts and ends of the faults that touch a request's sets divide time into *phases*.
+ * `dutyOf` says what the cluster owes in each phase. A request's clock runs only while the request
+ * can be served, and restarts after a phase in which it could not. Faults of other nodes, such as
+ * the arbiters, excuse nothing.
+ */
+
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import {
+  type Duty,
+  dutyOf,
+  type Faults,
+  hasSilentGateway,
+  type Layout,
+  type Needs,
+  nodesOfSets
+} from './reachability.ts'
+
+/** Faults with their period. `untilMs` is infinite for permanent ones. */
+export interface TimedFaults extends Faults {
+  readonly fromMs: number
+  readonly untilMs: number
+}
+
+/** Something that a user or a back end has waited for. */
+export interface Wait extends Needs {
+  readonly kind: 'send' | 'delivery' | 'read' | 'lookup'
+  readonly who: string
+  readonly fromMs: number
+  /** For an open wait, the end of the observation. */
+  readonly untilMs: number
+  readonly outcome: 'done' | 'failed' | 'open'
+}
+
+/** The timeouts from which the bound is derived. */
+export interface Timeouts {
+  /** The setting `raft.electionMinMs`. */
+  readonly electionMinMs: number
+  /** The time after which a silent link between nodes is closed. */
+  readonly linkMs: number
+  /** The longest time until a caller has reconnected and retried a request. */
+  readonly retryMs: number
+  /** The time in which a client detects a lost push, or a gateway that ignores its request. */
+  readonly heartbeatMs: number
+  /** The time in which a client that sends nothing detects a silent gateway. */
+  readonly idleHeartbeatMs: number
+}
+
+/** A period in which a request could be served and was not, and which is longer than `limitMs`. */
+export interface Overdue {
+  readonly wait: Wait
+  readonly duty: Duty
+  readonly fromMs: number
+  readonly untilMs: number
+  readonly limitMs: number
+}
+
+export interface LivenessResult {
+  /** The number of waits that the rule applied to. */
+  readonly judged: number
+  /** The violations, longest first. */
+  readonly overdue: readonly Overdue[]
+  /** Waits that exceeded the bound in a partial partition. They are not violations. */
+  readonly unmasked: readonly Overdue[]
+}
+
+interface Phase {
+  readonly fromMs: number
+  readonly untilMs: number
+  readonly duty: Duty
+  readonly hasSilentGateway: boolean
+}
+
+/** Votes can split, so a failover may need this many elections. */
+const elections = 3
+
+/** The time to detect a failed leader and to elect another. */
+function failoverMs({ linkMs, electionMinMs }: Timeouts): number {
+  return linkMs + elections * 2 * electionMinMs
+}
+
+/** The bound for a request that meets one failover and needs no heartbeat. */
+export function boundMs(timeouts: Timeouts): number {
+  return failoverMs(timeouts) + timeouts.retryMs
+}
+
+/** Applies the liveness rule to the waits, which may be in any order. */
+export function judgeLiveness(
+  layout: Layout,
+  faults: readonly TimedFaults[],
+  waits: Iterable<Wait>,
+  timeouts: Timeouts
+): LivenessResult {
+  const classes = new Map<string, Wait[]>()
+  for (const wait of waits) {
+    getOrInsert(classes, `${wait.kind} ${wait.backend} ${wait.sets}`, () => []).push(wait)
+  }
+  let judged = 0
+  const found: Overdue[] = []
+  for (const alike of classes.values()) {
+    alike.sort((a, b) => a.untilMs - b.untilMs)
+    const phases = phasesOf(layout, faults, alike[0]!)
+    const owed = phases.filter(({ duty }) => duty === 'prompt' || duty === 'progress')
+    const doneMs = alike.flatMap(({ outcome, untilMs }) => (outcome === 'done' ? untilMs : []))
+    for (const wait of withRetries(alike, phases)) {
+      if (owed.some(phase => phase.fromMs <= wait.untilMs && phase.untilMs > wait.fromMs)) judged++
+      if (wait.untilMs - wait.fromMs <= boundMs(timeouts)) continue
+      const periods = [...overduePeriods(wait, phases, doneMs, timeouts)]
+      const worst = periods.findLast(({ duty }) => duty !== 'partial') ?? periods[0]
+      if (worst !== undefined) found.push(worst)
+    }
+  }
+  found.sort((a, b) => b.untilMs - b.fromMs - (a.untilMs - a.fromMs))
+  return {
+    judged,
+    overdue: found.filter(({ duty }) => duty !== 'partial'),
+    unmasked: found.filter(({ duty }) => duty === 'partial')
+  }
+}
+
+/** Describes a violation, with its time in seconds since `startMs`. */
+export function overdueText(overdue: Overdue, startMs = 0): string {
+  const { wait, duty, fromMs, untilMs, limitMs } = overdue
+  const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`
+  const what = wait.outcome === 'failed' ? 'kept failing' : 'waited'
+  const how = duty === 'progress' ? ' without any progress' : ''
+  const sets = [...new Set(wait.sets)].join(' and ')
+  return `a ${wait.kind} of ${wait.who} ${what}${how} for ${seconds(untilMs - fromMs)} from ${seconds(fromMs - startMs)} on, while ${sets} could serve it; limit: ${seconds(limitMs)}`
+}
+
+function phasesOf(layout: Layout, faults: readonly TimedFaults[], needs: Needs): Phase[] {
+  const nodes = nodesOfSets(layout, needs.sets)
+  const relevant = faults.filter(
+    ({ crashed = [], silent = [], degraded = [], cuts = [], stoppedSets = [] }) =>
+      stoppedSets.some(id => needs.sets.includes(id)) ||
+      [...crashed, ...silent, ...degraded, ...cuts.flat()].some(node => nodes.includes(node))
+  )
+  const changesMs = relevant.flatMap(({ fromMs, untilMs }) => [fromMs, untilMs])
+  const edgesMs = [...new Set([-Infinity, ...changesMs, Infinity])].sort((a, b) => a - b)
+  return edgesMs.slice(1).map((untilMs, i) => {
+    const fromMs = edgesMs[i]!
+    const active = faults.filter(fault => fault.fromMs < untilMs && fault.untilMs > fromMs)
+    const all: Faults = {
+      crashed: active.flatMap(({ crashed = [] }) => crashed),
+      silent: active.flatMap(({ silent = [] }) => silent),
+      cuts: active.flatMap(({ cuts = [] }) => cuts),
+      stoppedSets: active.flatMap(({ stoppedSets = [] }) => stoppedSets),
+      degraded: active.flatMap(({ degraded = [] }) => degraded)
+    }
+    const duty = dutyOf(layout, all, needs)
+    return { fromMs, untilMs, duty, hasSilentGateway: hasSilentGateway(layout, all, needs) }
+  })
+}
+
+/**
+ * A quick error is no service either. Consecutive failures of one caller within one phase count as
+ * one wait, as if the caller had retried.
+ */
+function* withRetries(waits: readonly Wait[], phases: readonly Phase[]): Generator<Wait> {
+  const failingSinceMs = new Map<string, number>()
+  for (const wait of waits) {
+    if (wait.outcome !== 'failed') {
+      failingSinceMs.delete(wait.who)
+      yield wait
+      continue
+    }
+    const phase = phases.find(({ untilMs }) => untilMs > wait.untilMs)!
+    const sinceMs = failingSinceMs.get(wait.who) ?? wait.fromMs
+    const fromMs = sinceMs < phase.fromMs ? wait.fromMs : Math.min(sinceMs, wait.fromMs)
+    failingSinceMs.set(wait.who, fromMs)
+    yield { ...wait, fromMs }
+  }
+}
+
+/** @param doneMs when requests of the same class completed, ascending. */
+function* overduePeriods(
+  wait: Wait,
+  phases: readonly Phase[],
+  doneMs: readonly number[],
+  timeouts: Timeouts
+): Generator<Overdue> {
+  // A device may still be recovering from a phase that ended before this request began.
+  const recentMs = wait.fromMs - boundMs(timeouts) - timeouts.heartbeatMs
+  const recent = phases.filter(phase => phase.untilMs > recentMs && phase.fromMs < wait.untilMs)
+  let heartbeatMs = 0
+  let fromMs = wait.fromMs
+  let failovers = 0
+  for (const [i, phase] of recent.entries()) {
+    const { duty } = phase
+    const mayLosePush = wait.kind === 'delivery' && i > 0
+    if (phase.hasSilentGateway && wait.kind === 'delivery') heartbeatMs = timeouts.idleHeartbeatMs
+    if (phase.hasSilentGateway || duty !== 'prompt' || mayLosePush)
+      heartbeatMs ||= timeouts.heartbeatMs
+    if (phase.untilMs <= wait.fromMs) continue
+    if (phase.fromMs > wait.fromMs) {
+      const continues = duty === 'prompt' && recent[i - 1]!.duty === 'prompt'
+      failovers = continues ? failovers + 1 : 0
+      if (!continues) fromMs = phase.fromMs
+    }
+    if (duty === 'none') continue
+    const progressMs = duty === 'progress' ? doneMs.find(atMs => atMs > fromMs) : undefined
+    const untilMs = Math.min(wait.untilMs, phase.untilMs, progressMs ?? Infinity)
+    const limitMs = boundMs(timeouts) + failovers * failoverMs(timeouts) + heartbeatMs
+    if (untilMs - fromMs > limitMs) yield { wait, duty, fromMs, untilMs, limitMs }
+  }
+}

@@ -1,0 +1,23 @@
+import { simulate } from '@ringset/verify/sim/simulate.ts'
+import { expect, it } from 'vitest'
+import type { World } from '../../src/verify/sim/world.ts'
+import { mutantNamed } from '../mutants/registry.ts'
+import { calm, leaderOf } from '../support/scripted-world.ts'
+
+const swarm = { ...calm, sets: 1, arbiters: 1, users: 3, tickMs: 50, backends: 1, lookups: true }
+
+it.each([
+  [undefined, undefined],
+  ['election-needs-arbiter', 'liveness'],
+  ['offline-while-node-dead', 'presence']
+])('while nodes are dead, the defect %s fails the check %s', (mutant, check) => {
+  const verdict = simulate({
+    seed: 1,
+    faultMs: 4_000,
+    swarm,
+    variant: mutant === undefined ? undefined : mutantNamed(mutant),
+    script: world => world.kernel.schedule(3_000, () => world.node('a1').crash('killed', 0)),
+    freeze: (world: World) => ({ crashed: ['a1', leaderOf(world, 's1').nodeId] })
+  })
+  expect(verdict.check, verdict.text).toBe(check)
+})
