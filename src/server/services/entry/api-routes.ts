@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { preferringTcp } from '@ringset/core/base/host-port.ts'
-import { guestOrigin } from '@ringset/core/protocol/table/access/credentials.ts'
+import { guestOrigin, requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { readToken, signToken } from '@ringset/net/clients/cluster-tokens.ts'
 import type { FastifyInstance } from 'fastify'
@@ -117,6 +117,7 @@ export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
     async request => {
       const claim = readToken(options, bearerOf(request))
       if (typeof claim === 'string') throw new RingsetError(claim)
+      requireOpen(options.table().table, claim.uid)
       return choose(claim.uid, request.query, request.ip)
     }
   )
