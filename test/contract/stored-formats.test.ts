@@ -751,6 +751,24 @@ routerScript.push(
   step('beginErasure', { ...ofRevoked, after: 3 })
 )
 
+const notes = `p2p/${unseen}/${unseen}`
+const appendKeyed = (key: number): Step => [
+  'appendKeyed',
+  writer => {
+    const content = { clientMsgId: 2 ** 52 + key, type: 0, body: Buffer.from('hello') }
+    const payload = { session: notes, uid: unseen, deviceId: 'shop', ...content }
+    const rights = { isBackEnd: true, blocksPeer: false, editWindowMs: 0, keysMax: 300 }
+    writeAppend(writer, ofRevoked.slot, ofRevoked.slotEpoch, routing, payload, rights)
+  }
+]
+routerScript.push(appendKeyed(7), appendKeyed(5))
+routerScript.push(
+  step('expireKeys', {
+    beforeMs: entryWallMs + 1_000 * (routerScript.length - 1),
+    buckets: [`${notes}/${unseen}/`]
+  })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

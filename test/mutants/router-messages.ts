@@ -44,6 +44,18 @@ export const messageMutants: readonly Mutant[] = [
     tamper: forgetsWithLeader
   },
   {
+    name: 'keys-evicted',
+    breaks: 'Newer idempotency keys evict older ones within their window.',
+    noticedBy: ['kept-keys'],
+    world: { replays: true, users: 2, backends: 0, tiny: false, faults: [] },
+    tamper: () => ({
+      machine: machine => {
+        if (machine instanceof RouterMachine) machine.keptKeys.add = () => {}
+        return machine
+      }
+    })
+  },
+  {
     name: 'permit-ignored',
     breaks: 'A message is stored although its permit was used or revoked.',
     noticedBy: ['permits'],

@@ -123,6 +123,14 @@ export const moveMutants: readonly Mutant[] = [
       }))
   },
   {
+    name: 'keys-left-behind',
+    breaks: 'Only the last 255 idempotency keys of a sender move with the slot.',
+    noticedBy: ['kept-keys'],
+    world: { ...moves, users: 2, replays: true },
+    tamper: () =>
+      ofReads(read => ({ ...read, rows: read.rows.filter(({ key }) => !isOf('kept-keys', key)) }))
+  },
+  {
     name: 'index-left-behind',
     breaks: 'The session lists of users do not move with the slot.',
     noticedBy: ['liveness', 'copies', 'read-state'],

@@ -116,7 +116,7 @@ export class Publishes {
     const { type, body, header = contentHeader(session, message) } = message
     if (body.length > outbox.bodyLimitBytes) throw new RingsetError('BODY_TOO_LARGE')
     const deadlineAtMs = clock.nowMs() + publishDeadlineMs
-    outbox.add(new Outgoing(session, type, body, deadlineAtMs, done, id, { header }))
+    outbox.add(new Outgoing(session, type, body, deadlineAtMs, done, id, { header, key }))
     core.pump()
     return message
   }

@@ -51,7 +51,13 @@ const ofRequests: ReasonTable = {
   ...all('notAuthorized', 'GROUP_ARCHIVED', 'SLOW_MODE', 'USER_DEACTIVATED'),
   ...all('notAuthorized', 'USER_BLOCKED', 'NOT_AUTHOR', 'MESSAGE_REFUSED'),
   ...all('notAuthorized', 'ROOM_BANNED', 'ROOM_READ_ONLY', 'OUTSIDE_TENANT'),
-  ...all('quotaExceeded', 'BODY_TOO_LARGE', 'STORAGE_QUOTA_EXCEEDED', 'TOO_MANY_NEW_CONVERSATIONS'),
+  ...all(
+    'quotaExceeded',
+    'BODY_TOO_LARGE',
+    'STORAGE_QUOTA_EXCEEDED',
+    'TOO_MANY_KEYS',
+    'TOO_MANY_NEW_CONVERSATIONS'
+  ),
   ...all('quotaExceeded', 'RATE_LIMITED', 'ROOM_BUSY', 'TOO_MANY_ROOMS', 'TOO_MANY_SUBSCRIPTIONS')
 }
 

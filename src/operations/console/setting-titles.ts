@@ -71,6 +71,8 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     readBytesPerSecondPerUser: 'Read volume per second and user',
     workBytesPerSecondPerTenant: 'Guaranteed work per tenant',
     storedBytesPerUser: 'Storage for messages per user',
+    idempotencyWindowMs: 'Lifetime of idempotency keys',
+    idempotencyKeys: 'Idempotency keys per sender and conversation',
     editWindowMs: 'Time to edit or delete a message',
     newConversationsPerHour: 'New conversations per hour and user',
     newGroupsPerHour: 'New groups per hour and user',

@@ -59,7 +59,8 @@ export interface AppendOptions extends MemberPlace {
   readonly deferred?: boolean
   /**
    * Idempotency key: calls with the same key, from any process, append one message. The router
-   * remembers the last 255 keys of a user in a session.
+   * remembers the keys of a user in a session for `limits.idempotencyWindowMs` (by default a day),
+   * and always the last 255.
    */
   readonly key?: string
   /**
@@ -124,8 +125,10 @@ export class AppendIdentity {
     this.#lastId = 0
   }
 
-  #ids(key: string | undefined): Pick<BackendMessage, 'deviceId' | 'clientMsgId'> {
-    if (key !== undefined) return { deviceId: this.#deviceId, clientMsgId: idOfKey(key) }
+  #ids(key: string | undefined): Pick<BackendMessage, 'deviceId' | 'clientMsgId' | 'hasKey'> {
+    if (key !== undefined) {
+      return { deviceId: this.#deviceId, clientMsgId: idOfKey(key), hasKey: true }
+    }
     if (this.#lastId + idStepMax >= firstKeyId) this.renew()
     this.#lastId += 1 + process.hrtime()[1]
     return { deviceId: this.#deviceId, clientMsgId: this.#lastId }

@@ -501,7 +501,8 @@ export class ClientCore {
     const { clientMsgId, session, type, body, sequence } = item
     const deferred = item.isDeferred && this.#takesDeferred && isContent(item)
     const header = deferred ? { ...(item.header ?? plainHeader), deferred } : item.header
-    const send = { clientMsgId, session, type, header, body, order }
+    const hasKey = item.key !== undefined || undefined
+    const send = { clientMsgId, session, type, header, body, order, hasKey }
     this.#acknowledge()
     const request = packet('SEND', send)
     request.bootId = this.#bootId

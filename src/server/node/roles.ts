@@ -311,6 +311,8 @@ class RoleBuilder implements NodeRoles {
       limits: settings.derive(() => ({
         bodyBytes: config.limits.bodyBytes,
         editWindowMs: config.limits.editWindowMs,
+        idempotencyWindowMs: config.limits.idempotencyWindowMs,
+        idempotencyKeys: config.limits.idempotencyKeys,
         newConversationsPerHour: config.limits.newConversationsPerHour,
         newGroupsPerHour: config.limits.newGroupsPerHour,
         joinsPerHour: config.limits.joinsPerHour,

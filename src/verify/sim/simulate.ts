@@ -182,6 +182,7 @@ class Run {
     if (world.handlers !== undefined) world.handlers.working = false
     if (world.amender !== undefined) world.amender.working = false
     if (world.exporter !== undefined) world.exporter.working = false
+    if (world.replayer !== undefined) world.replayer.working = false
     if (world.scheduler !== undefined) world.scheduler.working = false
     if (world.accessWatch.restricted.length > 0) this.#endBans(world)
     const byMs = world.kernel.nowMs() + calmMs
@@ -269,6 +270,7 @@ class Run {
       if (waits !== undefined) return waits
     }
     if (world.backends.some(backend => backend.busy)) return 'a backend waits for a response'
+    if (world.replayer?.isBusy) return 'a replayed message waits for a response'
     if (world.scheduler?.isBusy) return 'a message with a permit waits for a response'
     if (world.amender?.problem !== undefined) return world.amender.problem
     if (world.handlers?.problem !== undefined) return world.handlers.problem

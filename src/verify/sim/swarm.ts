@@ -124,6 +124,8 @@ export interface Swarm extends ClusterShape {
   readonly handlers: boolean
   /** A service sends messages with permits, and cancels some of them. */
   readonly permits: boolean
+  /** A back end replays hundreds of keyed messages. That is slow, so no seed draws it. */
+  readonly replays?: boolean
   /** Further users have groups. */
   readonly groups: boolean
   /** A group becomes large with its third member. */

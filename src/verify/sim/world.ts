@@ -35,6 +35,7 @@ import { SimBackend } from './users/sim-backend.ts'
 import { SimDevice } from './users/sim-device.ts'
 import { SimExporter } from './users/sim-exporter.ts'
 import { SimHandlers } from './users/sim-handlers.ts'
+import { SimReplayer } from './users/sim-replayer.ts'
 import { SimScheduler } from './users/sim-scheduler.ts'
 
 /** The cluster and users of one seed. It contains the complete state of a simulation. */
@@ -68,6 +69,7 @@ export class World {
   amender: SimAmender | undefined
   exporter: SimExporter | undefined
   scheduler: SimScheduler | undefined
+  replayer: SimReplayer | undefined
   rollback: Rollback | undefined
   readonly sessions: string[] = []
   readonly #membersOf = new Map<string, readonly string[]>()
@@ -131,6 +133,7 @@ export class World {
       backends.push(this.#addAmender(this.nodes.length + backends.length))
     if (this.swarm.journal) backends.push(this.#addExporter(this.nodes.length + backends.length))
     if (this.swarm.permits) backends.push(this.#addScheduler(this.nodes.length + backends.length))
+    if (this.swarm.replays) backends.push(this.#addReplayer(this.nodes.length + backends.length))
     const nextIndex = this.nodes.length + backends.length
     this.handlers = this.swarm.handlers ? new SimHandlers(this, nextIndex) : undefined
     this.network.connect([...this.nodes, ...backends, ...(this.handlers?.processes ?? [])])
@@ -220,6 +223,14 @@ export class World {
     return new SimProcess(this, { index, id: 'scheduler', endpoints: [endpoint] }, process => {
       this.scheduler = new SimScheduler(this, process.env(endpoint))
       process.roles.set(endpoint, this.scheduler)
+    })
+  }
+
+  #addReplayer(index: number): SimProcess {
+    const endpoint = 'client/replayer'
+    return new SimProcess(this, { index, id: 'replayer', endpoints: [endpoint] }, process => {
+      this.replayer = new SimReplayer(this, process.env(endpoint))
+      process.roles.set(endpoint, this.replayer)
     })
   }
 

@@ -72,6 +72,7 @@ async function soakConfig(sink: SinkFields): Promise<ClusterConfigInput> {
     events: { sinks: [sink], keepMs: retentionMs },
     files: { reserveBytes: 0 },
     retention: { maxAgeMs: retentionMs, deduplicationMs: retentionMs, graceMs: 0 },
+    limits: { idempotencyWindowMs: retentionMs },
     // The smallest caches fill during the warm-up.
     storage: { cacheBytes: 8 * 2 ** 20 }
   }

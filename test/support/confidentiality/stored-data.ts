@@ -14,7 +14,7 @@ const unmarked = {
       journal-settings journal-limits journal-aside clock counts-bytes record-due record-count
       record-writes era former-logs expiry slot-retention archive-use restriction-count sequence
       erasures postponed-erasures history witnessed inbox-epoch branch-counts resumption
-      device-reset revocation-log`),
+      device-reset revocation-log key-expiry`),
     ...records(`informed-set index-change file-store file-sweep stopped-task`)
   ],
   'Only the console and the control port return them, and no outsider has a role.': records(
@@ -30,7 +30,7 @@ const unmarked = {
   'They have only numbers, and names that the outsiders know.': [
     ...words(`access deactivated erased-user stored-bytes user-left-runs user-left-group
       room-counter room-requests room-range thread-marks group-outsider slot-group group-copy timers
-      stubs retention tombstone`),
+      stubs retention tombstone kept-keys`),
     ...records(`account-list group-name default-group local-deactivation deactivation-change
       deactivation-notice file-message file-session own-file file-usage push-devices
       quiet-hours local-guest guest-change group-guest permit counted-files retired-uid`)

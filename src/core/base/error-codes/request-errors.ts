@@ -184,6 +184,11 @@ export const requestErrors = {
     'The message id or idempotency key was used before with different content.',
     'Use a new key for each message. Increase clientMsgId with each message and persist it across restarts, or use a new deviceId.'
   ),
+  TOO_MANY_KEYS: refusal(
+    622,
+    'The sender has reached the limit of unexpired idempotency keys in this conversation.',
+    'Send the message when older keys have expired. Operators can raise `limits.idempotencyKeys` or shorten `limits.idempotencyWindowMs`.'
+  ),
   OUT_OF_ORDER: entry(
     90,
     'unknown',

@@ -43,6 +43,7 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'BAD_SESSION',
   'DUPLICATE_EXPIRED',
   'MESSAGE_ID_REUSED',
+  'TOO_MANY_KEYS',
   'OUT_OF_ORDER',
   'RATE_LIMITED',
   'MESSAGE_REFUSED',

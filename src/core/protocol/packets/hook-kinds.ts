@@ -1,6 +1,6 @@
 import { optional, record, struct, u8, uint } from '#base/fields.ts'
 import { request } from './kind.ts'
-import { body, deviceId, messageHeader, rewrittenBody, session, uid } from './layouts.ts'
+import { body, deviceId, hasKey, messageHeader, rewrittenBody, session, uid } from './layouts.ts'
 import { roomPublication } from './room-kinds.ts'
 
 const fromLogics = { clients: false, gateways: false, users: false, waits: true } as const
@@ -20,7 +20,8 @@ export const hookKinds = {
       clientMsgId: uint(),
       type: u8(),
       header: messageHeader,
-      body
+      body,
+      hasKey
     }),
     struct({
       stored: optional(record({ msgid: uint(), atMs: uint(), rewritten: optional(rewrittenBody) }))

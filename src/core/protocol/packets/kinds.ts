@@ -37,6 +37,7 @@ import {
   deviceId,
   evictionReasons,
   hardLimits,
+  hasKey,
   highWaterMark,
   historyPage,
   isRolledBack,
@@ -78,9 +79,17 @@ const cursors = list(cursor, hardLimits.listItems)
 const watched = list(uid, hardLimits.watchedUsers)
 
 const send = struct(
-  { clientMsgId: uint(), session, type: u8(), header: messageHeader, body, order: messageOrder },
+  {
+    clientMsgId: uint(),
+    session,
+    type: u8(),
+    header: messageHeader,
+    body,
+    order: messageOrder,
+    hasKey
+  },
   undefined,
-  sendCodec(hardLimits, messageHeader)
+  sendCodec(hardLimits, messageHeader, hasKey)
 )
 const ack = struct(
   { clientMsgId: uint(), session, msgid: uint(), duplicate: bool(), atMs: uint(), rewritten },

@@ -367,3 +367,6 @@ export const batchSlots = optional(list(u16(), 0xffff))
  * count that time as congestion.
  */
 export const hookMs = added(optional(uint()), undefined)
+
+/** The clientMsgId stands for a key that the application chose, and that it may replay later. */
+export const hasKey = added(optional(bool()), undefined)

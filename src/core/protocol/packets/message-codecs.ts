@@ -107,6 +107,7 @@ export const pageCodec = <T>(
 
 interface ContentFields {
   clientMsgId: number
+  hasKey?: boolean | undefined
   session: string
   type: number
   header?: Header
@@ -117,7 +118,11 @@ interface SendFields extends ContentFields {
   order?: MessageOrder | undefined
 }
 
-export const sendCodec = (limits: Limits, headers: Codec<Header>): Codec<SendFields> => ({
+export const sendCodec = (
+  limits: Limits,
+  headers: Codec<Header>,
+  flag: Codec<boolean | undefined>
+): Codec<SendFields> => ({
   write(w, send) {
     w.varint(send.clientMsgId)
     w.string(send.session)
@@ -125,6 +130,7 @@ export const sendCodec = (limits: Limits, headers: Codec<Header>): Codec<SendFie
     headers.write(w, send.header)
     w.bytes(send.body)
     messageOrder.write(w, send.order)
+    flag.write(w, send.hasKey)
   },
   read(r) {
     const clientMsgId = r.varint()
@@ -132,7 +138,8 @@ export const sendCodec = (limits: Limits, headers: Codec<Header>): Codec<SendFie
     const type = r.u8()
     const header = headers.read(r)
     const body = r.bytes(limits.bodyBytes)
-    return { clientMsgId, session, type, header, body, order: messageOrder.read(r) }
+    const order = messageOrder.read(r)
+    return { clientMsgId, session, type, header, body, order, hasKey: flag.read(r) }
   }
 })
 
@@ -196,6 +203,7 @@ export const appendCodec = (
     w.bytes(append.body)
     appendOrder.write(w, append.order)
     flag.write(w, append.counted)
+    flag.write(w, append.hasKey)
   },
   read(r) {
     const session = r.string(limits.sessionBytes)
@@ -206,6 +214,8 @@ export const appendCodec = (
     const header = headers.read(r)
     const body = r.bytes(limits.bodyBytes)
     const order = appendOrder.read(r)
-    return { session, uid, deviceId, clientMsgId, type, header, body, order, counted: flag.read(r) }
+    const counted = flag.read(r)
+    const hasKey = flag.read(r)
+    return { session, uid, deviceId, clientMsgId, type, header, body, order, counted, hasKey }
   }
 })

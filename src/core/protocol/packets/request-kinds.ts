@@ -34,6 +34,7 @@ import {
   cursor,
   deviceId,
   hardLimits,
+  hasKey,
   highWaterMark,
   hookMs,
   isRolledBack,
@@ -104,7 +105,8 @@ const append = struct(
     body,
     order: appendOrder,
     /** Set by a logic once QUOTA has counted this new conversation against the sender's limit. */
-    counted
+    counted,
+    hasKey
   },
   undefined,
   appendCodec(hardLimits, messageHeader, counted)

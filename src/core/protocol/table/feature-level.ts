@@ -21,6 +21,8 @@ export const featureLevels = {
   chosenHistory: 9,
   /** The log marks background writes of records, and a second arbiter skips epochs. */
   housekeeping: 9,
+  /** Routers keep the idempotency keys of messages for a time, not only the last 255. */
+  keptKeys: 9,
   /** An upload address names the API key that has created it, and ends with that key. */
   keyedUploads: 9,
   /** The routing table tells a set from an earlier one with the same name. */

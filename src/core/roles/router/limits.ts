@@ -19,6 +19,9 @@ export interface RouterLimits {
   readonly devices: Readonly<Record<DeviceClass, number>>
   /** Time in which a user may edit or recall a message; 0 = no limit. */
   readonly editWindowMs: number
+  /** How long `KeptKeys` keeps a key, and how many one sender may have in one session. */
+  readonly idempotencyWindowMs: number
+  readonly idempotencyKeys: number
   /** What one user may begin within an hour; 0 = no limit. */
   readonly newConversationsPerHour: number
   readonly newGroupsPerHour: number
@@ -84,6 +87,8 @@ export const defaultRouterLimits: RouterLimits = {
   bodyBytes: 64 * 1024,
   devices: { mobile: 1, desktop: 1, web: 8, bot: 32 },
   editWindowMs: 0,
+  idempotencyWindowMs: 86_400_000,
+  idempotencyKeys: 100_000,
   newConversationsPerHour: 0,
   newGroupsPerHour: 0,
   joinsPerHour: 0,

@@ -5,6 +5,7 @@ from dataclasses import astuple, dataclass
 from enum import IntEnum
 
 from .errors import RingsetError, code_of
+from .sessions import FIRST_KEY_ID
 from .wire import Reader, sized, text, texts, u48, uint
 
 
@@ -157,7 +158,8 @@ def append(
     numbers = order.position, order.after, order.window, order.conn_seq
     ordered = b"\1" + sized(u48(order.stream) + b"".join(map(uint, numbers)))
     not_counted = b"\0"
-    return identity + content + ordered + not_counted
+    has_key = b"\1\1" if client_msg_id >= FIRST_KEY_ID else b"\0"
+    return identity + content + ordered + not_counted + has_key
 
 
 def sequence(name: str, count: int) -> bytes:

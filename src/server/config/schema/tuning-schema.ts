@@ -84,6 +84,20 @@ export const limits = z.strictObject({
     tradeOff: 'Longer lets users correct more, but also change what others have answered.',
     isSettable: true
   }),
+  idempotencyWindowMs: milliseconds({
+    range: { initial: 86_400_000, min: 1_000, max: 2_592_000_000 },
+    about:
+      'Minimum time for which the routers remember the idempotency key of a message. The last 255 keys of a sender in a conversation are remembered longer. A change also applies to stored keys.',
+    tradeOff: 'Longer covers later replays, but senders reach `limits.idempotencyKeys` sooner.',
+    isSettable: true
+  }),
+  idempotencyKeys: count({
+    range: { initial: 100_000, min: 255, max: 1_000_000 },
+    about:
+      'Unexpired idempotency keys of one sender in one conversation. At the limit, messages with new keys are refused.',
+    tradeOff: 'A key takes about 20 bytes, which a slot move copies while writes to the slot wait.',
+    isSettable: true
+  }),
   newConversationsPerHour: count({
     range: { initial: 100, min: 0, max: 100_000 },
     about:

@@ -46,6 +46,7 @@ import { ArchiveWatch } from './retention/archive-watch.ts'
 import { DeletionClock } from './retention/deletion-clock.ts'
 import { Expiry } from './retention/expiry.ts'
 import { JournalLimits } from './retention/journal-limits.ts'
+import { KeyExpiry } from './retention/key-expiry.ts'
 import { SlotPolicies } from './retention/slot-policies.ts'
 import { StorageQuota } from './retention/storage-quota.ts'
 import { TenantQuota } from './retention/tenant-quota.ts'
@@ -165,8 +166,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     ...quotaParts,
     clock,
     journalLimits,
-    policies: new SlotPolicies(shared),
-    expiry: new Expiry(shared, groups),
+    ...createExpiry(shared, groups),
     archiveWatch: new ArchiveWatch(parts, proposals),
     records: new RecordRequests(shared, fencing.fence, tenantQuota),
     rooms: new RoomHome(shared, tenantQuota),
@@ -184,6 +184,14 @@ export function createLeaderParts(ports: LeaderPorts) {
     balancer: new LeaderBalancer(parts, ports.balance),
     ...createMoves({ ...shared, ...fencing, survives, arbiterReachable }, puller, ports.arbiters)
   } satisfies Record<string, LeaderPart>
+}
+
+function createExpiry(shared: SharedPorts, groups: GroupRequests) {
+  return {
+    policies: new SlotPolicies(shared),
+    expiry: new Expiry(shared, groups),
+    keyExpiry: new KeyExpiry(shared)
+  }
 }
 
 function createQuotas(shared: SharedPorts) {

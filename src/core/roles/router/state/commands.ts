@@ -1,7 +1,7 @@
 import { type ByteReader, type ByteWriter, putU16, putU48 } from '#base/bytes.ts'
 import { assert, RingsetError } from '#base/errors.ts'
 import type { SlotRange, Split } from '#protocol/table/table.ts'
-import { amendArchived, append } from './commands/append.ts'
+import { amendArchived, append, appendKeyed } from './commands/append.ts'
 import { channelCommands } from './commands/channel-commands.ts'
 import type { Command, Handler } from './commands/command.ts'
 import { cursorCommands } from './commands/cursor-commands.ts'
@@ -29,6 +29,7 @@ import { divisionCommands } from './splits/division-commands.ts'
 export const commands = {
   append,
   amendArchived,
+  appendKeyed,
   ...archiveCommands,
   ...channelCommands,
   ...cursorCommands,

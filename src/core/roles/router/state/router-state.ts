@@ -31,6 +31,7 @@ import { Sequences } from './sequences.ts'
 import { Dedup } from './sessions/dedup.ts'
 import { Gaps } from './sessions/gaps.ts'
 import { importedCopyRows } from './sessions/imported-copies.ts'
+import { KeptKeys } from './sessions/kept-keys.ts'
 import { Members } from './sessions/members.ts'
 import { isContact } from './sessions/read-cursors.ts'
 import { countMessage } from './sessions/session-state.ts'
@@ -91,6 +92,7 @@ export class RouterState {
   readonly eras: Eras
   readonly sessions: Sessions
   readonly dedup: Dedup
+  readonly keptKeys: KeptKeys
   readonly gaps: Gaps
   readonly channels: Channels
   readonly changes: ChangeLog
@@ -137,6 +139,7 @@ export class RouterState {
     catalog.addSlotRows(timelineRows)
     catalog.addSlotRows(importedCopyRows)
     this.dedup = new Dedup(catalog, this.sessions)
+    this.keptKeys = new KeptKeys(catalog)
     this.gaps = new Gaps(catalog)
     this.channels = new Channels(catalog)
     this.changes = new ChangeLog(catalog)

@@ -219,7 +219,7 @@ export class ClientRequests {
   #submit(connection: Connection, request: Packet<'SEND'>, costBytes: number): void {
     const { uid, heardAtMs } = connection
     const { deviceId, connSeq } = connection.route!
-    const { clientMsgId, session, type, header, body, order: own } = request.payload
+    const { clientMsgId, session, type, header, body, order: own, hasKey } = request.payload
     const order = own && {
       stream: own.stream,
       position: own.position,
@@ -228,7 +228,7 @@ export class ClientRequests {
       // Routers take connSeq 0 for a back end.
       connSeq: connSeq || 1
     }
-    const submit = { session, uid, deviceId, clientMsgId, type, header, body, order }
+    const submit = { session, uid, deviceId, clientMsgId, type, header, body, order, hasKey }
     connection.sends ??= new SmallMap()
     connection.sends.set(request.sequence, request)
     this.#env.metrics.count('transfer_sends_total')

@@ -49,7 +49,8 @@ async function send(request: SendRequest, { actor }: Call, key: string | undefin
 
 /**
  * Limit of the messages of one sender to one conversation in a batch with an `Idempotency-Key`.
- * Routers remember 255 keys of that sender; the rest is for other calls before the retry.
+ * Routers remember only that sender's last 255 values of `clientId`, and before cluster version 4.0
+ * as many keys. The rest is for other calls before the retry.
  */
 const keyedBatchItems = 100
 

@@ -7,6 +7,7 @@ import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { Message } from '#protocol/packets/layouts.ts'
 import { isAmendment, messageKinds } from '#protocol/packets/message-header.ts'
 import { isGroup } from '#protocol/session.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { type ArchivedTarget, judgeAmendment } from '../../state/conversations/amendment-rules.ts'
 import { isTooSoon } from '../../state/groups/group-rules.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
@@ -44,6 +45,12 @@ export function hasDeactivated({ machine, rows }: RouterParts, uids: readonly st
   return uids.some(uid => machine.records.deactivated.includes(rows, uid))
 }
 
+/** Whether a message's id belongs in `KeptKeys`. Before cluster version 4.0, none does. */
+export function keepsKey({ env }: RouterParts, { hasKey, clientMsgId }: Sent): boolean {
+  if (hasKey !== true || clientMsgId < firstKeyId) return false
+  return hasLevel(env.table().table, featureLevels.keptKeys)
+}
+
 /** What the command `append` would decide now about a message of a user, apart from its order. */
 export function checkAppend(
   parts: RouterParts,
@@ -55,7 +62,9 @@ export function checkAppend(
   const { machine, rows, env } = parts
   const { session, uid, clientMsgId, header } = sent
   const row = machine.sessions.get(rows, route.slot, session)
-  const msgid = machine.dedup.find(machine.dedup.get(rows, row, senderOf(sent)), clientMsgId)
+  const msgid =
+    machine.dedup.find(machine.dedup.get(rows, row, senderOf(sent)), clientMsgId) ||
+    (keepsKey(parts, sent) ? machine.keptKeys.find(rows, row, uid, clientMsgId) : 0)
   if (msgid < 0) return 'DUPLICATE_EXPIRED'
   if (msgid > 0) return repetition(msgid, readMessage(rows, row, msgid), sent)
 

@@ -38,7 +38,8 @@ export class MessagePlans {
   /** Reads ahead for a message whose home is this set. */
   readFor(from: EndpointId, payload: PayloadOf<'APPEND'>, route: SessionRoute): Readiness {
     const { env, machine, replica } = this.#ports.parts
-    if (payload.header === undefined && machine.sessions.isWarm(payload.session)) return ready
+    const isPlain = payload.header === undefined && !payload.hasKey
+    if (isPlain && machine.sessions.isWarm(payload.session)) return ready
     const reads = replica.readAhead(this.#ofAppend(from, payload, route))
     if (!reads.isReady) env.metrics.count('router_uncached_messages_total')
     return reads
@@ -59,6 +60,9 @@ export class MessagePlans {
     const stored = this.ofMessage(message, route)
     return attempt => {
       stored(attempt)
+      if (payload.hasKey) {
+        attempt(() => parts.machine.keptKeys.find(parts.rows, message, uid, payload.clientMsgId))
+      }
       if (isGroup(session)) attempt(() => parts.machine.groups.home(parts.rows, { slot, session }))
       else attempt(() => blocksAtHome(parts, route, payload))
       attempt(() => admission.isBanned(from, uid))

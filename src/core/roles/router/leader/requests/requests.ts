@@ -47,7 +47,7 @@ import type { ArchivedTarget } from '../../state/conversations/amendment-rules.t
 import { rulesOf } from '../../state/participants/session-rules.ts'
 import type { Registration } from '../../state/users/presence.ts'
 import { isOutsideTenant } from '../conversations/access.ts'
-import { blocksAtHome, hasDeactivated } from '../conversations/append-check.ts'
+import { blocksAtHome, hasDeactivated, keepsKey } from '../conversations/append-check.ts'
 import { withMarkedRecall } from '../conversations/marked-recall.ts'
 import type { Quotas } from '../conversations/quotas.ts'
 import {
@@ -319,7 +319,7 @@ export class Requests {
       (!isFree &&
         this.#with.storage.isExceeded(payload.header?.onBehalfOf ?? payload.uid, length)) ||
       (!isRecall && this.#with.tenantQuota.isExceeded(route.slot, length))
-    const { editWindowMs } = this.#with.limits
+    const { editWindowMs, idempotencyKeys } = this.#with.limits
     const isToDeactivated = !isFree && hasDeactivated(this.#with.parts, route.members)
     const rights = {
       isBackEnd: isExempt,
@@ -328,6 +328,7 @@ export class Requests {
       isToDeactivated,
       statesLifetime: true,
       editWindowMs,
+      keysMax: keepsKey(this.#with.parts, payload) ? idempotencyKeys : undefined,
       archived
     }
     const header = withheld ? { ...(payload.header ?? plainHeader), withheld } : payload.header

@@ -17,6 +17,7 @@
 
 import type { ByteReader, ByteWriter } from '#base/bytes.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { optional, struct, uint } from '#base/fields.ts'
 import { platformBytes } from '#base/platform-bytes.ts'
 import { messageTypes } from '#protocol/content/message-check.ts'
 import { decodeMessage, encodeMessage, isRecalled } from '#protocol/content/stored-message.ts'
@@ -35,6 +36,7 @@ import {
   plainHeader
 } from '#protocol/packets/message-header.ts'
 import { isGroup, routingKeyOf } from '#protocol/session.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import {
   type ArchivedTarget,
@@ -62,7 +64,7 @@ import {
 import { contentRefusal } from '../threads/thread-rules.ts'
 import { applyMessage } from './apply-message.ts'
 import { type AppliedEntry, type CommandError, commandError, type Handler } from './command.ts'
-import { planMessage } from './message-rows.ts'
+import { type Planning, planMessage } from './message-rows.ts'
 
 export interface AppendResult {
   readonly msgid: number
@@ -83,16 +85,40 @@ export interface AppendRouting {
 export const append: Handler = {
   number: 1,
   execute: executeAppend,
+  plan: (planning, reader, data) => planAppend(planning, readAppend(reader, data))
+}
+
+function planAppend(planning: Planning, sent: Append): void {
+  const { slot, session, localMembers } = sent
+  const isPlain = sent.headerEnd === sent.kindStart
+  if (isPlain && planning.state.sessions.isWarm(session)) return
+  const header = isPlain ? undefined : messageIn(layTimelineRow(0, 0, 0, sent)).header
+  const from = (): string => uidOf(sent)
+  const senders = (): string[] => sendersOf(sent)
+  const isKeyed = sent.clientMsgId >= firstKeyId
+  planMessage(planning, { slot, session, localMembers, from, senders, isKeyed, header })
+}
+
+/** `keysMax`: how many keys the sender may have in the session. */
+const keyedFields = struct({ keysMax: uint(), archived: optional(archivedTarget) })
+
+/**
+ * The command for a message whose idempotency key goes into `KeptKeys`. It has `keyedFields`, and
+ * then the fields of `append`.
+ */
+export const appendKeyed: Handler = {
+  number: 153,
+  level: featureLevels.keptKeys,
+  execute(state, reader, entry) {
+    const { archived, keysMax } = keyedFields.read(reader)
+    return executeAppend(state, reader, entry, archived, keysMax)
+  },
   plan(planning, reader, data) {
+    const { state, rows, attempt } = planning
+    keyedFields.read(reader)
     const sent = readAppend(reader, data)
-    const { slot, session, localMembers } = sent
-    const isPlain = sent.headerEnd === sent.kindStart
-    if (isPlain && planning.state.sessions.isWarm(session)) return
-    const header = isPlain ? undefined : messageIn(layTimelineRow(0, 0, 0, sent)).header
-    const from = (): string => uidOf(sent)
-    const senders = (): string[] => sendersOf(sent)
-    const isKeyed = sent.clientMsgId >= firstKeyId
-    planMessage(planning, { slot, session, localMembers, from, senders, isKeyed, header })
+    attempt(() => state.keptKeys.find(rows, sent, uidOf(sent), sent.clientMsgId))
+    planAppend(planning, sent)
   }
 }
 
@@ -117,6 +143,8 @@ const unrestricted: SenderRights & {
   /** A message under a timer gets the field `lifetimeMs`. Old log entries lack this flag. */
   readonly statesLifetime?: boolean
   readonly archived?: ArchivedTarget | undefined
+  /** Present if the message's key must be kept: see `appendKeyed`. */
+  readonly keysMax?: number | undefined
 } = {
   isBackEnd: false,
   blocksPeer: false,
@@ -138,9 +166,14 @@ export function writeAppend(
   payload: PayloadOf<'APPEND'>,
   rights = unrestricted
 ): void {
-  const { archived } = rights
-  writer.u8(archived === undefined ? append.number : amendArchived.number)
-  if (archived !== undefined) archivedTarget.write(writer, archived)
+  const { archived, keysMax } = rights
+  if (keysMax !== undefined) {
+    writer.u8(appendKeyed.number)
+    keyedFields.write(writer, { keysMax, archived })
+  } else if (archived !== undefined) {
+    writer.u8(amendArchived.number)
+    archivedTarget.write(writer, archived)
+  } else writer.u8(append.number)
   writer.u16(slot)
   writer.varint(slotEpoch)
   writer.varint(localMembers)
@@ -257,7 +290,8 @@ function executeAppend(
   state: RouterState,
   reader: ByteReader,
   entry: AppliedEntry,
-  archived?: ArchivedTarget
+  archived?: ArchivedTarget,
+  keysMax = 0
 ): AppendResult | CommandError {
   const { data, rows, wallMs } = entry
   const sent = readAppend(reader, data)
@@ -269,7 +303,9 @@ function executeAppend(
   const row = state.sessions.get(rows, slot, session)
   const { 0: sender, 1: streamOwner } = sendersOf(sent)
   const seen = state.dedup.get(rows, row, sender)
-  const before = state.dedup.find(seen, clientMsgId)
+  const before =
+    state.dedup.find(seen, clientMsgId) ||
+    (keysMax && state.keptKeys.find(rows, row, uidOf(sent), clientMsgId))
   if (before < 0) return commandError('DUPLICATE_EXPIRED')
   const streams = order && streamOwner !== sender ? state.dedup.get(rows, row, streamOwner) : seen
   const outOfTurn = order && orderRefusal(streams, order, wallMs)
@@ -283,18 +319,13 @@ function executeAppend(
     return duplicateResult(rows, slot, session, before, sent)
   }
   const { kind } = sent
-  if (isGroup(session)) {
-    const uid = uidOf(sent)
-    const at = { groups: state.groups, rows, group: row }
-    const refused = postRefusal(at, uid, kind, wallMs)
-    const isAllowed = refused === 'GROUP_DISSOLVED' && isMarkedRecall(sent)
-    if (refused !== undefined && !isAllowed) return commandError(refused)
-    const isOfUser = (sent.flags & backEndFlag) === 0
-    if (isOfUser && isTooSoon(at, uid, kind, wallMs)) return commandError('SLOW_MODE')
-  }
+  const refused = isGroup(session) ? groupRefusal(state, entry, row, sent) : undefined
+  if (refused !== undefined) return commandError(refused)
   if (outOfTurn) return commandError(outOfTurn)
   const verdict = judge(state, entry, row, sent, archived)
   if (typeof verdict === 'string') return commandError(verdict)
+  const isFull = keysMax > 0 && state.keptKeys.count(rows, row, uidOf(sent)) >= keysMax
+  if (isFull && kind !== messageKinds.recall) return commandError('TOO_MANY_KEYS')
   const permit = sent.headerEnd - sent.kindStart >= permitHeaderBytes ? permitOf(sent) : undefined
   if (permit !== undefined && !state.permits.isOpen(rows, row, permit, uidOf(sent))) {
     return commandError('DUPLICATE_EXPIRED')
@@ -320,11 +351,29 @@ function executeAppend(
     state.dailyCounts.addMessage(entry, session, () => uidOf(sent))
   }
   state.dedup.add(seen, clientMsgId, msgid, order?.window ?? defaultWindow)
+  if (keysMax > 0 && !isFull)
+    state.keptKeys.add(rows, row, uidOf(sent), { id: clientMsgId, msgid, atMs: wallMs })
   if (order) advanceStream(streams, order, wallMs)
   state.dedup.save(seen)
   if (streams !== seen) state.dedup.save(streams)
   announce(state, entry, row, stored, targetSets, kind === messageKinds.content)
   return { msgid, duplicate: false, atMs: wallMs }
+}
+
+/** Why the rules of a group forbid this message; undefined if they allow it. */
+function groupRefusal(
+  { groups }: RouterState,
+  { rows, wallMs }: AppliedEntry,
+  group: SessionRow,
+  sent: Append
+): ErrorCode | undefined {
+  const uid = uidOf(sent)
+  const at = { groups, rows, group }
+  const refused = postRefusal(at, uid, sent.kind, wallMs)
+  const isAllowed = refused === 'GROUP_DISSOLVED' && isMarkedRecall(sent)
+  if (refused !== undefined && !isAllowed) return refused
+  const isOfUser = (sent.flags & backEndFlag) === 0
+  return isOfUser && isTooSoon(at, uid, sent.kind, wallMs) ? 'SLOW_MODE' : undefined
 }
 
 /**

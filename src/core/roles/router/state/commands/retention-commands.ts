@@ -11,6 +11,8 @@ import {
   retentionPolicy
 } from '#protocol/packets/retention-kinds.ts'
 import { isGroup, parseSession } from '#protocol/session.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
+import { slotOfKey } from '#protocol/table/slot-of.ts'
 import { rulesOf } from '../participants/session-rules.ts'
 import { MessageFiles } from '../records/message-files.ts'
 import { firstAfter, installBase } from '../retention/bases.ts'
@@ -19,6 +21,7 @@ import { reschedule, retryMs } from '../retention/schedule.ts'
 import { nextTimerStep } from '../retention/timer-steps.ts'
 import { newTimer, timersMax } from '../retention/timers.ts'
 import type { RouterState } from '../router-state.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { hasSenderRows } from '../sessions/recent-senders.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { appendOwnMessage, beginEra } from './append.ts'
@@ -38,6 +41,20 @@ const limits = { maxAgeMs: uint(), maxCount: uint() }
 
 /** The commands that delete old messages: see docs/operate/retention.md. */
 export const retentionCommands = {
+  /** Removes old keys from buckets of `KeptKeys`. It skips slots that the set does not serve. */
+  expireKeys: command({
+    number: 154,
+    level: featureLevels.keptKeys,
+    layout: struct({ beforeMs: uint(), buckets: list(text(hardLimits.rowKeyBytes)) }),
+    apply({ keptKeys, ownership }, { beforeMs, buckets }, { rows, space }) {
+      for (const bucket of buckets) {
+        const slot = slotOfKey(rowOwners.session.nameOf(bucket), space)
+        if (ownership.state(rows, slot) === 'owned') keptKeys.expire(rows, slot, bucket, beforeMs)
+      }
+      return { done: true }
+    }
+  }),
+
   /**
    * Stores the policy of the cluster or the tenant in these slots, by the table of `tableEpoch`.
    */

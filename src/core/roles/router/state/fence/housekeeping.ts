@@ -34,6 +34,7 @@ const housekeeping: Record<string, readonly CommandName[]> = {
     'scheduleSessions',
     'expire',
     'expireSenders',
+    'expireKeys',
     'disappear',
     'keepTombstones'
   ],

@@ -52,8 +52,8 @@ const scratch = new ByteWriter()
  *
  * It works like the anti-replay window of IPsec, but it also stores the msgid of each id. A device
  * counts its clientMsgIds, so it used or abandoned an id below a full window long ago. Keys have no
- * order: a full window drops the key that was used first, which would count as new if it came
- * again.
+ * order: a full window drops the key that was used first. It then counts as new, unless
+ * `KeptKeys` has it.
  *
  * The state of a sender is in the row of its session while it is small and recent, so that most
  * messages change only that row. Otherwise it has a row in this table.

@@ -115,6 +115,9 @@ extension type const ErrorCode(String name) {
   /// The message id or idempotency key was used before with different content.
   static const messageIdReused = ErrorCode('MESSAGE_ID_REUSED');
 
+  /// The sender has reached the limit of unexpired idempotency keys in this conversation.
+  static const tooManyKeys = ErrorCode('TOO_MANY_KEYS');
+
   /// The message arrived before its predecessor was stored, or a newer connection of its device
   /// has written to the session. An earlier attempt may still succeed.
   static const outOfOrder = ErrorCode('OUT_OF_ORDER');

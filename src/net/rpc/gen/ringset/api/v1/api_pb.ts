@@ -7056,8 +7056,8 @@ export const HandlerResultSchema: GenMessage<HandlerResult> = /*@__PURE__*/
  * gRPC, the trailers `ringset-code`, `ringset-outcome` and `retry-after` have these values.
  *
  * **Retries.** With the header `Idempotency-Key`, a retried change takes effect once. The cluster
- * remembers the last 255 keys of a sender in a conversation, also after failures. In addition, a
- * server remembers its answers for up to a day.
+ * remembers the keys of messages for a day by default, and always the last 255 of a sender in a
+ * conversation, even after failures. In addition, a server remembers its answers for up to a day.
  *
  * @generated from service ringset.api.v1.ServerApi
  */

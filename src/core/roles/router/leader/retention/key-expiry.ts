@@ -1,0 +1,87 @@
+import { restMs } from '#base/collections/tick-list.ts'
+import { isCommandError } from '../../state/commands/command.ts'
+import { writeCommand } from '../../state/commands.ts'
+import { bucketOfIndex, keyIndexAt } from '../../state/sessions/kept-keys.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+
+/** A key may outlive its window by this share, so that one write of a bucket removes many keys. */
+const slackShare = 0.05
+const pauseMaxMs = 60_000
+const pageBytes = 8 * 1024
+
+/** A leader's progress in the index of buckets. */
+interface Scan {
+  /** `Ownership.changes` when the scan began. */
+  readonly changes: number
+  /** Reads begin here, because LevelDB would iterate over all deleted rows before it. */
+  after: string
+  isBusy: boolean
+}
+
+/** Removes the idempotency keys whose window has passed, a page of `KeptKeys` buckets at a time. */
+export class KeyExpiry {
+  readonly #ports: SharedPorts
+  #scan: Scan | undefined
+  #idleSinceMs: number
+
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
+    this.#idleSinceMs = ports.parts.env.nowMs()
+  }
+
+  onLeadership(): void {
+    this.#scan = undefined
+  }
+
+  tick(nowMs: number): number {
+    const { parts, limits } = this.#ports
+    const pauseMs = Math.min(limits.idempotencyWindowMs * slackShare, pauseMaxMs)
+    if (nowMs < this.#idleSinceMs + pauseMs || parts.env.table().epoch === 0) return restMs
+    const { changes } = parts.machine.ownership
+    // A slot that has arrived or was unsealed may have buckets that the scan has already passed.
+    if (this.#scan?.changes !== changes)
+      this.#scan = { changes, after: keyIndexAt(0), isBusy: false }
+    if (!this.#scan.isBusy) this.#readPage(this.#scan)
+    return 0
+  }
+
+  #readPage(scan: Scan): void {
+    const { env, readRows } = this.#ports.parts
+    const before = this.#dueBelow(env.wallMs())
+    // The clock has gone back, or the window has grown.
+    if (scan.after >= before) scan.after = keyIndexAt(0)
+    scan.isBusy = true
+    readRows({ after: scan.after, before, maxBytes: pageBytes }, ({ rows }) => {
+      scan.isBusy = false
+      if (scan !== this.#scan) return
+      const keys = rows.map(([key]) => key)
+      if (keys.length === 0 || !this.#expire(scan, keys)) this.#idleSinceMs = env.nowMs()
+    })
+  }
+
+  /** Proposes the expiry of those index rows that are due. Returns false if it proposed nothing. */
+  #expire(scan: Scan, indexKeys: readonly string[]): boolean {
+    const { parts, limits, proposals, clock } = this.#ports
+    // Unlike this leader's own clock, the deletion clock cannot jump ahead.
+    const wallMs = clock.wallMs()
+    const dueBelow = this.#dueBelow(wallMs)
+    const due = indexKeys.filter(key => key < dueBelow)
+    const writer = due.length > 0 ? proposals.open() : undefined
+    if (writer === undefined) return false
+    const beforeMs = wallMs - limits.idempotencyWindowMs
+    writeCommand(writer, 'expireKeys', { beforeMs, buckets: due.map(bucketOfIndex) })
+    scan.isBusy = true
+    proposals.own(result => {
+      scan.isBusy = false
+      if (isCommandError(result)) this.#idleSinceMs = parts.env.nowMs()
+      else scan.after = due.at(-1)!
+    })
+    parts.env.flushIn(0)
+    return true
+  }
+
+  #dueBelow(wallMs: number): string {
+    const ageMs = this.#ports.limits.idempotencyWindowMs * (1 + slackShare)
+    return keyIndexAt(Math.max(Math.floor(wallMs - ageMs), 0))
+  }
+}

@@ -1,0 +1,72 @@
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import type { RoleEnv } from '@ringset/core/protocol/role.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { OrderedAppends, RouteRole } from '@ringset/core/roles/route'
+import type { SimContext } from '../context.ts'
+import { isFailure } from '../history.ts'
+import { SimFailure } from '../invariants/invariants.ts'
+
+const deadlineMs = 2_000
+const pauseMs = 500
+const uid = 'q0'
+const sessions = ['q1', 'q2', 'q3'].map(peer => p2pSession(uid, peer))
+/** More than the 255 keys that routers remember regardless of their age. */
+const backlogMessages = 270
+
+/**
+ * A queue consumer that restarts again and again, and replays its whole backlog of keyed messages
+ * each time. It checks that a key always gets the same msgid (I-4).
+ */
+export class SimReplayer extends RouteRole {
+  working = true
+  readonly #world: SimContext
+  readonly #env: RoleEnv
+  readonly #msgids = new Map<string, number>()
+  #openCalls = 0
+  #nextAtMs = 0
+  #runs = 0
+
+  constructor(world: SimContext, env: RoleEnv) {
+    super(env)
+    this.#world = world
+    this.#env = env
+  }
+
+  get isBusy(): boolean {
+    return this.#openCalls > 0
+  }
+
+  override tick(): void {
+    super.tick()
+    const nowMs = this.#env.nowMs()
+    if (this.isBusy || !this.working || nowMs < this.#nextAtMs) return
+    this.#nextAtMs = nowMs + pauseMs
+    if (this.#env.table().epoch > 0) this.#replay(sessions[this.#runs++ % sessions.length]!)
+  }
+
+  #replay(session: string): void {
+    const appends = new OrderedAppends(this.#env, this.route)
+    const sender = { session, uid, deviceId: `run-${this.#runs}`, hasKey: true }
+    this.#openCalls = backlogMessages
+    for (let key = 0; key < backlogMessages; key++) {
+      const content = { clientMsgId: firstKeyId + key, type: 0, body: Buffer.from(`${key}`) }
+      appends.append(
+        { ...sender, ...content },
+        {
+          deadlineMs,
+          onDone: result => {
+            this.#openCalls--
+            if (!isFailure(result)) this.#check(`key ${key} of ${session}`, result.payload.msgid)
+          }
+        }
+      )
+    }
+  }
+
+  #check(key: string, msgid: number): void {
+    const first = this.#msgids.get(key)
+    if (first === undefined) this.#msgids.set(key, msgid)
+    else if (first === msgid) this.#world.counted('replayed key recognized')
+    else throw new SimFailure('kept-keys', `${key} is stored as ${first} and as ${msgid}`)
+  }
+}
