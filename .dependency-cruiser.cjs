@@ -392,12 +392,14 @@ const layers = {
   'sdk/client': ['core/base', 'core/protocol', 'core/roles/route', 'net'],
   'sdk/backend': [
     'core/base',
+    'core/limits',
     'core/protocol/table',
     'core/protocol',
     'core/roles/route',
     'net',
     'sdk/client'
   ],
+  'sdk/testing': ['core/base', 'core/protocol'],
   'sdk/calls': ['core/base', 'core/protocol', 'sdk/client'],
   'web/chat': ['sdk/client', 'sdk/calls'],
   'web/console': ['operations/console/api', 'web/chat'],

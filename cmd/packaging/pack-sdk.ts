@@ -19,6 +19,7 @@ const entries = {
   client: 'src/sdk/client/node/node',
   browser: 'src/sdk/client/browser/browser',
   calls: 'src/sdk/calls/calls',
+  testing: 'src/sdk/testing/testing',
   native: 'src/sdk/client/react-native/react-native'
 }
 
@@ -75,9 +76,11 @@ async function bundle(folder: string): Promise<void> {
     outdir: folder,
     metafile: true
   } as const
-  const [backend, client, browser, calls] = Object.values(entries).map(path => `./${path}.js`)
-  // Both parts share the class of their errors.
-  const node = { backend: backend!, client: client! }
+  const [backend, client, browser, calls, testing] = Object.values(entries).map(
+    path => `./${path}.js`
+  )
+  // These parts share the class of their errors.
+  const node = { backend: backend!, client: client!, testing: testing! }
   const forNode = await build({
     ...common,
     entryPoints: node,
@@ -85,6 +88,21 @@ async function bundle(folder: string): Promise<void> {
     splitting: true,
     plugins: [withoutRequire]
   })
+  // Jest cannot load ES modules by default. CommonJS has no chunks, so one file has all parts.
+  const contents = Object.entries(node).map(([name, path]) => `export * as ${name} from '${path}'`)
+  await build({
+    absWorkingDir: dist,
+    stdin: { contents: contents.join('\n'), resolveDir: dist },
+    bundle: true,
+    format: 'cjs',
+    platform: 'node',
+    supported: { 'dynamic-import': false },
+    outfile: join(folder, 'node.cjs'),
+    plugins: [withoutRequire]
+  })
+  for (const name of Object.keys(node)) {
+    writeFileSync(join(folder, `${name}.cjs`), `module.exports = require('./node.cjs').${name}\n`)
+  }
   const forBrowsers = await build({
     ...common,
     entryPoints: { browser: browser!, calls: calls! },
@@ -97,10 +115,18 @@ async function bundle(folder: string): Promise<void> {
 
 /** The documentation of the SDK, without links to pages that the package does not contain. */
 function readme(): string {
-  return readFileSync(join(root, 'docs/build/client.md'), 'utf8')
+  return ['client', 'logic-client']
+    .map(page => readFileSync(join(root, `docs/build/${page}.md`), 'utf8'))
+    .join('\n')
     .replaceAll(/\[([^\]]+)\]\((?!#|http)[^)]+\)/g, '$1')
     .replace(/^In the folder of your.*?^```$/ms, '```sh\nnpm install ./ringset-sdk-*.tgz\n```')
-    .replaceAll(/'ringset(\/client|\/react-native)?'/g, "'ringset-sdk$1'")
+    .replaceAll(/'ringset(\/client|\/react-native|\/testing)?'/g, "'ringset-sdk$1'")
+}
+
+/** Node and bundlers also `require` the ES module, so that a program has one copy of the SDK. */
+function nodeConditions(name: string) {
+  const file = `./${name}.js`
+  return { 'module-sync': file, module: file, require: `./${name}.cjs`, default: file }
 }
 
 function write(folder: string): void {
@@ -116,12 +142,13 @@ function write(folder: string): void {
     sideEffects: false,
     engines,
     exports: {
-      '.': { types: `./types/${entries.backend}.d.ts`, default: './backend.js' },
+      '.': { types: `./types/${entries.backend}.d.ts`, ...nodeConditions('backend') },
       './client': {
         types: `./types/${entries.client}.d.ts`,
         browser: './browser.js',
-        default: './client.js'
+        ...nodeConditions('client')
       },
+      './testing': { types: `./types/${entries.testing}.d.ts`, ...nodeConditions('testing') },
       './calls': { types: `./types/${entries.calls}.d.ts`, default: './calls.js' },
       './react-native': { types: `./types/${entries.native}.d.ts`, default: './react-native.cjs' }
     }
@@ -130,9 +157,13 @@ function write(folder: string): void {
   cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'))
   cpSync(join(dist, 'src/sdk/react-native.cjs'), join(folder, 'react-native.cjs'))
   writeFileSync(join(folder, 'README.md'), readme())
-  const needed = [entries.backend, entries.client, entries.calls, entries.native].flatMap(entry => [
-    ...declarations(join(dist, `${entry}.d.ts`))
-  ])
+  const needed = [
+    entries.backend,
+    entries.client,
+    entries.calls,
+    entries.native,
+    entries.testing
+  ].flatMap(entry => [...declarations(join(dist, `${entry}.d.ts`))])
   for (const path of needed) {
     const target = join(folder, 'types', path.slice(dist.length))
     mkdirSync(dirname(target), { recursive: true })

@@ -3,7 +3,7 @@
 //
 //   export RINGSET_CREDENTIAL=.ringset/credential
 //   npx tsx docs/examples/order-service.ts 127.0.0.1:7001 ann [orders]
-import { LogicClient, p2pSession } from '../../src/sdk/backend/backend.ts'
+import { allAnswered, LogicClient, p2pSession } from '../../src/sdk/backend/backend.ts'
 
 const [addresses = '127.0.0.1:7001', customer = 'ann', orders = '3'] = process.argv.slice(2)
 const shop = 'shop'
@@ -30,8 +30,8 @@ for (let number = first; number < first + count; number++) {
   console.log(`order ${number} is message #${msgid}${duplicate ? ' (again)' : ''}`)
 }
 
-const [newest] = await client.latest([session])
-const [online] = await client.lookup([customer])
+const [newest] = allAnswered(await client.latest([session]))
+const [online] = allAnswered(await client.lookup([customer]))
 console.log(`${customer} is at message #${newest?.msgid}, on ${online?.routes.length} devices`)
 
 const { requests, extraHops } = client.counters

@@ -61,11 +61,6 @@ const save = async (_: sdk.Message): Promise<void> => {
 const store = new MemoryStore()
 const show = (_: unknown): void => {}`,
     after: `await listed\n${close}`
-  },
-  {
-    heading: 'LogicClient',
-    before: `import { LogicClient } from 'ringset'\nconst credentialFile = process.env.CREDENTIAL!`,
-    after: 'await logic.close()'
   }
 ]
 

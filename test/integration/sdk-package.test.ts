@@ -1,16 +1,17 @@
 import { execFile, execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { bundlers } from '../support/bundlers.ts'
 import { ClientPages } from '../support/client-page.ts'
 import { checkedContents, librariesNamedIn } from '../support/contents.ts'
 import { isLongRun } from '../support/sample.ts'
 import { TestCluster } from '../support/test-cluster.ts'
+import { blocks, readText } from '../tidy/files.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
@@ -205,4 +206,103 @@ it.each([
   const compiler = join(root, 'node_modules', isLongRun ? 'typescript' : 'typescript-7', 'bin/tsc')
   const { stdout } = spawnSync(process.execPath, [compiler, '-p', folder], { encoding: 'utf8' })
   expect(stdout).toBe('')
+})
+
+async function node(...words: string[]): Promise<string> {
+  const options = { cwd: folder, env: { ...process.env, RINGSET_PROGRAM: root } }
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, words, options)
+  return stdout + stderr
+}
+
+it('is small, and has one copy for `require` and `import`', async () => {
+  const code = readFileSync(join(folder, 'node_modules/ringset-sdk/backend.js'), 'utf8')
+  expect(code.length).toBeLessThan(550_000)
+  const same = `import('ringset-sdk').then(sdk => console.log(sdk.LogicClient === require('ringset-sdk').LogicClient))`
+  expect(await node('--no-warnings', '-e', same)).toBe('true\n')
+})
+
+const clustered = `
+import cluster from 'node:cluster'
+import { createClient } from 'ringset-sdk/client'
+
+if (cluster.isPrimary) cluster.fork()
+else {
+  const options = { uid: 'eve', token: process.argv[2], addresses: [process.argv[3]], store: 'eve.json' }
+  await createClient(options).connect()
+  await createClient(options).connect().catch(error => console.log(error.code))
+  process.exit()
+}
+`
+
+it('locks a file store in a worker of node:cluster', async () => {
+  writeFileSync(join(folder, 'clustered.js'), clustered)
+  expect(await node('clustered.js', cluster.token('eve'), cluster.gateways()[0]!)).toBe(
+    'DATA_LOCKED\n'
+  )
+})
+
+const traced = `
+import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node'
+import { logic } from './logic.mjs'
+import './tracing.mjs'
+
+const exporter = new InMemorySpanExporter()
+const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] })
+provider.register()
+await provider.getTracer('shop').startActiveSpan('order', async parent => {
+  await logic.sequence('orders')
+  await logic.group('none').dissolve().catch(() => {})
+  await provider.forceFlush()
+  for (const { name, status, parentSpanContext } of exporter.getFinishedSpans()) {
+    console.log(name, status.message ?? 'ok', parentSpanContext.spanId === parent.spanContext().spanId)
+  }
+})
+await logic.close()
+`
+
+describe('the examples of docs/build/logic-client.md', () => {
+  beforeAll(() => {
+    const names = blocks(readText('docs/build/logic-client.md'), 'js').map(example => {
+      const name = /^\/\/ (\S+)/.exec(example)![1]!
+      const code = example
+        .replaceAll(/(from |require\()'ringset/g, '$&-sdk')
+        .replace('127.0.0.1:7101', cluster.peerAddress('s1-a'))
+        .replace('.ringset', cluster.directory)
+      writeFileSync(join(folder, name), code)
+      return name
+    })
+    expect(names).toEqual([
+      'logic.mjs',
+      'calls.mjs',
+      'consumer.mjs',
+      'tracing.mjs',
+      'failover.test.cjs'
+    ])
+  })
+
+  it('make calls', async () => {
+    expect(await node('calls.mjs')).toBe('dora has 0 devices online\nemil has 0 devices online\n')
+  })
+
+  it('stream and replay messages in a small heap', { timeout: 1_800_000 }, async () => {
+    const consume = (count: number) => node('--max-old-space-size=64', 'consumer.mjs', `${count}`)
+    // Each of the 20 sessions gets more than 255 keys.
+    const count = isLongRun ? 1_000_000 : 5_200
+    expect(await consume(count)).toBe(`${count} new messages\n`)
+    expect(await consume(count + 7)).toBe('7 new messages\n')
+  })
+
+  it('create spans of OpenTelemetry', async () => {
+    const scope = 'node_modules/@opentelemetry'
+    symlinkSync(join(root, scope), join(folder, scope))
+    writeFileSync(join(folder, 'traced.js'), traced)
+    expect(await node('traced.js')).toBe('sequence ok true\ngroup.dissolve GROUP_NOT_FOUND true\n')
+  })
+
+  it('kill a leader in a test of Jest', { timeout: 300_000 }, async () => {
+    const jest = join(root, 'node_modules/jest/bin/jest.js')
+    expect(await node(jest, '--no-color', '--cacheDirectory', join(folder, '.jest'))).toMatch(
+      /^Tests: +1 passed, 1 total$/m
+    )
+  })
 })

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { FileStore } from '../../src/sdk/client/node/file-store.ts'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'
@@ -40,7 +41,9 @@ describe('acknowledged messages', () => {
       chat.history.fault(`kill ${victim}`)
       await cluster.leader(set, victim)
       for (const session of chat.sessions().slice(0, 20))
-        await chat.latest('reader', session, () => reader.latest([session])).catch(() => {})
+        await chat
+          .latest('reader', session, () => reader.latest([session]).then(allAnswered))
+          .catch(() => {})
       await cluster.cluster.startNode(victim)
     }
     await run
@@ -86,7 +89,7 @@ describe('acknowledged messages', () => {
 
     const reader = cluster.logicClient()
     const routes = await eventually('everybody is online again', 20_000, async () => {
-      const found = await reader.lookup(users)
+      const found = allAnswered(await reader.lookup(users))
       return found.every(user => user.routes.length === 1) && found
     })
     expect(routes.map(({ uid }) => uid)).toEqual(users)

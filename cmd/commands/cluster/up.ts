@@ -24,6 +24,7 @@ import {
 import { startCluster } from '@ringset/operations/launch/launch.ts'
 import { unlistedSets } from '@ringset/operations/launch/readiness.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { onFreePorts } from '@ringset/operations/launch/whole-cluster.ts'
 import { readYaml } from '@ringset/server/config/checked-yaml.ts'
 import { checkConfigText } from '@ringset/server/config/config.ts'
 import { dataFolder, defaultDataDirectory } from '@ringset/server/config/data-folder.ts'
@@ -46,6 +47,7 @@ import { consoleLinks } from '../users/console.ts'
 interface UpOptions extends DataOptions, JsonOptions {
   readonly config?: string
   readonly detach?: true
+  readonly freePorts?: true
 }
 
 const refreshMs = 1000
@@ -56,6 +58,7 @@ export function configureUp(command: Command): void {
       '-c, --config <file>',
       'configuration file (default: the one of the last start from this data folder, or two sets of three nodes)'
     )
+    .option('--free-ports', 'replace the ports of the nodes by free ones; needs a new data folder')
     .option('--detach', 'leave the cluster running in the background and return')
   withExample(
     withJson(withData(command)),
@@ -71,8 +74,14 @@ async function up(options: UpOptions): Promise<void> {
   const startMs = performance.now()
   const config = options.config ?? usualConfig(options.data)
   noteWarnings(config, checkConfigText(readYaml(config)).warnings)
+  if (options.freePorts && existsSync(dataFolder(options.data).configFile)) {
+    throw new RingsetError('USAGE', `${options.data} already has ports: omit --free-ports`)
+  }
+  // A parent with an IPC channel, such as `ringset/testing`, must not leave a cluster behind.
+  process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'))
+  process.channel?.unref()
   const cluster = await startCluster({
-    config,
+    config: options.freePorts ? await onFreePorts(config) : config,
     dataDirectory: options.data,
     signal: signals.stop,
     hurry: signals.hurry,

@@ -1,5 +1,6 @@
 /** The interface of rate limits, concurrency limits, and the ranking of gateways. */
 
+export { AdaptiveWindow } from './adaptive-window.ts'
 export { type Budget, type Waiter, waitMaxMs } from './budget.ts'
 export { gatewayRank, gatewayRanks } from './gateway-rank.ts'
 export { featureLimit } from './limit-table.ts'

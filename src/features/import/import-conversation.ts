@@ -116,7 +116,7 @@ class Preparation {
     const { session, isComplete, releaseAs } = stored
     const part = this.#partOf(stored)
     const { isOpen, isRead, msgid } = await part.progress()
-    const latest = (await asBackend().latest([session]))[0]!.msgid
+    const latest = await asBackend().latestOf(session)
     if (!isOpen || (await part.isUsedBetween(msgid, latest))) return false
     if (isRead && msgid > 0) {
       // New messages must not displace those of a finished import.

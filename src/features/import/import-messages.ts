@@ -121,7 +121,7 @@ class Batch {
     const left = all.filter(given => given.position > position).slice(0, importLimits.stepMessages)
     if (left.length === 0) return false
     await this.#loadRoots(left, position)
-    this.#latest ||= (await this.#context.asBackend().latest([part.session]))[0]!.msgid
+    this.#latest ||= await this.#context.asBackend().latestOf(part.session)
     // The router applies the step only if no further message has arrived.
     if (!isOpen || (await part.isUsedBetween(msgid, this.#latest)))
       throw new RingsetError('CONVERSATION_IN_USE')

@@ -1,3 +1,5 @@
+import { writtenIn } from '@ringset/server/config/checked-yaml.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
 import type {
   ClusterConfigInput,
   NodeInput,
@@ -30,4 +32,17 @@ export async function wholeClusterConfig(setIds: readonly string[]): Promise<Clu
   }
   for (const replica of [1, 2, 3]) nodes.push(node(`a${replica}`, [{ role: 'arbiter', replica }]))
   return { cluster: { name: 'bench' }, sets: setIds.map(id => ({ id })), nodes }
+}
+
+/** The configuration in a file, with free ports for its nodes and roles. Throws CONFIG_INVALID. */
+export async function onFreePorts(file: string): Promise<ClusterConfigInput> {
+  loadConfig(file)
+  const config = writtenIn(file) as ClusterConfigInput
+  const fields = config.nodes
+    .flatMap(node => [node, ...node.roles])
+    .flatMap(owner => Object.keys(owner).map(name => ({ owner, name })))
+    .filter(({ name }) => name.endsWith('Port'))
+  const ports = await freePorts(fields.length)
+  for (const { owner, name } of fields) Object.assign(owner, { [name]: ports.pop() })
+  return config
 }

@@ -5,6 +5,7 @@ export { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
 export type { TableArrival } from '@ringset/net/peers/hop-trace.ts'
 export type {
   Body,
+  CallOptions,
   Content,
   History,
   Message,
@@ -19,6 +20,9 @@ export type * from '../client/groups/group-api.ts'
 export type { RoomMessage, RoomSent } from '../client/rooms/room-api.ts'
 export type { AppendOptions, EditOptions, ReactionOptions, RecallOptions } from './append.ts'
 export type { PublishOptions, RoomChange, RoomInfo, RoomSettings } from './backend-rooms.ts'
+export type { GroupOptions } from './calls/backend-group.ts'
+export { allAnswered, type ItemResult } from './calls/batches.ts'
+export type { TracedCall } from './calls/call.ts'
 export { createToken } from './create-token.ts'
 export {
   type Handler,
@@ -27,12 +31,13 @@ export {
   type ServeOptions,
   TryAgain
 } from './handlers/handler-api.ts'
+export type { LogicClientEvents } from './known-nodes.ts'
 export {
-  type GroupOptions,
+  type AppendResult,
   LogicClient,
   type NumberRange,
   type UserRoute,
   type UserRoutes
 } from './logic-client.ts'
-export type { LogicClientEvents, LogicClientOptions } from './node-links.ts'
+export type { LogicClientOptions } from './node-links.ts'
 export type { Erasure, ExportPage } from './user-data.ts'

@@ -1,36 +1,31 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import * as rules from '@ringset/core/protocol/arguments.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import {
   type AnyUserChange,
   type Cursor,
   hardLimits,
   type Route
 } from '@ringset/core/protocol/packets/layouts.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { isBotUid, parseSession } from '@ringset/core/protocol/session.ts'
 import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { Tenant } from '@ringset/core/protocol/table/table.ts'
-import type { WorkMeter } from '@ringset/core/protocol/work/work.ts'
+import { afterEffect } from '@ringset/core/protocol/work/effects.ts'
 import {
   type BackendMessage,
-  findReaders,
   HistoryReads,
   OrderedAppends,
-  type RequestOptions,
-  type RouteClient,
   type RouteCounters,
-  type RouteEnv,
   UserChanges
 } from '@ringset/core/roles/route'
 import type { ConversationId, History, Sent } from '../client/api.ts'
-import { sessionOf } from '../client/client-arguments.ts'
+import { callOptions, sessionOf } from '../client/client-arguments.ts'
 import type { ReadPage } from '../client/conversations/page-before.ts'
 import { exchangeRetention } from '../client/conversations/retention.ts'
 import { type ReadResults, searchMessages } from '../client/conversations/search.ts'
-import { type GroupCall, GroupHandle, type GroupKind } from '../client/groups/group.ts'
 import type { Group } from '../client/groups/group-api.ts'
 import type {
+  CallOptions,
   Patch,
   Retention,
   RetentionPolicy,
@@ -41,7 +36,7 @@ import type {
 import { readHistory } from '../client/receiving/received-message.ts'
 import type { RoomSent } from '../client/rooms/room-api.ts'
 import { roomName } from '../client/rooms/room-arguments.ts'
-import { idOfKey } from '../client/sending/message-key.ts'
+import { pipeline } from '../client/sending/pipeline.ts'
 import {
   AppendIdentity,
   type AppendOptions,
@@ -50,15 +45,13 @@ import {
   type RecallOptions
 } from './append.ts'
 import * as rooms from './backend-rooms.ts'
+import { backendGroup, type GroupOptions } from './calls/backend-group.ts'
+import { type ItemResult, readBatch } from './calls/batches.ts'
+import { type Answer, type BackendLink, type Call, CallPath } from './calls/call.ts'
 import { freshId48 } from './fresh-ids.ts'
 import type { Handler, ServeOptions } from './handlers/handler-api.ts'
-import {
-  type BackendLink,
-  closedError,
-  type LogicClientEvents,
-  type LogicClientOptions,
-  NodeLinks
-} from './node-links.ts'
+import type { LogicClientEvents } from './known-nodes.ts'
+import { type LogicClientOptions, NodeLinks } from './node-links.ts'
 import {
   beginErasure,
   type Erasure,
@@ -75,10 +68,10 @@ export interface NumberRange {
   readonly count: number
 }
 
-export interface GroupOptions {
-  readonly uid?: string | undefined
-  readonly key?: string | undefined
-}
+/** The result of one message of `appendAll`. */
+export type AppendResult =
+  | { readonly message: AppendOptions; readonly sent: Sent; readonly error?: undefined }
+  | { readonly message: AppendOptions; readonly sent?: undefined; readonly error: RingsetError }
 
 export interface UserRoutes {
   readonly uid: string
@@ -99,50 +92,38 @@ export interface UserRoute {
   readonly leader: string | undefined
 }
 
-interface Answer<K extends RequestKind> {
-  readonly payload: PayloadOf<AnswerKind<K>>
-}
-
 const historyFields = rules.fields({
   uid: rules.uid,
   from: rules.integer(0),
   limit: rules.integer(1, hardLimits.listItems)
 })
-const groupFields = rules.fields({
-  uid: rules.optional(rules.uid, ''),
-  key: rules.optional(rules.key)
-})
+const routingKeyOf = (session: string): string => parseSession(session).routingKey
+const sessionList = rules.list(rules.session, 0, hardLimits.listItems)
+const uidList = rules.list(rules.uid, 0, hardLimits.listItems)
+const eventName = rules.oneOf<keyof LogicClientEvents>(['table', 'leader', 'link'])
 const sequenceFields = rules.fields({
   name: rules.text(hardLimits.nameBytes),
   count: rules.integer(1, 1_000_000)
 })
-/** Limit of unfinished calls. Above it, calls are rejected with OVERLOADED. */
-const maxCalls = 100_000
 
 /** The calls of `LogicClient`. A node makes them through its own links. */
 export class BackendCalls {
   readonly #link: BackendLink
-  readonly #deadlineMs: number
-  readonly #env: RouteEnv
-  readonly #route: RouteClient
+  protected readonly path: CallPath
   readonly #history: HistoryReads
   readonly #users: UserChanges
   readonly #identity = new AppendIdentity()
   readonly #appends: OrderedAppends
-  readonly #userData: UserDataCalls = {
-    slotCount: () => slotTotal(this.#env.table().table!),
-    call: async (key, kind, payload) => (await this.#call(key, kind, payload)).payload
-  }
   /** For the services of this package, which keep their data in records. */
-  readonly recordPort = { call: this.#userData.call, wallMs: Date.now }
-  #calls = 0
+  readonly recordPort: Pick<UserDataCalls, 'call'> & { wallMs(): number } = {
+    call: (...request) => this.path.run('records', undefined, call => call.request(...request)),
+    wallMs: Date.now
+  }
 
   constructor(link: BackendLink) {
     const { env, route } = link
     this.#link = link
-    this.#deadlineMs = link.deadlineMs
-    this.#env = env
-    this.#route = route
+    this.path = new CallPath(link)
     this.#history = new HistoryReads(env, route)
     this.#appends = new OrderedAppends(env, route, freshId48())
     this.#users = new UserChanges(env, route)
@@ -153,53 +134,63 @@ export class BackendCalls {
    * an identity (`AppendOptions.key` or `clientMsgId`). The messages to one session are stored in
    * the order of the calls, also if the calls are not awaited.
    * @throws BAD_UID, BODY_TOO_LARGE, GROUP_NOT_FOUND, NOT_MEMBER, MESSAGE_ID_REUSED,
-   * DUPLICATE_EXPIRED
+   * DUPLICATE_EXPIRED, TOO_MANY_KEYS
    * @example
    * ```ts
    * await logic.append({ uid: 'shop', to: 'ann', body: 'Shipped', key: 'order-17-shipped' })
    * ```
    */
-  async append(options: AppendOptions): Promise<Sent> {
-    const message = this.#identity.message(options)
-    const { session } = message
-    const { msgid, duplicate, atMs } = await this.#store(message)
-    return { session, msgid, duplicate, atMs }
+  append(message: AppendOptions, options?: CallOptions): Promise<Sent> {
+    return this.path.run('append', options, call =>
+      this.#store(call, this.#identity.message(message))
+    )
   }
 
   /**
    * Replaces the content of a message.
    * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR, MESSAGE_RECALLED, BODY_TOO_LARGE
    */
-  async edit(options: EditOptions): Promise<void> {
-    await this.#amend('edit', options)
+  edit(change: EditOptions, options?: CallOptions): Promise<void> {
+    return this.#amend('edit', change, options)
   }
 
   /**
    * Erases a message for all members.
    * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR
    */
-  async recall(options: RecallOptions): Promise<void> {
-    await this.#amend('recall', options)
+  recall(change: RecallOptions, options?: CallOptions): Promise<void> {
+    return this.#amend('recall', change, options)
   }
 
   /** Adds the reaction of a member. Rejects with MESSAGE_NOT_FOUND and TOO_MANY_REACTIONS. */
-  async react(options: ReactionOptions): Promise<void> {
-    await this.#amend('react', options)
+  react(change: ReactionOptions, options?: CallOptions): Promise<void> {
+    return this.#amend('react', change, options)
   }
 
   /** Removes the reaction of a member. Rejects with MESSAGE_NOT_FOUND. */
-  async unreact(options: ReactionOptions): Promise<void> {
-    await this.#amend('unreact', options)
+  unreact(change: ReactionOptions, options?: CallOptions): Promise<void> {
+    return this.#amend('unreact', change, options)
   }
 
-  async #amend(...amendment: Parameters<AppendIdentity['amendment']>): Promise<void> {
-    await this.#store(this.#identity.amendment(...amendment))
+  async #amend(
+    kind: Parameters<AppendIdentity['amendment']>[0],
+    change: RecallOptions,
+    options: CallOptions | undefined
+  ): Promise<void> {
+    await this.path.run(kind, options, call =>
+      this.#store(call, this.#identity.amendment(kind, change))
+    )
   }
 
-  async #store(message: BackendMessage): Promise<PayloadOf<'APPEND_OK'>> {
+  async #store(call: Call, message: BackendMessage): Promise<Sent> {
+    const { session } = message
     try {
-      const answer = await this.#start<'APPEND'>(call => this.#appends.append(message, call), true)
-      return answer.payload
+      const { msgid, duplicate, atMs } = await call.start<'APPEND'>(
+        [routingKeyOf(session)],
+        options => this.#appends.append(message, options),
+        true
+      )
+      return { session, msgid, duplicate, atMs }
     } catch (error) {
       const code = error instanceof RingsetError && (error.facts.reason ?? error.code)
       // Unless the caller chose the id, only a copy of this process can have stored a later one.
@@ -213,87 +204,87 @@ export class BackendCalls {
 
   /**
    * The operations on a group: with the permissions of the user `uid`, or else with all. `join` and
-   * `leave` need a user. `deadlineMs` replaces the options of the calls. With `key`, the
-   * same sequence of changes takes effect once, also if several processes make it. Throws
-   * BAD_SESSION.
+   * `leave` need a user. With `key`, the same sequence of changes takes effect once, even if
+   * several processes make it. Throws BAD_SESSION.
    */
   group(name: string, options: GroupOptions = {}): Group {
-    const { uid, key } = groupFields(options, 'group.options')
-    const identify = changeIds(key)
-    const call: GroupCall = async (kind, request) => {
-      const payload = { ...request, uid, ...identify(kind) } as never
-      if (kind === 'READ_BY') return (await this.#findReaders(payload)) as never
-      return (await this.#call(name, kind, payload)).payload as never
-    }
-    return new GroupHandle(name, call)
+    return backendGroup(this.#link, this.path, name, options)
   }
 
   /**
    * When the messages of a session expire.
    * @throws BAD_SESSION
    */
-  retention(session: string): Promise<Retention> {
-    return this.#retention(session, undefined)
+  retention(session: string, options?: CallOptions): Promise<Retention> {
+    return this.path.run('retention', options, call => this.#retention(call, session))
   }
 
   /**
    * Like `Client.setRetention`, but also where users may not.
    * @throws BAD_SESSION, CONVERSATION_EMPTY, GROUP_NOT_FOUND, TOO_MANY_TIMERS
    */
-  setRetention(session: string, policy: Patch<RetentionPolicy>): Promise<Retention> {
-    return this.#retention(session, policy ?? {})
+  setRetention(
+    session: string,
+    policy: Patch<RetentionPolicy>,
+    options?: CallOptions
+  ): Promise<Retention> {
+    return this.path.run('setRetention', options, call =>
+      this.#retention(call, session, policy ?? {})
+    )
   }
 
   /**
    * The size of a user's messages on the routers, and the quota.
    * @throws BAD_UID
    */
-  async storage(uid: string): Promise<StorageUsage> {
-    return (await this.#call(rules.uid(uid, 'storage.uid'), 'STORAGE', { uid })).payload
+  storage(uid: string, options?: CallOptions): Promise<StorageUsage> {
+    return this.path.run('storage', options, call =>
+      call.request(rules.uid(uid, 'storage.uid'), 'STORAGE', { uid })
+    )
   }
 
-  async #retention(
-    session: string,
-    policy: Patch<RetentionPolicy> | undefined
-  ): Promise<Retention> {
-    const { routingKey } = parseSession(rules.session(session, 'retention.session'))
-    return await exchangeRetention(async change => {
-      return (await this.#call(routingKey, 'RETENTION', { uid: '', session, ...change })).payload
-    }, policy)
+  #retention(call: Call, session: string, policy?: Patch<RetentionPolicy>): Promise<Retention> {
+    const key = routingKeyOf(rules.session(session, 'retention.session'))
+    return exchangeRetention(
+      change => call.request(key, 'RETENTION', { uid: '', session, ...change }),
+      policy
+    )
   }
 
   /**
-   * The newest msgid of each session; 0 for a session without messages.
+   * The newest msgid of each session; 0 for a session without messages. A session whose set does
+   * not answer has an `error` instead.
    * @throws BAD_SESSION
    */
-  async latest(sessions: readonly string[]): Promise<Cursor[]> {
-    const checked = rules.list(rules.session, 0, hardLimits.listItems)(sessions, 'latest.sessions')
-    const keys = checked.map(session => parseSession(session).routingKey)
-    const answers = await this.#callPerSlot(checked, keys, (group, key) =>
-      this.#call(key, 'LATEST', { sessions: group })
-    )
-    return orderByKeys(
-      checked,
-      answers.flatMap(({ payload }) => payload.cursors),
-      cursor => cursor.session
+  latest(
+    sessions: readonly string[],
+    options?: CallOptions
+  ): Promise<ItemResult<Cursor, 'session'>[]> {
+    return this.path.run('latest', options, call =>
+      readBatch(call, sessionList(sessions, 'latest.sessions'), {
+        field: 'session',
+        keyOf: routingKeyOf,
+        read: async (key, sessions, spansSlots) =>
+          (await call.request(key, 'LATEST', { sessions }, spansSlots)).cursors
+      })
     )
   }
 
   /**
-   * The connections of the devices of each user.
+   * The connections of the devices of each user. A user whose set does not answer has an `error`
+   * instead.
    * @throws BAD_UID
    */
-  async lookup(uids: readonly string[]): Promise<UserRoutes[]> {
-    const checked = rules.list(rules.uid, 0, hardLimits.listItems)(uids, 'lookup.uids')
-    const answers = await this.#callPerSlot(checked, checked, (group, key) =>
-      this.#call(key, 'LOOKUP', { uids: group })
-    )
-    return orderByKeys(
-      checked,
-      answers.flatMap(({ payload }) =>
-        payload.users.map(({ uid, routes, bannedSinceMs }) => ({ uid, routes, bannedSinceMs }))
-      ),
-      user => user.uid
+  lookup(uids: readonly string[], options?: CallOptions): Promise<ItemResult<UserRoutes, 'uid'>[]> {
+    return this.path.run('lookup', options, call =>
+      readBatch(call, uidList(uids, 'lookup.uids'), {
+        field: 'uid',
+        keyOf: uid => uid,
+        read: async (key, uids, spansSlots) => {
+          const { users } = await call.request(key, 'LOOKUP', { uids }, spansSlots)
+          return users.map(({ uid, routes, bannedSinceMs }) => ({ uid, routes, bannedSinceMs }))
+        }
+      })
     )
   }
 
@@ -301,8 +292,10 @@ export class BackendCalls {
    * Closes all connections of a user, who may reconnect. Returns their number.
    * @throws BAD_UID, USER_CHANGED
    */
-  async kick(uid: string): Promise<number> {
-    return (await this.changeUser(uid, 'kick')).connections
+  kick(uid: string, options?: CallOptions): Promise<number> {
+    return this.path.run('kick', options, async call => {
+      return (await this.#changeUser(call, uid, 'kick')).connections
+    })
   }
 
   /**
@@ -311,11 +304,13 @@ export class BackendCalls {
    * `SignOutUser` of the server API.
    * @throws BAD_UID, USER_CHANGED
    */
-  async signOut(uid: string): Promise<number> {
-    if (isBotUid(rules.uid(uid, 'signOut.uid'))) {
-      throw rules.invalid('signOut.uid', 'no bot, whose key only the server API can revoke', uid)
-    }
-    return (await this.changeUser(uid, 'sign-out')).connections
+  signOut(uid: string, options?: CallOptions): Promise<number> {
+    return this.path.run('signOut', options, async call => {
+      if (isBotUid(rules.uid(uid, 'signOut.uid'))) {
+        throw rules.invalid('signOut.uid', 'no bot, whose key only the server API can revoke', uid)
+      }
+      return (await this.#changeUser(call, uid, 'sign-out')).connections
+    })
   }
 
   /**
@@ -323,16 +318,20 @@ export class BackendCalls {
    * the user was already banned. `append` and `history` on behalf of the user still work.
    * @throws BAD_UID, USER_CHANGED
    */
-  async ban(uid: string): Promise<boolean> {
-    return (await this.changeUser(uid, 'ban')).changed
+  ban(uid: string, options?: CallOptions): Promise<boolean> {
+    return this.path.run('ban', options, async call => {
+      return (await this.#changeUser(call, uid, 'ban')).changed
+    })
   }
 
   /**
    * Returns false when the user was not banned.
    * @throws BAD_UID, USER_CHANGED, UID_RETIRED
    */
-  async unban(uid: string): Promise<boolean> {
-    return (await this.changeUser(uid, 'unban')).changed
+  unban(uid: string, options?: CallOptions): Promise<boolean> {
+    return this.path.run('unban', options, async call => {
+      return (await this.#changeUser(call, uid, 'unban')).changed
+    })
   }
 
   /**
@@ -340,38 +339,50 @@ export class BackendCalls {
    * set of the session did not respond, and the newest messages may be missing.
    * @throws BAD_UID, NOT_MEMBER, ARCHIVE_UNAVAILABLE
    */
-  async history(uid: string, to: ConversationId, from: number, limit: number): Promise<History> {
-    return await this.#readHistory(uid, to, historyFields({ uid, from, limit }, 'history'))
+  history(
+    uid: string,
+    to: ConversationId,
+    from: number,
+    limit: number,
+    options?: CallOptions
+  ): Promise<History> {
+    return this.path.run('history', options, call =>
+      this.#readHistory(call, uid, to, historyFields({ uid, from, limit }, 'history'))
+    )
   }
 
   /**
    * Like `history`, but the newest `limit` messages before the msgid `before`.
    * @throws BAD_UID, NOT_MEMBER, ARCHIVE_UNAVAILABLE
    */
-  async historyBefore(
+  historyBefore(
     uid: string,
     to: ConversationId,
     before: number,
-    limit: number
+    limit: number,
+    options?: CallOptions
   ): Promise<History> {
-    historyFields({ uid, from: before, limit }, 'historyBefore')
-    return await this.#readHistory(uid, to, { before, limit })
+    return this.path.run('historyBefore', options, call => {
+      historyFields({ uid, from: before, limit }, 'historyBefore')
+      return this.#readHistory(call, uid, to, { before, limit })
+    })
   }
 
-  async #readHistory(
+  #readHistory(
+    call: Call,
     uid: string,
     to: ConversationId,
     range: Parameters<typeof readHistory>[2]
   ): Promise<History> {
     const session = sessionOf(uid, to, 'history.session')
-    return await readHistory(session, this.pageReader(uid, session), range)
+    return readHistory(session, this.pageReader(call, uid, session), range)
   }
 
-  protected pageReader(uid: string, session: string): ReadPage {
-    return async (from, limit) => {
-      const request = { uid, session, from, limit, copy: false }
-      return (await this.#start<'HISTORY_READ'>(call => this.#history.read(request, call))).payload
-    }
+  protected pageReader(call: Call, uid: string, session: string): ReadPage {
+    return (from, limit) =>
+      call.start<'HISTORY_READ'>([routingKeyOf(session), uid], options =>
+        this.#history.read({ uid, session, from, limit, copy: false }, options)
+      )
   }
 
   /**
@@ -379,16 +390,18 @@ export class BackendCalls {
    * @param prefix of a tenant: searches only conversations whose group, or both users, have it.
    * @throws BAD_SEARCH
    */
-  async search(
+  search(
     uid: string,
     words: string,
     range: Omit<SearchRange, 'openGroups'> = {},
-    prefix?: string
+    prefix?: string,
+    options?: CallOptions
   ): Promise<SearchPage> {
-    if (prefix !== undefined) rules.text(32)(prefix, 'search.prefix')
-    const read: ReadResults = async request =>
-      (await this.#call(uid, 'SEARCH', { ...request, prefix })).payload
-    return await searchMessages(read, rules.uid(uid, 'search.uid'), words, range)
+    return this.path.run('search', options, call => {
+      if (prefix !== undefined) rules.text(32)(prefix, 'search.prefix')
+      const read: ReadResults = request => call.request(uid, 'SEARCH', { ...request, prefix })
+      return searchMessages(read, rules.uid(uid, 'search.uid'), words, range)
+    })
   }
 
   /**
@@ -396,8 +409,15 @@ export class BackendCalls {
    * @param after `next` of the previous page.
    * @throws BAD_UID, ARCHIVE_UNAVAILABLE
    */
-  async exportUser(uid: string, after = '', roomSlots?: RoomSlots): Promise<ExportPage> {
-    return await exportPage(this.#userData, rules.uid(uid, 'exportUser.uid'), after, roomSlots)
+  exportUser(
+    uid: string,
+    after = '',
+    roomSlots?: RoomSlots,
+    options?: CallOptions
+  ): Promise<ExportPage> {
+    return this.path.run('exportUser', options, call =>
+      exportPage(this.#userData(call), rules.uid(uid, 'exportUser.uid'), after, roomSlots)
+    )
   }
 
   /**
@@ -405,44 +425,61 @@ export class BackendCalls {
    * itself, even after a crash: `erasure` shows when it has finished. It cannot be undone.
    * @throws BAD_UID, USER_CHANGED
    */
-  async eraseUser(uid: string): Promise<Erasure> {
-    await beginErasure(this.#userData, rules.uid(uid, 'eraseUser.uid'))
-    return await this.erasure(uid)
+  eraseUser(uid: string, options?: CallOptions): Promise<Erasure> {
+    return this.path.run('eraseUser', options, async call => {
+      await beginErasure(this.#userData(call), rules.uid(uid, 'eraseUser.uid'))
+      return await readErasure(this.#userData(call), uid).catch(error => {
+        throw afterEffect(error, 'data')
+      })
+    })
   }
 
   /**
    * The progress of `eraseUser`.
    * @throws BAD_UID
    */
-  async erasure(uid: string): Promise<Erasure> {
-    return await readErasure(this.#userData, rules.uid(uid, 'erasure.uid'))
+  erasure(uid: string, options?: CallOptions): Promise<Erasure> {
+    return this.path.run('erasure', options, call =>
+      readErasure(this.#userData(call), rules.uid(uid, 'erasure.uid'))
+    )
   }
 
   /**
    * Sends a message to the listeners of a room, also of a read-only one. Calls that are not awaited
    * may change their order. Rejects with ROOM_BUSY above the rate of the room.
    */
-  async publish(options: rooms.PublishOptions): Promise<RoomSent> {
-    const publication = rooms.publicationOf(options)
-    return (await this.#call(publication.room, 'ROOM_PUBLISH', publication)).payload
+  publish(message: rooms.PublishOptions, options?: CallOptions): Promise<RoomSent> {
+    return this.path.run('publish', options, call => {
+      const publication = rooms.publicationOf(message)
+      return call.request(publication.room, 'ROOM_PUBLISH', publication)
+    })
   }
 
   /**
    * Changes the settings of a room, and returns them. A lower `keep` deletes messages.
    * @throws BAD_ROOM
    */
-  async configureRoom(room: string, change: rooms.RoomChange): Promise<rooms.RoomSettings> {
-    const request = rooms.roomChangeOf(room, change)
-    return rooms.roomSettingsOf((await this.#call(room, 'ROOM_CHANGE', request)).payload)
+  configureRoom(
+    room: string,
+    change: rooms.RoomChange,
+    options?: CallOptions
+  ): Promise<rooms.RoomSettings> {
+    return this.path.run('configureRoom', options, async call =>
+      rooms.roomSettingsOf(
+        await call.request(room, 'ROOM_CHANGE', rooms.roomChangeOf(room, change))
+      )
+    )
   }
 
   /**
    * The settings, the listeners and the kept messages of a room.
    * @throws BAD_ROOM
    */
-  async roomInfo(name: string): Promise<rooms.RoomInfo> {
-    const room = roomName(name, 'roomInfo.room')
-    return rooms.roomInfoOf(room, (await this.#call(room, 'ROOM_READ', { room })).payload)
+  roomInfo(name: string, options?: CallOptions): Promise<rooms.RoomInfo> {
+    return this.path.run('roomInfo', options, async call => {
+      const room = roomName(name, 'roomInfo.room')
+      return rooms.roomInfoOf(room, await call.request(room, 'ROOM_READ', { room }))
+    })
   }
 
   /**
@@ -453,9 +490,10 @@ export class BackendCalls {
    * const { first } = await logic.sequence('orders', 100)
    * ```
    */
-  async sequence(name: string, count = 1): Promise<NumberRange> {
-    const wanted = sequenceFields({ name, count }, 'sequence')
-    return (await this.#call(wanted.name, 'SEQUENCE', wanted)).payload
+  sequence(name: string, count = 1, options?: CallOptions): Promise<NumberRange> {
+    return this.path.run('sequence', options, call =>
+      call.request(name, 'SEQUENCE', sequenceFields({ name, count }, 'sequence'))
+    )
   }
 
   /** Sends no more of the messages that wait for earlier ones. */
@@ -464,91 +502,24 @@ export class BackendCalls {
   }
 
   /** `kick`, `signOut`, `ban` or `unban`, with both of their results. */
-  async changeUser(uid: string, change: AnyUserChange): Promise<PayloadOf<'USER_CHANGE_OK'>> {
-    const user = rules.uid(uid, `${change}.uid`)
-    return (await this.#start<'USER_CHANGE'>(options => this.#users.change(user, change, options)))
-      .payload
+  changeUser(
+    uid: string,
+    change: AnyUserChange,
+    options?: CallOptions
+  ): Promise<PayloadOf<'USER_CHANGE_OK'>> {
+    return this.path.run('changeUser', options, call => this.#changeUser(call, uid, change))
   }
 
-  async #findReaders(request: PayloadOf<'READ_BY'>): Promise<PayloadOf<'READ_BY_OK'>> {
-    const { payload } = await this.#start<'READ_BY'>(options =>
-      findReaders(this.#env, this.#route, request, options, result =>
-        options.onDone(result instanceof RingsetError ? result : packet('READ_BY_OK', result))
-      )
-    )
-    return payload
+  #changeUser(call: Call, uid: string, change: AnyUserChange): Promise<Answer<'USER_CHANGE'>> {
+    rules.uid(uid, `${change}.uid`)
+    return call.start<'USER_CHANGE'>([uid], options => this.#users.change(uid, change, options))
   }
 
-  /** @param key a routing key, or a slot. */
-  #call<K extends RequestKind>(
-    key: string | number,
-    kind: K,
-    payload: PayloadOf<K>
-  ): Promise<Answer<K>> {
-    return this.#start(options => {
-      this.#route.request(typeof key === 'number' ? { slot: key } : { key }, kind, payload, options)
-    })
-  }
-
-  #start<K extends RequestKind>(
-    request: (options: RequestOptions<K>) => void,
-    isMessage = false
-  ): Promise<Answer<K>> {
-    const run = (meter?: WorkMeter) => this.#run(request, meter)
-    return this.#link.charge?.(isMessage, run) ?? run()
-  }
-
-  async #run<K extends RequestKind>(
-    request: (options: RequestOptions<K>) => void,
-    meter: WorkMeter | undefined
-  ): Promise<Answer<K>> {
-    if (this.#calls >= maxCalls)
-      throw new RingsetError('OVERLOADED', `${maxCalls} calls are in progress`)
-    const deadlineAtMs = performance.now() + this.#deadlineMs
-    this.#calls++
-    try {
-      await this.#link.ready()
-      return await this.#send(request, deadlineAtMs, meter)
-    } finally {
-      this.#calls--
+  #userData(call: Call): UserDataCalls {
+    return {
+      slotCount: () => slotTotal(this.#link.env.table().table!),
+      call: (...request) => call.request(...request)
     }
-  }
-
-  #send<K extends RequestKind>(
-    request: (options: RequestOptions<K>) => void,
-    deadlineAtMs: number,
-    meter: WorkMeter | undefined
-  ): Promise<Answer<K>> {
-    if (this.#link.isClosed()) return Promise.reject(closedError())
-    return new Promise((resolve, reject) => {
-      request({
-        deadlineMs: deadlineAtMs - performance.now(),
-        meter,
-        onDone: result => {
-          if (result instanceof RingsetError) reject(result)
-          else resolve(result as unknown as Answer<K>)
-        }
-      })
-    })
-  }
-
-  /** One call per slot, because a request is routed and checked by one slot. */
-  async #callPerSlot<T>(
-    items: readonly string[],
-    keys: readonly string[],
-    call: (group: string[], key: string) => Promise<T>
-  ): Promise<T[]> {
-    await this.#link.ready()
-    const view = this.#env.table()
-    const groups = new Map<number, { readonly key: string; readonly items: string[] }>()
-    for (const [i, item] of items.entries()) {
-      const key = keys[i]!
-      const slot = view.slotOf(key)
-      const group = groups.get(slot)
-      if (group) group.items.push(item)
-      else groups.set(slot, { key, items: [item] })
-    }
-    return await Promise.all([...groups.values()].map(group => call(group.items, group.key)))
   }
 }
 
@@ -557,7 +528,8 @@ export class BackendCalls {
  * without a proxy or a look-up call. After a change of the table or of a leader, a request may need
  * one more hop. Every method rejects with a RingsetError whose `outcome` tells whether the call may
  * have taken effect. It is safe to retry an `append` with the same ids. Besides the codes that it
- * names, each can have INVALID_ARGUMENT, TIMEOUT, CANCELLED and OVERLOADED.
+ * names, each can have INVALID_ARGUMENT, TIMEOUT, CANCELLED and OVERLOADED. The last argument of
+ * every method takes a `signal`, and a `timeoutMs` for the whole call.
  * @example
  * ```ts
  * const credentialFile = '.ringset/credential'
@@ -590,8 +562,8 @@ export class LogicClient extends BackendCalls {
    * immediately when no address can work (UNAUTHENTICATED, WRONG_PORT …), otherwise after
    * `deadlineMs` (UNREACHABLE, NO_TABLE), and with CANCELLED when the client is closed.
    */
-  async ready(): Promise<void> {
-    await this.#links.connected()
+  ready(options?: CallOptions): Promise<void> {
+    return this.path.run('ready', options, call => this.#links.connected(call.leftMs()))
   }
 
   /**
@@ -599,15 +571,37 @@ export class LogicClient extends BackendCalls {
    * Rejects like `ready`.
    * @throws BAD_UID
    */
-  async route(uid: string): Promise<UserRoute> {
-    rules.uid(uid, 'route.uid')
-    await this.#links.ready()
-    const view = this.#links.env.table()
-    const slot = view.slotOf(uid)
-    const { setId, slotEpoch } = view.owner(slot)!
-    const leaderId = this.#links.route.leaderOf(setId)
-    const leader = view.set(setId)?.routers.find(({ replicaId }) => replicaId === leaderId)
-    return { epoch: view.epoch, slot, slotEpoch, set: setId, leader: leader?.nodeId }
+  route(uid: string, options?: CallOptions): Promise<UserRoute> {
+    return this.path.run('route', options, async call => {
+      rules.uid(uid, 'route.uid')
+      const view = await call.table()
+      const slot = view.slotOf(uid)
+      const { setId: set, slotEpoch } = view.owner(slot)!
+      return { epoch: view.epoch, slot, slotEpoch, set, leader: this.#links.nodes.leaderOf(set) }
+    })
+  }
+
+  /**
+   * Appends any number of messages with bounded memory, and yields their results in order. It reads
+   * at most 1,000 messages ahead. A failed message has an `error`, and does not stop later ones.
+   * `timeoutMs` applies to each message. After an abort, the iteration throws CANCELLED.
+   * @example
+   * ```ts
+   * const messages = ['ann', 'bob'].map(to => ({ uid: 'shop', to, body: 'Sale', key: 'sale-7' }))
+   * for await (const { error } of logic.appendAll(messages)) if (error) throw error
+   * ```
+   */
+  appendAll(
+    messages: Iterable<AppendOptions> | AsyncIterable<AppendOptions>,
+    options: CallOptions = {}
+  ): AsyncIterableIterator<AppendResult> {
+    const { signal } = callOptions(options, 'appendAll.options')
+    const append = (message: AppendOptions): Promise<AppendResult> =>
+      this.append(message, options).then(
+        sent => ({ message, sent }),
+        error => ({ message, error })
+      )
+    return pipeline('appendAll.messages', messages, append, signal)
   }
 
   /** Adds a listener, and returns a function that removes it. */
@@ -615,15 +609,14 @@ export class LogicClient extends BackendCalls {
     event: E,
     listener: (value: LogicClientEvents[E]) => unknown
   ): () => void {
-    if (event !== 'table') throw rules.invalid('on.event', "'table'", event)
+    eventName(event, 'on.event')
     if (typeof listener !== 'function') throw rules.invalid('on.listener', 'a function', listener)
     return this.#links.events.on(event, listener)
   }
 
   /** The tenants of the cluster, sorted by their prefixes. Rejects like `ready`. */
-  async tenants(): Promise<readonly Tenant[]> {
-    await this.#links.ready()
-    return this.#links.env.table().table!.tenants
+  tenants(options?: CallOptions): Promise<readonly Tenant[]> {
+    return this.path.run('tenants', options, async call => (await call.table()).table!.tenants)
   }
 
   /**
@@ -635,16 +628,20 @@ export class LogicClient extends BackendCalls {
    * await logic.serve({ 'orders.list': ({ uid }) => [`an order of ${uid}`] })
    * ```
    */
-  serve(handlers: Readonly<Record<string, Handler>>, options: ServeOptions = {}): Promise<void> {
-    return this.#links.serve(handlers, options)
+  serve(
+    handlers: Readonly<Record<string, Handler>>,
+    settings: ServeOptions = {},
+    options?: CallOptions
+  ): Promise<void> {
+    return this.path.run('serve', options, call => this.#links.serve(handlers, settings, call))
   }
 
   /**
    * Ends all calls with CANCELLED and closes the links. An instance first takes no more requests,
-   * and waits up to 60 s for its running handlers.
+   * and waits for its running handlers until `signal` or `timeoutMs` (default 60 s).
    */
-  async close(): Promise<void> {
-    const drained = this.#links.drain()
+  async close(options: CallOptions = {}): Promise<void> {
+    const drained = this.#links.drain(callOptions(options, 'close.options'))
     if (drained !== undefined) await drained
     this.stopSending()
     await this.#links.close()
@@ -653,24 +650,4 @@ export class LogicClient extends BackendCalls {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
   }
-}
-
-/** Gives the changes of a group the same ids in each sequence of calls with this key. */
-export function changeIds(key: string | undefined): (kind: GroupKind) => { id?: number } {
-  let changes = 0
-  return kind =>
-    key === undefined || kind !== 'GROUP_CHANGE'
-      ? {}
-      : { id: idOfKey(`${changes++}/${key}`) % 2 ** 48 }
-}
-
-function orderByKeys<T>(
-  keys: readonly string[],
-  found: readonly T[],
-  keyOf: (item: T) => string
-): T[] {
-  const byKey = new Map(found.map(item => [keyOf(item), item]))
-  if (!keys.every(key => byKey.has(key)))
-    throw new RingsetError('BAD_PACKET', 'the answer is incomplete')
-  return keys.map(key => byKey.get(key)!)
 }

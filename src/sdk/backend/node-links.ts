@@ -1,44 +1,33 @@
 import { randomUUID } from 'node:crypto'
+import { tracingChannel } from 'node:diagnostics_channel'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { type Log, noMetrics, silentLog } from '@ringset/core/base/ports.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import * as rules from '@ringset/core/protocol/arguments.ts'
-import { type EndpointId, routerEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
 import { SharedTables } from '@ringset/core/protocol/table/shared-tables.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import type { WorkMeter } from '@ringset/core/protocol/work/work.ts'
 import { RouteClient, type RouteEnv } from '@ringset/core/roles/route'
-import { isDialable, parseDialed } from '@ringset/net/address.ts'
-import type { HopTrace, TableArrival } from '@ringset/net/peers/hop-trace.ts'
+import { parseDialed } from '@ringset/net/address.ts'
+import type { HopTrace } from '@ringset/net/peers/hop-trace.ts'
 import { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
-import { notSent } from '../client/client-ended.ts'
+import { aborted, notSent } from '../client/client-ended.ts'
 import { Emitter } from '../client/emitter.ts'
+import type { CallOptions } from '../client/message-api.ts'
+import { unlessAborted } from '../client/promises.ts'
 import { logRule } from '../client/safe-log.ts'
 import { routeTicker } from '../client/ticker.ts'
 import { nodeAddresses, pemText } from './backend-arguments.ts'
+import { Backlog } from './calls/backlog.ts'
+import { type BackendLink, Call, closedError, type TracedCall } from './calls/call.ts'
 import { clientCredential } from './client-credential.ts'
 import { FirstTable } from './first-table.ts'
 import { freshId48 } from './fresh-ids.ts'
 import type { Handler, ServeOptions } from './handlers/handler-api.ts'
 import { HandlerHost, type HostPorts } from './handlers/handler-host.ts'
-
-/** How the calls of a back end reach the routers. */
-export interface BackendLink {
-  readonly env: RouteEnv
-  readonly route: RouteClient
-  /** Timeout of a call, including all retries. */
-  readonly deadlineMs: number
-  /** Resolves when there is a routing table. */
-  ready(): Promise<void>
-  isClosed(): boolean
-  /**
-   * Charges a request to the caller whom a service serves, and may delay it. Only the link in a
-   * node has this method.
-   */
-  charge?<T>(isMessage: boolean, send: (meter?: WorkMeter) => Promise<T>): Promise<T>
-}
+import { KnownNodes, type LogicClientEvents } from './known-nodes.ts'
 
 export interface LogicClientOptions {
   /**
@@ -62,7 +51,10 @@ export interface LogicClientOptions {
   /** Name in the logs of the nodes, and of an instance in `ringset status`. Default: random. */
   readonly name?: string
   readonly log?: Log
-  /** Timeout of a call, including all retries. Default 10 s. */
+  /**
+   * Timeout of each request of a call without `timeoutMs`, including all retries. It does not run
+   * while the request waits behind others that the cluster is serving. Default 10 s.
+   */
   readonly deadlineMs?: number
 }
 
@@ -82,17 +74,13 @@ const optionFields = rules.fields({
 })
 /** Shared by all logic clients of this process. */
 const sharedTables = new SharedTables()
+const tracing = tracingChannel<unknown, TracedCall>('ringset:logic-client')
 
 /** For `ringset send --stale`. */
 interface TracedStart {
   /** The encoded table with which the client begins. */
   readonly table: Buffer
   readonly trace: HopTrace
-}
-
-export interface LogicClientEvents {
-  /** The client has adopted a newer routing table. */
-  readonly table: TableArrival
 }
 
 /** The links of a logic client to the nodes, and its routing table. */
@@ -105,9 +93,9 @@ export class NodeLinks implements BackendLink {
   readonly #network: PeerNetwork
   readonly route: RouteClient
   readonly #ownEndpoint: EndpointId
-  #knownRouters = new Set<EndpointId>()
-  /** The endpoints that have an open link. */
-  readonly #linked = new Set<EndpointId>()
+  readonly nodes: KnownNodes
+  readonly backlog: Backlog
+  readonly tracing = tracing
   readonly #firstTable: FirstTable
   readonly #hostPorts: HostPorts
   #host: HandlerHost | undefined
@@ -150,8 +138,7 @@ export class NodeLinks implements BackendLink {
         if (!this.#host?.onPacket(from, packet)) this.route.onPacket(from, packet)
       },
       onPeer: (peer, up) => {
-        if (up) this.#linked.add(peer)
-        else this.#linked.delete(peer)
+        this.nodes.onPeer(peer, up)
         this.route.onPeer(peer, up)
         this.#host?.onPeer(peer, up)
       }
@@ -159,17 +146,19 @@ export class NodeLinks implements BackendLink {
     this.events = new Emitter((event, error) =>
       log.warn('client_listener_failed', { event, error: `${error}` })
     )
-    // Later, so that a listener cannot run between a table and the packet that has carried it.
-    this.#network.onTable = arrival => queueMicrotask(() => this.events.emit('table', arrival))
+    this.#network.onTable = arrival => this.#emit('table', arrival)
     this.#network.traces = traced && [traced.trace]
     this.env = {
       nowMs,
       random,
       bootId,
       send: (to, packet) => this.#network.send(this.#ownEndpoint, to, packet),
-      table: () => this.#keeper.view()
+      table: () => this.#keeper.view(),
+      onLeader: () => this.nodes.reportLeaders()
     }
     this.route = new RouteClient(this.env)
+    this.nodes = new KnownNodes({ network: this.#network, route: this.route, emit: this.#emit })
+    this.backlog = new Backlog(this.env, deadlineMs)
     this.#hostPorts = { name, key: checked.key, env: this.env, network: this.#network, log }
     this.#keeper.onAdopted(view => this.#onTable(view))
     this.#network.addLocal(this.#ownEndpoint)
@@ -181,19 +170,23 @@ export class NodeLinks implements BackendLink {
     routeTicker.add(this)
   }
 
+  /** Emits later, so that a listener cannot run between a table and the packet that carried it. */
+  readonly #emit: Emitter<LogicClientEvents>['emit'] = (event, value) =>
+    queueMicrotask(() => this.events.emit(event, value))
+
   isClosed(): boolean {
     return this.#closed
   }
 
-  async ready(): Promise<void> {
-    if (this.#hostPorts.key === undefined) return await this.connected()
+  async ready(timeoutMs = this.deadlineMs): Promise<void> {
+    if (this.#hostPorts.key === undefined) return await this.connected(timeoutMs)
     throw new RingsetError('FORBIDDEN', 'a client with only an API key can only serve handlers')
   }
 
   /** See `LogicClient.ready`. */
-  async connected(): Promise<void> {
+  async connected(timeoutMs = this.deadlineMs): Promise<void> {
     if (this.#closed) throw notSent(closedError())
-    if (this.#keeper.view().epoch === 0) await this.#firstTable.wait(this.deadlineMs)
+    if (this.#keeper.view().epoch === 0) await this.#firstTable.wait(Math.ceil(timeoutMs))
     if (this.#closed) throw closedError()
     const refusal = this.#finalRefusal()
     if (refusal !== undefined) throw refusal
@@ -201,19 +194,24 @@ export class NodeLinks implements BackendLink {
 
   /** Why no node accepts this client. After a restore, the nodes are of another cluster. */
   #finalRefusal(): RingsetError | undefined {
-    return this.#linked.size === 0 ? this.#firstTable.finalError() : undefined
+    return this.nodes.hasLink ? undefined : this.#firstTable.finalError()
   }
 
   /** See `LogicClient.serve`. */
-  async serve(handlers: Readonly<Record<string, Handler>>, options: ServeOptions): Promise<void> {
+  async serve(
+    handlers: Readonly<Record<string, Handler>>,
+    options: ServeOptions,
+    call = new Call(this, {})
+  ): Promise<void> {
     const host = new HandlerHost(this.#hostPorts, handlers, options)
-    await this.connected()
+    await this.connected(call.leftMs())
+    if (call.signal?.aborted) throw aborted(call.signal)
     if (this.#host !== undefined) {
       throw new RingsetError('INVALID_ARGUMENT', 'this client already serves handlers')
     }
     this.#host = host
     try {
-      await host.start(this.deadlineMs)
+      await unlessAborted(host.start(call.leftMs()), call.signal)
     } catch (error) {
       await host.drain()
       this.#host = undefined
@@ -222,8 +220,8 @@ export class NodeLinks implements BackendLink {
   }
 
   /** Drains the handlers of this client. Returns undefined if it has none. */
-  drain(): Promise<void> | undefined {
-    return this.#host?.drain()
+  drain(options: CallOptions): Promise<void> | undefined {
+    return this.#host?.drain(options)
   }
 
   async close(): Promise<void> {
@@ -237,31 +235,14 @@ export class NodeLinks implements BackendLink {
 
   tick(nowMs: number): void {
     this.route.tick()
+    this.nodes.tick(nowMs)
     this.#host?.tick(nowMs)
   }
 
   #onTable(view: TableView): void {
-    const present = new Set<EndpointId>()
-    for (const set of view.table?.sets ?? []) {
-      for (const { replicaId, address, nodeId } of set.routers) {
-        if (!isDialable(address)) continue
-        const endpoint = routerEndpoint(set.id, replicaId)
-        present.add(endpoint)
-        this.#network.learn(endpoint, address, nodeId)
-      }
-    }
-    for (const endpoint of this.#knownRouters)
-      if (!present.has(endpoint)) {
-        this.#network.forget(endpoint)
-        this.#linked.delete(endpoint)
-      }
-    this.#knownRouters = present
+    this.nodes.onTable(view.table!)
     this.route.onTable()
     this.#host?.onTable()
     this.#firstTable.end()
   }
-}
-
-export function closedError(): RingsetError {
-  return new RingsetError('CANCELLED', 'the client is closed')
 }

@@ -42,7 +42,7 @@ import { Emitter } from './emitter.ts'
 import { ShownGroups } from './groups/shown-groups.ts'
 import { LiveConversations } from './live/live-conversation.ts'
 import type { DeviceEnv, Network, Platform } from './platform.ts'
-import { withTimeout } from './promises.ts'
+import { onAbort, unlessAborted, withTimeout } from './promises.ts'
 import type { MessageLoop } from './receiving/message-loop.ts'
 import { readHistory } from './receiving/received-message.ts'
 import { Receiver } from './receiving/receiver.ts'
@@ -241,9 +241,8 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     const { connectTimeoutMs } = this.#signIn
     const { signal, timeoutMs = connectTimeoutMs } = callOptions(options, 'connect.options')
     if (this.#closeError) return Promise.reject(notSent(this.#closeError))
+    if (signal?.aborted) return Promise.reject(aborted(signal))
     if (this.#firstConnection !== undefined) return this.#firstConnection
-    const abort = (): void => this.#end(aborted(signal!), aborted(signal!))
-    signal?.addEventListener('abort', abort)
     const late = (): RingsetError => connectTimeout(this.#status.error)
     this.#firstConnection = withTimeout(this.#connect(), timeoutMs, late)
       .catch(async error => {
@@ -252,7 +251,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
         await withTimeout(Promise.resolve(this.#saved?.close()), storeTimeoutMs).catch(() => {})
         throw error
       })
-      .finally(() => signal?.removeEventListener('abort', abort))
+      .finally(onAbort(signal, error => this.#end(error, error)))
     return this.#firstConnection
   }
 
@@ -266,13 +265,13 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     options: { readonly signal?: AbortSignal | undefined } = {}
   ): () => void {
     const remove = listen(this.#sources, event, given)
-    options.signal?.addEventListener('abort', remove, { once: true })
+    onAbort(options.signal, remove)
     return remove
   }
 
   messages(options: { readonly signal?: AbortSignal | undefined } = {}): MessageLoop {
     const loop = this.#receiver.loop()
-    options.signal?.addEventListener('abort', () => void loop.return(), { once: true })
+    onAbort(options.signal, () => void loop.return())
     return loop
   }
 
@@ -359,7 +358,8 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   ): Promise<T> {
     if (isHttpMethod(name)) {
       await this.#waitForSession()
-      return await this.#signIn.request(name, data as string, options)
+      const answer = this.#signIn.request<T>(name, data as string, options)
+      return await unlessAborted(answer, options.signal)
     }
     const attempt: Attempt = request =>
       this.#handlerWindow.run(request, options.signal, sent =>

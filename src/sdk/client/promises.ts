@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { aborted } from './client-ended.ts'
 
 /** Rejects with `late()` when the promise does not settle within `ms`. */
 export function withTimeout<T>(
@@ -20,4 +21,40 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
     // `await` rejects with the exception of the getter.
     return true
   }
+}
+
+type OnAbort = (error: RingsetError) => void
+
+/** Thousands of calls may share a signal. A listener for each is slow, and makes Node warn. */
+const watches = new WeakMap<AbortSignal, ReturnType<typeof newWatch>>()
+
+/** Calls `listener` on an abort, at once if it has happened. Returns a function that ends this. */
+export function onAbort(signal: AbortSignal | undefined, listener: OnAbort): () => void {
+  if (signal?.aborted) listener(aborted(signal))
+  if (signal === undefined || signal.aborted) return () => {}
+  const watch = watches.get(signal) ?? newWatch(signal)
+  const { listeners, notify } = watch
+  watches.set(signal, watch)
+  if (listeners.add(listener).size === 1) signal.addEventListener('abort', notify)
+  return () => {
+    if (listeners.delete(listener) && listeners.size === 0)
+      signal.removeEventListener('abort', notify)
+  }
+}
+
+function newWatch(signal: AbortSignal) {
+  const listeners = new Set<OnAbort>()
+  const notify = (): void => {
+    const error = aborted(signal)
+    for (const listener of listeners) listener(error)
+  }
+  return { listeners, notify }
+}
+
+/** Rejects with CANCELLED when the signal is aborted before the promise settles. */
+export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return promise
+  return new Promise((resolve, reject) => {
+    promise.then(resolve, reject).finally(onAbort(signal, reject))
+  })
 }

@@ -67,6 +67,9 @@ export function readYaml(path: string): string {
   return fail(`is over ${maxFileBytes} bytes`)
 }
 
+/** The content of a file as it is written, without defaults. The file must be valid YAML. */
+export const writtenIn = (path: string): unknown => parseDocument(readYaml(path)).toJS()
+
 /** Checks the text of a file without throwing. */
 export function checkYaml<T>(text: string, rules: YamlRules<T>): CheckedYaml<T> {
   const lines = new LineCounter()

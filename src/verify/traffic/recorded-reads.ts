@@ -1,3 +1,4 @@
+import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient, History } from '@ringset/sdk/client/api.ts'
 import pRetry from 'p-retry'
@@ -67,7 +68,7 @@ export class RecordedReads {
       'latest',
       session,
       null,
-      () => client.latest([session]),
+      () => client.latest([session]).then(allAnswered),
       cursors => ({ msgid: cursors[0]!.msgid })
     )
     return done !== undefined

@@ -1,8 +1,10 @@
 /* Runs the cases of an SDK in Node: see `startProcess` in drivers.ts. */
+
 import { readFile } from 'node:fs/promises'
 import { Agent } from 'node:http'
 import { createInterface } from 'node:readline'
 import { silentLog } from '@ringset/core/base/ports.ts'
+import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import { LogicClient } from '../../../src/sdk/backend/backend.ts'
 import * as nodeSdk from '../../../src/sdk/client/node/node.ts'
 import { AppState, loadReactNative, MemoryStorage } from '../../support/react-native.ts'
@@ -32,8 +34,8 @@ const scenarios: Record<string, (clientCase: ClientCase, report: Report) => Prom
     await runCalls(nodeSdk, clientCase, report, {
       ready: () => logic.ready(),
       append: () => logic.append({ uid: 'ann', session, body: 'hello' }),
-      latest: () => logic.latest([session]),
-      lookup: () => logic.lookup(['ann']),
+      latest: () => logic.latest([session]).then(allAnswered),
+      lookup: () => logic.lookup(['ann']).then(allAnswered),
       history: () => logic.history('ann', session, 300, 2),
       serve: () => logic.serve({ 'orders.cancel': () => true }),
       close: () => logic.close()

@@ -16,13 +16,17 @@ async def cancel_order(*_):
     return True
 
 
+async def all_answered(batch):
+    return dict(await batch)
+
+
 async def run(case):
     logic = LogicClient([case["address"]], sys.argv[1], timeout_s=1)
     calls = {
         "ready": logic.ready,
         "append": lambda: logic.append("ann", SESSION, "hello"),
-        "latest": lambda: logic.latest([SESSION]),
-        "lookup": lambda: logic.lookup(["ann"]),
+        "latest": lambda: all_answered(logic.latest([SESSION])),
+        "lookup": lambda: all_answered(logic.lookup(["ann"])),
         "sequence": lambda: logic.sequence("orders", 100),
         "serve": lambda: logic.serve({"orders.cancel": cancel_order}),
         "close": logic.close,

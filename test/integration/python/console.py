@@ -9,6 +9,10 @@ import ringset
 from ringset import LogicClient, RingsetError
 
 
+def plain(value):
+    return dict(value) if isinstance(value, ringset.Batch) else asdict(value)
+
+
 async def main() -> None:
     async with LogicClient(sys.argv[2:], sys.argv[1], timeout_s=60) as logic:
         names = {**vars(ringset), "logic": logic, "asyncio": asyncio, "credential": sys.argv[1]}
@@ -18,7 +22,7 @@ async def main() -> None:
                 result = await eval("run()", names)
             except RingsetError as error:
                 result = {"code": error.code, "outcome": error.outcome}
-            print(json.dumps(result, default=asdict), flush=True)
+            print(json.dumps(result, default=plain), flush=True)
 
 
 asyncio.run(main())

@@ -1,4 +1,4 @@
-import { z } from 'zod'
+import * as z from 'zod'
 import { collection, exporters } from './declaration.ts'
 
 /** Ordered by their permissions. */

@@ -1,4 +1,4 @@
-import { z } from 'zod'
+import * as z from 'zod'
 import { collection, exporters, keyIn } from './declaration.ts'
 /** Reserved for the test users of `ringset roll` and of drills, who need no profile. */
 export const probePrefix = 'ringset-probe-'

@@ -1,4 +1,4 @@
-import { z } from 'zod'
+import * as z from 'zod'
 import { collection } from './declaration.ts'
 
 /** The collections that keep indexes usable while a set is down (ADR 176). */

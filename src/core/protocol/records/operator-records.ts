@@ -1,4 +1,4 @@
-import { z } from 'zod'
+import * as z from 'zod'
 import { collection } from './declaration.ts'
 
 const storedAlert = z.object({

@@ -1,4 +1,4 @@
-import { z } from 'zod'
+import * as z from 'zod'
 import { weekdays } from '../push/quiet-hours.ts'
 import { collection, exporters } from './declaration.ts'
 

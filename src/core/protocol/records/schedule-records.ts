@@ -1,4 +1,4 @@
-import { z } from 'zod'
+import * as z from 'zod'
 import { platformBytes } from '#base/platform-bytes.ts'
 import { decodeBody, type Encoded } from '../content/content.ts'
 import { withBase64 } from '../content/content-json.ts'

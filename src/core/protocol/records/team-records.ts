@@ -1,4 +1,4 @@
-import { z } from 'zod'
+import * as z from 'zod'
 import { tenantOf } from '../table/slot-of.ts'
 import type { Tenant } from '../table/table.ts'
 import { collection, exporters, keyIn } from './declaration.ts'

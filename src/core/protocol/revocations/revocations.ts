@@ -14,7 +14,7 @@
  * - A record contains no secret and no message content.
  */
 
-import { z } from 'zod'
+import * as z from 'zod'
 import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
 import { generationSchema } from '../records/account-records.ts'
 import { collection } from '../records/declaration.ts'

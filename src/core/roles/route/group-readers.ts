@@ -6,7 +6,7 @@ import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 
 type Readers = PayloadOf<'READ_BY_OK'>
-type Limits = Pick<RequestOptions<'READ_BY'>, 'deadlineMs' | 'meter'>
+type Limits = Pick<RequestOptions<'READ_BY'>, 'deadlineMs' | 'meter' | 'signal'>
 
 /**
  * Answers READ_BY: asks the home for the members of the group, and then their sets for the read
@@ -17,7 +17,7 @@ export function findReaders(
   env: RouteEnv,
   route: RouteClient,
   { uid, session, msgid }: PayloadOf<'READ_BY'>,
-  { deadlineMs, meter }: Limits,
+  { deadlineMs, meter, signal }: Limits,
   onDone: (result: Readers | RingsetError) => void
 ): void {
   const deadlineAtMs = env.nowMs() + deadlineMs
@@ -26,6 +26,7 @@ export function findReaders(
   route.request({ key }, 'GROUP_MEMBERS', payload, {
     deadlineMs,
     meter,
+    signal,
     onDone: result => {
       if (result instanceof RingsetError) onDone(result)
       else if (result.payload.members.length > groupLimits.readByMembers) {
@@ -33,7 +34,7 @@ export function findReaders(
       } else {
         const uids = result.payload.members.map(member => member.uid)
         const leftMs = Math.max(deadlineAtMs - env.nowMs(), 1)
-        askSets(env, route, { session, msgid, uids }, { deadlineMs: leftMs, meter }, onDone)
+        askSets(env, route, { session, msgid, uids }, { deadlineMs: leftMs, meter, signal }, onDone)
       }
     }
   })
@@ -43,7 +44,7 @@ function askSets(
   env: RouteEnv,
   route: RouteClient,
   request: PayloadOf<'GROUP_READERS'>,
-  { deadlineMs, meter }: Limits,
+  { deadlineMs, meter, signal }: Limits,
   onDone: (result: Readers | RingsetError) => void
 ): void {
   const table = env.table()
@@ -62,6 +63,7 @@ function askSets(
     route.request({ key: uids[0]! }, 'GROUP_READERS', payload, {
       deadlineMs,
       meter,
+      signal,
       onDone: result => {
         if (result instanceof RingsetError) failure ??= result
         else {

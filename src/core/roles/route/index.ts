@@ -2,7 +2,7 @@
 
 export { findReaders } from './group-readers.ts'
 export { HistoryReads } from './history-reads.ts'
-export { carriesMessage, refusal } from './message-refusal.ts'
+export { carriesMessage, refusal, slotRefusals } from './message-refusal.ts'
 export { type BackendMessage, OrderedAppends } from './ordered-appends.ts'
 export { postSignal } from './post-once.ts'
 export { RouteClient } from './route-client.ts'

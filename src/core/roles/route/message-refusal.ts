@@ -2,6 +2,9 @@ import { type ErrorCode, errorCodes } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
 import type { KindName } from '#protocol/packets/kinds.ts'
 
+/** The errors for a slot that is moving or has moved. */
+export const slotRefusals: ReadonlySet<ErrorCode> = new Set(['MOVED', 'STALE_SLOT', 'SLOT_SEALED'])
+
 export function carriesMessage(kind: KindName): boolean {
   return kind === 'APPEND' || kind === 'ROOM_PUBLISH'
 }

@@ -17,6 +17,7 @@ class Append extends OrderedMessage {
   readonly message: BackendMessage
   readonly deadlineAtMs: number
   readonly onDone: (result: RouteResult<'APPEND'>) => void
+  signal: RequestOptions<'APPEND'>['signal']
   /** The next call that waits for the window. */
   next: Append | undefined
 
@@ -41,7 +42,7 @@ interface SessionQueue {
 /**
  * The appends of a back end. Those to one session are stored in the order of the calls, whichever
  * user they are from. The route client does the retries, except after OUT_OF_ORDER. There is no
- * timer: a call waits only for earlier ones, which must not have a later deadline.
+ * timer: a call waits only for earlier ones, and ends late if they have a later deadline.
  */
 export class OrderedAppends {
   readonly #env: RouteEnv
@@ -58,9 +59,10 @@ export class OrderedAppends {
   }
 
   /** Queues a message behind earlier ones of its session. Needs a table. Throws BAD_SESSION. */
-  append(message: BackendMessage, { deadlineMs, onDone }: RequestOptions<'APPEND'>): void {
+  append(message: BackendMessage, { deadlineMs, signal, onDone }: RequestOptions<'APPEND'>): void {
     const queue = this.#queueOf(message.session)
     const append = new Append(message, this.#env.nowMs() + deadlineMs, onDone)
+    append.signal = signal
     if (queue.first === undefined) queue.first = append
     else queue.last!.next = append
     queue.last = append
@@ -120,6 +122,7 @@ export class OrderedAppends {
     const payload = { ...message, order: { ...order, window, connSeq: 0 } }
     this.#route.request({ key: queue.routingKey }, 'APPEND', payload, {
       deadlineMs,
+      signal: append.signal,
       onDone: result => {
         if (!(result instanceof RingsetError)) this.#finish(queue, append, result)
         else if (result.code === 'OUT_OF_ORDER') queue.window.failed(append, 'due')

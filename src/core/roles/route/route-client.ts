@@ -33,7 +33,13 @@ import type { LeaderHint } from '#protocol/packets/layouts.ts'
 import { type Packet, workOf } from '#protocol/packets/packet.ts'
 import { noteEffect } from '#protocol/work/effects.ts'
 import { prices } from '#protocol/work/work.ts'
-import { carriesMessage, isOutage, isRetriedInTransit, refusal } from './message-refusal.ts'
+import {
+  carriesMessage,
+  isOutage,
+  isRetriedInTransit,
+  refusal,
+  slotRefusals
+} from './message-refusal.ts'
 import {
   defaultRouteOptions,
   type RequestOptions,
@@ -105,6 +111,11 @@ export class RouteClient {
     return this.#pending.size - this.#outages.probes.size
   }
 
+  /** Whether a request is searching for the leader of its set. */
+  get lacksLeader(): boolean {
+    return this.#pending.size > 0 && [...this.#flows.all()].some(flow => flow.isProbing)
+  }
+
   get counters(): RouteCounters {
     return {
       requests: this.#requests,
@@ -147,6 +158,8 @@ export class RouteClient {
       options.onDone as (result: RouteResult<RequestKind>) => void
     )
     pending.meter = options.meter
+    pending.signal = options.signal
+    pending.spansSlots = options.spansSlots
     this.#pending.add(pending)
     quota.pending++
     quota.budget.sent()
@@ -180,6 +193,7 @@ export class RouteClient {
   learn(hint: LeaderHint): boolean {
     const flow = this.#flows.learn(hint)
     if (flow === undefined) return false
+    this.#env.onLeader?.()
     this.#redirectToLeader(flow)
     return true
   }
@@ -380,6 +394,10 @@ export class RouteClient {
 
   /** Sends to the known leader, else to the voters in turn, those that seem to be down last. */
   #dispatch(pending: Pending, flow: SetFlow): void {
+    if (pending.signal?.aborted) {
+      this.#finish(pending, new RingsetError('CANCELLED'))
+      return
+    }
     const { avoid } = pending
     pending.avoid = 0
     const { leader } = flow
@@ -435,7 +453,7 @@ export class RouteClient {
   #onError(pending: Pending, from: EndpointId, received: Packet<'ERROR'>): void {
     const { code: number, text, retryAfterMs, hint } = received.payload
     const code = errorCodeOf(number)
-    if (!isRetriedInTransit(code)) {
+    if (!isRetriedInTransit(code) || (pending.spansSlots && slotRefusals.has(code))) {
       if (code === 'OUT_OF_ORDER') this.#noteLeader(pending, from, received)
       const doubtful = carriesMessage(pending.kind) && pending.maybeDone
       this.#finish(pending, refusal(new RingsetError(code, text, { retryAfterMs }), doubtful))

@@ -18,6 +18,8 @@ export interface RouteEnv {
   send(to: EndpointId, packet: Packet): boolean
   table(): TableView
   readonly metrics?: Metrics
+  /** The client has learned the leader of a set. */
+  onLeader?(): void
 }
 
 /**
@@ -41,6 +43,13 @@ export interface RequestOptions<K extends RequestKind> {
   readonly priority?: number
   /** Accumulates the work that the routers report in their answers, including refusals. */
   readonly meter?: WorkMeter | undefined
+  /** Once it is aborted, the request is not sent again, and ends with CANCELLED instead. */
+  readonly signal?: { readonly aborted: boolean } | undefined
+  /**
+   * The request has keys of several slots of one set. It ends after one of `slotRefusals`, because
+   * only the caller can divide it.
+   */
+  readonly spansSlots?: boolean | undefined
   /**
    * Runs exactly once, at the latest one tick after the deadline; inside `request` only when the
    * request is refused immediately (OVERLOADED).

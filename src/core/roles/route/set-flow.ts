@@ -26,7 +26,7 @@ import type { LeaderHint } from '#protocol/packets/layouts.ts'
 import { noSlot, type Packet, packet } from '#protocol/packets/packet.ts'
 import type { TableView } from '#protocol/table/table-view.ts'
 import type { WorkMeter } from '#protocol/work/work.ts'
-import type { RouteOptions, RouteResult } from './route-types.ts'
+import type { RequestOptions, RouteOptions, RouteResult } from './route-types.ts'
 import type { SetQuota } from './set-quotas.ts'
 
 /** One request of a route client, from `request` to `onDone`. */
@@ -48,6 +48,8 @@ export class Pending implements PendingEntry {
   readonly onDone: (result: RouteResult<RequestKind>) => void
 
   meter: WorkMeter | undefined
+  signal: RequestOptions<RequestKind>['signal']
+  spansSlots: boolean | undefined
   /** Flow of the set that owns the slot now. */
   flow: SetFlow | undefined
   /** `queued`: waits for the window. `sent`: an answer may arrive. `waiting`: in a backoff. */
@@ -262,6 +264,11 @@ export class SetFlow {
   reason(pending: Pending, probes: number | undefined): ErrorCode {
     if (pending.phase !== 'queued') return finalCode(pending.code)
     return probes === undefined ? 'OVERLOADED' : finalCode(this.absence)
+  }
+
+  /** Whether requests are searching for the leader. */
+  get isProbing(): boolean {
+    return this.#probes.size > 0
   }
 
   /** Whether requests wait for a place in flight. */

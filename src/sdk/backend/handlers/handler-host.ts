@@ -12,6 +12,7 @@ import type { RouteEnv } from '@ringset/core/roles/route'
 import { isDialable } from '@ringset/net/address.ts'
 import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import { handlerName } from '../../client/connection/handler-requests.ts'
+import type { CallOptions } from '../../client/message-api.ts'
 import { freshId48 } from '../fresh-ids.ts'
 import type { Handler, ServeOptions } from './handler-api.ts'
 import { createRuns, runHandler } from './handler-runner.ts'
@@ -120,10 +121,11 @@ export class HandlerHost {
     const refusal = () => states().find(state => state instanceof RingsetError)
     const isRefused = (): boolean => refusal() !== undefined && !errorCodes[refusal()!.code].retry
     const isDecided = (): boolean => isAccepted() || isRefused() || this.#offer.isStopping
+    const endMs = performance.now() + timeoutMs
     await waitUntil(isDecided, { timeoutMs, intervalMs: pollMs })
     await waitUntil(
       () => [...this.#gateways.values()].every(({ isExpected, state }) => state || !isExpected),
-      { timeoutMs: gatewayWaitMs, intervalMs: pollMs }
+      { timeoutMs: Math.min(gatewayWaitMs, endMs - performance.now()), intervalMs: pollMs }
     )
     if (this.#offer.isStopping) throw new RingsetError('CANCELLED', 'the client is closed')
     if (!isAccepted()) throw refusal() ?? new RingsetError('UNREACHABLE', 'no gateway responds')
@@ -131,14 +133,15 @@ export class HandlerHost {
   }
 
   /** Resolves when no gateway sends new requests, and the handlers have had time to return. */
-  async drain(): Promise<void> {
+  async drain({ signal, timeoutMs = drainMs }: CallOptions = {}): Promise<void> {
     this.#offer = { ...this.#offer, isStopping: true }
     this.#offerToAll()
-    await waitUntil(() => [...this.#gateways.values()].every(({ state }) => state !== 'serving'), {
-      timeoutMs: gatewayWaitMs,
-      intervalMs: pollMs
-    })
-    await waitUntil(() => this.#runner.running === 0, { timeoutMs: drainMs, intervalMs: pollMs })
+    const endMs = performance.now() + timeoutMs
+    const wait = (isDone: () => boolean, maxMs: number) =>
+      waitUntil(() => signal?.aborted || isDone(), { timeoutMs: maxMs, intervalMs: pollMs })
+    const isWithdrawn = () => [...this.#gateways.values()].every(({ state }) => state !== 'serving')
+    await wait(isWithdrawn, Math.min(gatewayWaitMs, timeoutMs))
+    await wait(() => this.#runner.running === 0, endMs - performance.now())
     const { running } = this.#runner
     if (running > 0) this.#log.warn('handlers_abandoned', { running })
   }

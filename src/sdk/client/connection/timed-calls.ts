@@ -5,7 +5,7 @@ import type { CallAnswer, CallKind } from '../calls.ts'
 import { callOptions } from '../client-arguments.ts'
 import type { ClientCore } from '../client-core.ts'
 import { aborted } from '../client-ended.ts'
-import { withTimeout } from '../promises.ts'
+import { unlessAborted, withTimeout } from '../promises.ts'
 
 const callTimeoutMs = 10_000
 
@@ -32,13 +32,5 @@ export function callOn<K extends CallKind>(
 /** Rejects with CANCELLED or TIMEOUT, as a call with these options does. */
 export async function waitFor(promise: Promise<void>, options: CallOptions): Promise<void> {
   const { signal, timeoutMs = callTimeoutMs } = callOptions(options, 'options')
-  if (signal?.aborted) throw aborted(signal)
-  let abort = (): void => {}
-  const aborts = new Promise<never>((_, reject) => {
-    abort = () => reject(aborted(signal!))
-  })
-  signal?.addEventListener('abort', abort)
-  await withTimeout(Promise.race([promise, aborts]), timeoutMs).finally(() => {
-    signal?.removeEventListener('abort', abort)
-  })
+  await withTimeout(unlessAborted(promise, signal), timeoutMs)
 }

@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto'
+import { createHash, randomBytes } from 'node:crypto'
 import { type FileHandle, link, open, readdir, unlink } from 'node:fs/promises'
 import { connect, createServer, type Server } from 'node:net'
 import { hostname } from 'node:os'
@@ -7,6 +7,8 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /** Timeout for the response of the holder. */
 const answerMs = 1_000
+/** With the folder and the number, a socket with a longer name would exceed the path limit. */
+const nameBytesMax = 68
 
 /**
  * Locks a file until the process ends or `release` is called.
@@ -35,10 +37,11 @@ export class FileLock {
     const server = createServer(socket =>
       socket.on('error', () => {}).end(holder, () => socket.destroy())
     )
-    const own = shortPath(path, folder, `.lock.${randomUUID()}`)
+    const own = shortPath(path, folder, `.lock.${randomBytes(9).toString('base64url')}`)
     try {
       await new Promise<void>((listening, fail) => {
-        server.once('error', fail).listen(own, listening)
+        // Otherwise a `node:cluster` worker would let its primary process open the socket.
+        server.once('error', fail).listen({ path: own, exclusive: true }, listening)
       })
       server.unref()
       await take(path, folder, own)
@@ -59,11 +62,12 @@ export class FileLock {
 
 /** Gives the socket `own` the next free number. */
 async function take(path: string, folder: FileHandle, own: string): Promise<void> {
+  const socketOf = (number: number) => shortPath(path, folder, `${prefixOf(path)}${number}`)
   for (;;) {
     const last = Math.max(0, ...(await numbers(path)))
-    const holder = last > 0 ? await holderOf(shortPath(path, folder, `.lock-${last}`)) : undefined
+    const holder = last > 0 ? await holderOf(socketOf(last)) : undefined
     if (holder !== undefined) throw lockedError(path, holder)
-    const next = shortPath(path, folder, `.lock-${last + 1}`)
+    const next = socketOf(last + 1)
     try {
       await link(own, next)
     } catch (error) {
@@ -73,7 +77,7 @@ async function take(path: string, folder: FileHandle, own: string): Promise<void
     const found = await numbers(path)
     if (Math.max(...found) === last + 1) {
       const old = found.filter(number => number <= last)
-      await Promise.all(old.map(number => unlink(`${path}.lock-${number}`).catch(() => {})))
+      await Promise.all(old.map(number => unlink(socketOf(number)).catch(() => {})))
       return
     }
     // The name was free only because other processes have taken over since `last` was read, and
@@ -82,8 +86,15 @@ async function take(path: string, folder: FileHandle, own: string): Promise<void
   }
 }
 
+/** The name of a file's sockets, without their number. A long file name is replaced by its hash. */
+function prefixOf(path: string): string {
+  const name = basename(path)
+  if (Buffer.byteLength(name) <= nameBytesMax) return `${name}.lock-`
+  return `${createHash('sha256').update(name).digest('hex').slice(0, 24)}.lock-`
+}
+
 async function numbers(path: string): Promise<number[]> {
-  const start = `${basename(path)}.lock-`
+  const start = prefixOf(path)
   const names = (await readdir(dirname(path))).filter(name => name.startsWith(start))
   return names.map(name => Number(name.slice(start.length))).filter(Number.isSafeInteger)
 }
@@ -119,9 +130,9 @@ function lockedError(path: string, holder: string): RingsetError {
  * Socket paths are limited to about 100 characters. On Linux, a folder handle gives a short path to
  * any folder.
  */
-function shortPath(path: string, folder: FileHandle, end: string): string {
+function shortPath(path: string, folder: FileHandle, name: string): string {
   const start = process.platform === 'linux' ? `/proc/self/fd/${folder.fd}` : dirname(path)
-  return join(start, basename(path) + end)
+  return join(start, name)
 }
 
 function codeOf(error: unknown): string | undefined {

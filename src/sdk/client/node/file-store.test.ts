@@ -74,6 +74,19 @@ describe('FileStore', () => {
     }
   )
 
+  it.each(['a'.repeat(68), 'a'.repeat(200), '界'.repeat(60)])(
+    'locks the long name %#',
+    async name => {
+      const stores = ['', '2'].map(end => new FileStore(join(folder, name + end)))
+      for (const store of stores) await store.load()
+      const second = new FileStore(join(folder, name))
+      await expect(second.load()).rejects.toMatchObject({ code: 'DATA_LOCKED' })
+      for (const store of stores) await store.close()
+      await second.load()
+      await second.close()
+    }
+  )
+
   it.each([true, false])('has one lock for a symbolic link and its target: %s', async exists => {
     const path = join(folder, 'device.json')
     if (exists) await new FileStore(path).save(changes({ a: '1' }))

@@ -8,6 +8,7 @@ import type { RoomMessage as ProtocolMessage } from '@ringset/core/protocol/pack
 import type { Call } from '../calls.ts'
 import { aborted, notSent } from '../client-ended.ts'
 import { Emitter } from '../emitter.ts'
+import { unlessAborted } from '../promises.ts'
 import { Membership, type MembershipEnv } from './membership.ts'
 import type {
   Room,
@@ -176,7 +177,7 @@ class ClientRoom implements Room {
       return call('ROOM_SEND', message, { signal, timeoutMs: leftMs })
     })
     this.#sending = sent.catch(() => {}).then(() => this.#unsent--)
-    return await sent
+    return await unlessAborted(sent, signal)
   }
 
   #onChange(fresh: readonly RoomMessage[]): void {

@@ -1,6 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Clock } from '@ringset/core/base/ports.ts'
-import { invalid } from '@ringset/core/protocol/arguments.ts'
 import { contentHeader, decodeBody } from '@ringset/core/protocol/content/content.ts'
 import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
@@ -18,50 +17,31 @@ import type {
 import { callOptions } from '../client-arguments.ts'
 import { aborted, notSent } from '../client-ended.ts'
 import type { Emitter } from '../emitter.ts'
+import { onAbort } from '../promises.ts'
 import { DecodedBody } from '../receiving/received-message.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
 import { freshKeyId, freshStream, idOfKey } from './message-key.ts'
 import { defaultOutboxOptions, Outbox, Outgoing, type SendResult } from './outbox.ts'
+import { pipeline, type Source } from './pipeline.ts'
 import { type Unsent, UnsentMessages } from './unsent.ts'
 import { OwnMessage, UnsentItems } from './unsent-items.ts'
-
-/** Limit of messages without a result. */
-const openMax = 1_000
-
-type Drafts = Iterable<Draft> | AsyncIterable<Draft>
 
 /** See `Client.sendAll`. */
 export function sendAll(
   client: Pick<BasicClient, 'send'>,
-  drafts: Drafts,
-  options: CallOptions
+  drafts: Source<Draft>,
+  given: CallOptions
 ): AsyncGenerator<DraftResult, undefined> {
-  const given = drafts as Partial<Iterable<Draft> & AsyncIterable<Draft>> | undefined
-  if (!given?.[Symbol.asyncIterator] && !given?.[Symbol.iterator]) {
-    throw invalid('sendAll.drafts', 'an iterable of { to, body }', drafts)
-  }
-  return results(client, drafts, callOptions(options, 'sendAll.options'))
-}
-
-async function* results(
-  client: Pick<BasicClient, 'send'>,
-  drafts: Drafts,
-  options: CallOptions
-): AsyncGenerator<DraftResult, undefined> {
-  const open: Promise<DraftResult>[] = []
-  for await (const draft of drafts) {
+  const options = callOptions(given, 'sendAll.options')
+  const send = (draft: Draft): Promise<DraftResult> => {
     const { body, key, type, ...recipient } = draft
-    open.push(
-      client.send(recipient, body, { ...options, key, type }).then(
-        sent => ({ draft, sent }),
-        (error: RingsetError) => ({ draft, error })
-      )
+    return client.send(recipient, body, { ...options, key, type }).then(
+      sent => ({ draft, sent }),
+      (error: RingsetError) => ({ draft, error })
     )
-    if (open.length >= openMax) yield await open.shift()!
   }
-  for (const result of open) yield await result
-  return undefined
+  return pipeline('sendAll.drafts', drafts, send, options.signal)
 }
 
 /** Checked arguments of `send`. */
@@ -251,9 +231,7 @@ export class Sender {
 
   /** Cancels the message when the signal aborts. Returns a function that ends this. */
   #watch(signal: AbortSignal, item: Outgoing): () => void {
-    const abort = (): void => this.outbox.cancel(item, aborted(signal))
-    signal.addEventListener('abort', abort)
-    return () => signal.removeEventListener('abort', abort)
+    return onAbort(signal, error => this.outbox.cancel(item, error))
   }
 
   #newItem(message: Unsent, deadlineAtMs: number): OwnMessage {

@@ -1,5 +1,6 @@
 """A logic client for ringset. See docs/build/python.md."""
 
+from .batch import Batch
 from .calls import Sent
 from .client import BlockingLogicClient, LogicClient
 from .errors import RingsetError
@@ -9,6 +10,7 @@ from .routing import Counters, Route
 from .sessions import group_session, p2p_session
 
 __all__ = [
+    "Batch",
     "BlockingLogicClient",
     "Counters",
     "Device",

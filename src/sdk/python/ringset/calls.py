@@ -4,13 +4,14 @@ import asyncio
 import itertools
 import secrets
 import uuid
-from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from typing import TypeVar
 from weakref import WeakValueDictionary
 
 from . import packets
+from .batch import Batch, read_batch
 from .dialer import Credential, Dialer
 from .errors import RingsetError
 from .handlers import Handlers
@@ -18,7 +19,7 @@ from .instance import Instance, Options
 from .packets import Device, Kind, Order
 from .routing import Route, Routing
 from .sessions import FIRST_KEY_ID, checked, checked_uid, id_of_key, routing_key
-from .wire import Reader, texts
+from .wire import Reader
 
 T = TypeVar("T")
 
@@ -26,6 +27,7 @@ _LIST_ITEMS = 1000
 _BODY_BYTES = 1024 * 1024
 _KEY_BYTES = 1024
 _ID_STEP_BITS = 30
+_TIMEOUT_MAX_S = 86_400
 
 
 @dataclass(frozen=True)
@@ -82,11 +84,12 @@ class Calls:
         self._identity: _Identity | None = None
         self._turns: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
 
-    async def ready(self) -> None:
-        await self._routing.ready(self._deadline())
+    async def ready(self, timeout_s: float | None) -> None:
+        await self._routing.ready(self._deadline(timeout_s))
 
-    async def serve(self, handlers: Handlers, options: Options) -> None:
-        table = await self._routing.ready(self._deadline())
+    async def serve(self, handlers: Handlers, options: Options, timeout_s: float | None) -> None:
+        deadline = self._deadline(timeout_s)
+        table = await self._routing.ready(deadline)
         if self.instance:
             raise RingsetError("INVALID_ARGUMENT", "this client already serves handlers")
         if unknown := set(options.sets or ()) - table.gateways.keys():
@@ -94,14 +97,15 @@ class Calls:
         instance = Instance(self._routing, self._name, handlers, options)
         self.instance = self._routing.listener = instance
         try:
-            await instance.start(self._timeout_s)
+            await instance.start(deadline - asyncio.get_running_loop().time())
         except BaseException:
             await self.drain()
             raise
 
-    async def drain(self) -> None:
+    async def drain(self, timeout_s: float | None = None) -> None:
         if self.instance:
-            await self.instance.drain()
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self.instance.drain(), timeout_s)
         self._end_instance()
 
     def _end_instance(self) -> None:
@@ -113,11 +117,14 @@ class Calls:
         self._end_instance()
         await self._routing.close()
 
-    async def route(self, uid: str) -> Route:
-        return self._routing.route(await self._routing.ready(self._deadline()), checked_uid(uid))
+    async def route(self, uid: str, timeout_s: float | None) -> Route:
+        table = await self._routing.ready(self._deadline(timeout_s))
+        return self._routing.route(table, checked_uid(uid))
 
-    async def append(self, uid: str, session: str, body: str | bytes, key: str | None) -> Sent:
-        deadline = self._deadline()
+    async def append(
+        self, uid: str, session: str, body: str | bytes, key: str | None, timeout_s: float | None
+    ) -> Sent:
+        deadline = self._deadline(timeout_s)
         route_key = routing_key(session)
         if not isinstance(body, (str, bytes)):
             raise RingsetError("INVALID_ARGUMENT", "the body must be str or bytes")
@@ -130,9 +137,7 @@ class Calls:
             raise RingsetError("INVALID_ARGUMENT", "the key must be str")
         key_id = None if key is None else id_of_key(checked(key, _KEY_BYTES))
         checked_uid(uid)
-        # Earlier calls have earlier deadlines, so this wait needs none.
-        turn = self._turns.setdefault(session, asyncio.Lock())
-        async with turn:
+        async with self._turn(session, deadline):
             if self._identity is None or not self._identity.has_ids:
                 self._identity = _Identity()
             identity = self._identity
@@ -147,17 +152,18 @@ class Calls:
                 raise
         return Sent(*packets.read_append_ok(answer))
 
-    async def latest(self, sessions: list[str]) -> dict[str, int]:
-        return await self._read(Kind.LATEST, sessions, routing_key, packets.read_latest_ok)
+    async def latest(self, sessions: list[str], timeout_s: float | None) -> Batch[int]:
+        read = packets.read_latest_ok
+        return await self._read(Kind.LATEST, sessions, routing_key, read, timeout_s)
 
-    async def lookup(self, uids: list[str]) -> dict[str, list[Device]]:
-        return await self._read(Kind.LOOKUP, uids, checked_uid, packets.read_lookup_ok)
+    async def lookup(self, uids: list[str], timeout_s: float | None) -> Batch[list[Device]]:
+        return await self._read(Kind.LOOKUP, uids, checked_uid, packets.read_lookup_ok, timeout_s)
 
-    async def sequence(self, name: str, count: int) -> range:
+    async def sequence(self, name: str, count: int, timeout_s: float | None) -> range:
         if not isinstance(count, int) or not 1 <= count <= 1_000_000:
             raise RingsetError("INVALID_ARGUMENT", "count must be 1 to 1,000,000")
         payload = packets.sequence(checked(name, 128), count)
-        answer = await self._routing.call(name, Kind.SEQUENCE, payload, self._deadline())
+        answer = await self._routing.call(name, Kind.SEQUENCE, payload, self._deadline(timeout_s))
         return packets.read_sequence_ok(answer)
 
     async def _read(
@@ -166,26 +172,33 @@ class Calls:
         names: list[str],
         key_of: Callable[[str], str],
         read: Callable[[Reader], dict[str, T]],
-    ) -> dict[str, T]:
-        """One request per slot, because the slots of a set can move to different sets."""
-        deadline = self._deadline()
+        timeout_s: float | None,
+    ) -> Batch[T]:
         keys = {name: key_of(name) for name in names}
         if len(keys) > _LIST_ITEMS:
             raise RingsetError("INVALID_ARGUMENT", f"a list has at most {_LIST_ITEMS} items")
-        table = await self._routing.ready(deadline)
-        by_slot = defaultdict[int, list[str]](list)
-        for name, key in keys.items():
-            by_slot[table.slot_of(key)].append(name)
-        calls = (
-            self._routing.call(keys[group[0]], kind, texts(group), deadline)
-            for group in by_slot.values()
-        )
-        found: dict[str, T] = {}
-        for answer in await asyncio.gather(*calls):
-            found |= read(answer)
-        if keys.keys() - found.keys():
-            raise RingsetError("BAD_PACKET", "the answer is incomplete")
-        return {name: found[name] for name in keys}
+        return await read_batch(self._routing, kind, keys, read, self._deadline(timeout_s))
 
-    def _deadline(self) -> float:
-        return asyncio.get_running_loop().time() + self._timeout_s
+    @asynccontextmanager
+    async def _turn(self, session: str, deadline: float) -> AsyncIterator[None]:
+        """Waits for the earlier messages of a session, which may have later deadlines."""
+        turn = self._turns.setdefault(session, asyncio.Lock())
+        try:
+            async with asyncio.timeout_at(deadline):
+                await turn.acquire()
+        except TimeoutError:
+            raise RingsetError("OVERLOADED", "earlier messages of the session are open") from None
+        try:
+            yield
+        finally:
+            turn.release()
+
+    def _deadline(self, timeout_s: float | None) -> float:
+        left_s = self._timeout_s if timeout_s is None else checked_timeout(timeout_s)
+        return asyncio.get_running_loop().time() + left_s
+
+
+def checked_timeout(timeout_s: float) -> float:
+    if not isinstance(timeout_s, (int, float)) or not 0 < timeout_s <= _TIMEOUT_MAX_S:
+        raise RingsetError("INVALID_ARGUMENT", "timeout_s must be above 0, and at most a day")
+    return timeout_s

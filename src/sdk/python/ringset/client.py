@@ -8,7 +8,8 @@ from dataclasses import replace
 from os import PathLike
 from typing import Any, Self
 
-from .calls import Calls, Sent, Settings
+from .batch import Batch
+from .calls import Calls, Sent, Settings, checked_timeout
 from .dialer import Credential, split_address
 from .errors import RingsetError
 from .handlers import Handler, Handlers
@@ -17,8 +18,6 @@ from .io_thread import IoThread, process_key
 from .packets import Device
 from .routing import Counters, Route
 from .sessions import checked
-
-_TIMEOUT_MAX_S = 86_400
 
 
 class _Client:
@@ -34,8 +33,7 @@ class _Client:
     ) -> None:
         if isinstance(addresses, str) or not addresses:
             raise RingsetError("INVALID_ARGUMENT", "addresses must be a list of HOST:PORT")
-        if not isinstance(timeout_s, (int, float)) or not 0 < timeout_s <= _TIMEOUT_MAX_S:
-            raise RingsetError("INVALID_ARGUMENT", "timeout_s must be above 0, and at most a day")
+        checked_timeout(timeout_s)
         for address in addresses:
             split_address(address)
         path = credential_file if key is None else ca_file
@@ -95,7 +93,8 @@ class LogicClient(_Client):
     connects at its first call, and has its own message ids. All methods raise `RingsetError`.
 
     `addresses` are the peer ports of some nodes, as HOST:PORT. `credential_file` is written by
-    `ringset pki issue backend NAME`. `timeout_s` limits each call, with all its retries.
+    `ringset pki issue backend NAME`. `timeout_s` limits each call, with all its retries. Each method
+    also takes a `timeout_s` of its own. Cancelling a call's task stops its retries.
 
     A client that only serves handlers needs no credential: give it an API `key`, and the public
     file pki/ca.pem as `ca_file`. Its other calls raise FORBIDDEN.
@@ -112,9 +111,9 @@ class LogicClient(_Client):
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
-    async def ready(self) -> None:
+    async def ready(self, *, timeout_s: float | None = None) -> None:
         """Waits for the first routing table. The other methods do that too."""
-        await self._thread().run(Calls.ready)
+        await self._thread().run(Calls.ready, timeout_s)
 
     async def serve(
         self,
@@ -125,6 +124,7 @@ class LogicClient(_Client):
         sets: Sequence[str] | None = None,
         concurrency: int = 100,
         affinity: bool = True,
+        timeout_s: float | None = None,
     ) -> None:
         """Runs handlers for the requests of users until `close`: see docs/build/handlers.md.
 
@@ -133,40 +133,51 @@ class LogicClient(_Client):
         """
         key = key or self._settings.credential.key
         options = Options(key, version, sets, concurrency, affinity)
-        await self._thread().run(Calls.serve, Handlers(handlers, asyncio.get_running_loop()), options)
+        served = Handlers(handlers, asyncio.get_running_loop())
+        await self._thread().run(Calls.serve, served, options, timeout_s)
 
-    async def close(self) -> None:
+    async def close(self, *, timeout_s: float | None = None) -> None:
         """Waits up to 60 s for running handlers, and ends this process's calls: CLIENT_CLOSED."""
         if self._is_serving:
-            await self._thread().run(Calls.drain)
+            await self._thread().run(Calls.drain, timeout_s and checked_timeout(timeout_s))
         self._is_closed = True
         await self._thread().closed()
 
-    async def route(self, uid: str) -> Route:
+    async def route(self, uid: str, *, timeout_s: float | None = None) -> Route:
         """The slot, set and leader of a user in the client's table. Sends no request."""
-        return await self._thread().run(Calls.route, uid)
+        return await self._thread().run(Calls.route, uid, timeout_s)
 
     async def append(
-        self, uid: str, session: str, body: str | bytes, *, key: str | None = None
+        self,
+        uid: str,
+        session: str,
+        body: str | bytes,
+        *,
+        key: str | None = None,
+        timeout_s: float | None = None,
     ) -> Sent:
         """Adds a message to a session on behalf of the user `uid`.
 
         Calls with the same `key`, from any process, store one message. The messages of a session
         are sent one at a time, in the order of the calls in this process.
         """
-        return await self._thread().run(Calls.append, uid, session, body, key)
+        return await self._thread().run(Calls.append, uid, session, body, key, timeout_s)
 
-    async def latest(self, sessions: Iterable[str]) -> dict[str, int]:
+    async def latest(
+        self, sessions: Iterable[str], *, timeout_s: float | None = None
+    ) -> Batch[int]:
         """The newest msgid of each session; 0 for a session without messages."""
-        return await self._thread().run(Calls.latest, _listed(sessions))
+        return await self._thread().run(Calls.latest, _listed(sessions), timeout_s)
 
-    async def lookup(self, uids: Iterable[str]) -> dict[str, list[Device]]:
+    async def lookup(
+        self, uids: Iterable[str], *, timeout_s: float | None = None
+    ) -> Batch[list[Device]]:
         """The connected devices of each user. A user without any is offline."""
-        return await self._thread().run(Calls.lookup, _listed(uids))
+        return await self._thread().run(Calls.lookup, _listed(uids), timeout_s)
 
-    async def sequence(self, name: str, count: int = 1) -> range:
+    async def sequence(self, name: str, count: int = 1, *, timeout_s: float | None = None) -> range:
         """Reserves up to 1,000,000 numbers of a sequence. They are never reused, but have gaps."""
-        return await self._thread().run(Calls.sequence, name, count)
+        return await self._thread().run(Calls.sequence, name, count, timeout_s)
 
 
 class BlockingLogicClient(_Client):
@@ -186,9 +197,9 @@ class BlockingLogicClient(_Client):
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def ready(self) -> None:
+    def ready(self, *, timeout_s: float | None = None) -> None:
         """Waits for the first routing table. The other methods do that too."""
-        self._thread().run_blocking(Calls.ready)
+        self._thread().run_blocking(Calls.ready, timeout_s)
 
     def serve(
         self,
@@ -199,6 +210,7 @@ class BlockingLogicClient(_Client):
         sets: Sequence[str] | None = None,
         concurrency: int = 100,
         affinity: bool = True,
+        timeout_s: float | None = None,
     ) -> None:
         """Runs handlers for the requests of users until `close`: see docs/build/handlers.md.
 
@@ -206,38 +218,46 @@ class BlockingLogicClient(_Client):
         """
         key = key or self._settings.credential.key
         options = Options(key, version, sets, concurrency, affinity)
-        self._thread().run_blocking(Calls.serve, Handlers(handlers, None), options)
+        self._thread().run_blocking(Calls.serve, Handlers(handlers, None), options, timeout_s)
 
-    def close(self) -> None:
+    def close(self, *, timeout_s: float | None = None) -> None:
         """Waits up to 60 s for running handlers, and ends this process's calls: CLIENT_CLOSED."""
         if self._is_serving:
-            self._thread().run_blocking(Calls.drain)
+            self._thread().run_blocking(Calls.drain, timeout_s and checked_timeout(timeout_s))
         self._is_closed = True
         self._thread().join()
 
-    def route(self, uid: str) -> Route:
+    def route(self, uid: str, *, timeout_s: float | None = None) -> Route:
         """The slot, set and leader of a user in the client's table. Sends no request."""
-        return self._thread().run_blocking(Calls.route, uid)
+        return self._thread().run_blocking(Calls.route, uid, timeout_s)
 
-    def append(self, uid: str, session: str, body: str | bytes, *, key: str | None = None) -> Sent:
+    def append(
+        self,
+        uid: str,
+        session: str,
+        body: str | bytes,
+        *,
+        key: str | None = None,
+        timeout_s: float | None = None,
+    ) -> Sent:
         """Adds a message to a session on behalf of the user `uid`.
 
         Calls with the same `key`, from any process, store one message. The messages of a session
         are sent one at a time, in the order of the calls in this process.
         """
-        return self._thread().run_blocking(Calls.append, uid, session, body, key)
+        return self._thread().run_blocking(Calls.append, uid, session, body, key, timeout_s)
 
-    def latest(self, sessions: Iterable[str]) -> dict[str, int]:
+    def latest(self, sessions: Iterable[str], *, timeout_s: float | None = None) -> Batch[int]:
         """The newest msgid of each session; 0 for a session without messages."""
-        return self._thread().run_blocking(Calls.latest, _listed(sessions))
+        return self._thread().run_blocking(Calls.latest, _listed(sessions), timeout_s)
 
-    def lookup(self, uids: Iterable[str]) -> dict[str, list[Device]]:
+    def lookup(self, uids: Iterable[str], *, timeout_s: float | None = None) -> Batch[list[Device]]:
         """The connected devices of each user. A user without any is offline."""
-        return self._thread().run_blocking(Calls.lookup, _listed(uids))
+        return self._thread().run_blocking(Calls.lookup, _listed(uids), timeout_s)
 
-    def sequence(self, name: str, count: int = 1) -> range:
+    def sequence(self, name: str, count: int = 1, *, timeout_s: float | None = None) -> range:
         """Reserves up to 1,000,000 numbers of a sequence. They are never reused, but have gaps."""
-        return self._thread().run_blocking(Calls.sequence, name, count)
+        return self._thread().run_blocking(Calls.sequence, name, count, timeout_s)
 
 
 def _listed(names: Iterable[str]) -> list[str]:

@@ -26,6 +26,7 @@ _LAST_BACKOFF_S = 0.25
 _SEARCH_S = 0.25
 _SEED_TURNS = 4
 _DEADLINE_MAX_MS = 0xFFFF
+SLOT_REFUSALS = {"MOVED", "STALE_SLOT", "SLOT_SEALED"}
 _ASK_ANOTHER = {"NOT_LEADER", "NO_LEADER", "ROUTER_BEHIND", "TIMEOUT", "UNREACHABLE", "WRONG_NODE"}
 
 
@@ -59,6 +60,8 @@ class Request:
     payload: bytes
     deadline: float
     """By the clock of the event loop."""
+    spans_slots: bool = False
+    """It ends after one of `SLOT_REFUSALS`, because only the caller can divide it."""
     in_doubt: bool = False
     """An attempt may have taken effect."""
     error: RingsetError = field(default_factory=lambda: RingsetError("OVERLOADED"))
@@ -132,10 +135,12 @@ class Routing:
         nodes = (each.node_id for each in table.routers[owner.set_id] if each.replica_id == leader)
         return Route(table.epoch, slot, owner.slot_epoch, owner.set_id, next(nodes, None))
 
-    async def call(self, key: str, kind: Kind, payload: bytes, deadline: float) -> Reader:
+    async def call(
+        self, key: str, kind: Kind, payload: bytes, deadline: float, spans_slots: bool = False
+    ) -> Reader:
         self._require_certificate()
         table = await self.ready(deadline)
-        request = Request(key, kind, payload, deadline, sequence=next(self._sequences))
+        request = Request(key, kind, payload, deadline, spans_slots, sequence=next(self._sequences))
         self.counters.requests += 1
         self._pending[request.sequence] = request
         try:
@@ -242,7 +247,7 @@ class Routing:
             return
         request.error = error = refusal.error
         request.in_doubt |= error.outcome == "unknown"
-        if not error.retry:
+        if not error.retry or (request.spans_slots and error.code in SLOT_REFUSALS):
             raise RingsetError(error.code, error.text, request.in_doubt)
         if error.code in ("MOVED", "STALE_SLOT") and self.table is not table:
             request.failed.clear()

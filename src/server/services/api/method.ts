@@ -39,12 +39,15 @@ export interface ApiPorts extends ServiceContext {
   ): Promise<PayloadOf<'REQUEST_OK'>>
 }
 
+/** The second argument of these calls differs between users and back ends. */
+type MessageCalls = {
+  [M in 'append' | 'edit' | 'recall' | 'react' | 'unreact']: (
+    message: Parameters<NodeBackend[M]>[0]
+  ) => ReturnType<NodeBackend[M]>
+}
+
 /** The calls that a user and a back end have in common. A user's calls ignore the given `uid`. */
-interface Actor
-  extends Pick<
-    NodeBackend,
-    'append' | 'edit' | 'recall' | 'react' | 'unreact' | 'group' | 'readPage'
-  > {
+interface Actor extends MessageCalls, Pick<NodeBackend, 'group' | 'readPage'> {
   request<K extends UserRequest>(
     name: string,
     kind: K,

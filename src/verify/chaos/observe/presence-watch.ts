@@ -1,4 +1,5 @@
 import { pause } from '@ringset/core/base/wait.ts'
+import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { PresenceLog } from './presence-log.ts'
 
@@ -44,10 +45,13 @@ export class PresenceWatch {
     const { signal } = this.#stop
     while (!signal.aborted) {
       const askedMs = performance.now()
-      await this.#client.lookup(uids).then(
-        users => this.#log.answered(group, askedMs, users),
-        () => {}
-      )
+      await this.#client
+        .lookup(uids)
+        .then(allAnswered)
+        .then(
+          users => this.#log.answered(group, askedMs, users),
+          () => {}
+        )
       await pause(everyMs, signal)
     }
   }

@@ -1,4 +1,5 @@
 import type { Route } from '@ringset/core/protocol/packets/layouts.ts'
+import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { Conversation } from '@ringset/sdk/client/api.ts'
 import { isConnected } from '../driver.ts'
@@ -22,7 +23,7 @@ export async function countDevices(
   await users.soon(
     `presence shows the devices ${expected}`,
     async () => {
-      const [user] = await backend.lookup([uid])
+      const [user] = allAnswered(await backend.lookup([uid]))
       shown = (user?.routes ?? []).map(textOf).sort().join(', ')
       return shown === expected
     },
@@ -50,7 +51,7 @@ export async function findEveryone(
   await users.soon(
     'presence shows all devices of all users',
     async () => {
-      const found = await backend.lookup(uids)
+      const found = allAnswered(await backend.lookup(uids))
       missing = found
         .filter(routes => routes.routes.length !== devices.get(routes.uid))
         .map(routes => routes.uid)

@@ -1,5 +1,6 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import type { AppendOptions } from '@ringset/sdk/backend/append.ts'
+import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 
 /** Some of them are in slots that move, if the scenario moves a tenth of all slots. */
@@ -34,7 +35,7 @@ export class KeptData {
 
   /** Describes what is missing, and unbans the users. Rejects with errors of the cluster. */
   async lost(backend: LogicClient): Promise<string[]> {
-    const users = await backend.lookup(this.#uids)
+    const users = allAnswered(await backend.lookup(this.#uids))
     const free = users.filter(({ bannedSinceMs }) => bannedSinceMs === 0)
     const repeated = [...this.#sent].map(async ([message, msgid]) => {
       return (await backend.append(message)).msgid === msgid

@@ -1,3 +1,4 @@
+import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { CheckUsers } from './check-users.ts'
 
@@ -38,7 +39,7 @@ export class SilentUser {
   /** Rejects with errors of the cluster. */
   async judge(backend: LogicClient): Promise<void> {
     await this.#users.soon('a user whose device has lost its power is offline', async () => {
-      const [user] = await backend.lookup([this.#uid])
+      const [user] = allAnswered(await backend.lookup([this.#uid]))
       return user?.routes.length === 0
     })
   }

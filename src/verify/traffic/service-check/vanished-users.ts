@@ -1,4 +1,5 @@
 import { pause } from '@ringset/core/base/wait.ts'
+import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { CheckUsers } from './check-users.ts'
 
@@ -61,7 +62,7 @@ export class VanishedUsers {
     await this.#users.soon(
       'users who have lost their connection are offline',
       async () => {
-        const found = await backend.lookup(uids)
+        const found = allAnswered(await backend.lookup(uids))
         online = found.filter(({ routes }) => routes.length > 0).length
         return online === 0
       },

@@ -7,6 +7,7 @@ import { issuedGuestOrigin } from '@ringset/core/protocol/table/access/credentia
 import { signToken } from '@ringset/net/clients/cluster-tokens.ts'
 import { apiOrigin, operatorOrigin } from '@ringset/net/clients/token.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { isRetired, refuseRetired } from '../../foundation/users/retired-uids.ts'
@@ -120,7 +121,7 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
 }
 
 async function usersOf({ asBackend }: Call, uids: readonly string[]) {
-  return (await asBackend().lookup(uids)).map(({ uid, routes, bannedSinceMs }) => ({
+  return allAnswered(await asBackend().lookup(uids)).map(({ uid, routes, bannedSinceMs }) => ({
     uid,
     online: routes.length > 0,
     devices: routes.map(route => ({ ...route, deviceClass: route.class })),

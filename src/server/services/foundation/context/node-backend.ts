@@ -1,6 +1,7 @@
 import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
+import type { BackendLink } from '@ringset/sdk/backend/calls/call.ts'
 import { BackendCalls } from '@ringset/sdk/backend/logic-client.ts'
-import type { BackendLink } from '@ringset/sdk/backend/node-links.ts'
 import type { ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
 import { chargedRequest } from '../budgets/call-work.ts'
 
@@ -33,7 +34,14 @@ export class NodeBackend extends BackendCalls {
 
   /** Reads one page of a session at its home set, or from the user's copy while that is down. */
   readPage({ uid, session, from, limit }: PageRange): ReturnType<ReadPage> {
-    return this.pageReader(uid, session)(from, limit)
+    return this.path.run('readPage', undefined, call =>
+      this.pageReader(call, uid, session)(from, limit)
+    )
+  }
+
+  /** The newest msgid of one session; 0 if it has no messages. */
+  async latestOf(session: string): Promise<number> {
+    return allAnswered(await this.latest([session]))[0]!.msgid
   }
 
   /** Deactivated and erased users are banned too. */

@@ -12,7 +12,7 @@ import type {
   ReactionOptions,
   RecallOptions
 } from '@ringset/sdk/backend/append.ts'
-import { changeIds, type GroupOptions } from '@ringset/sdk/backend/logic-client.ts'
+import { changeIds, type GroupOptions } from '@ringset/sdk/backend/calls/backend-group.ts'
 import type { Sent } from '@ringset/sdk/client/api.ts'
 import { type GroupCall, GroupHandle } from '@ringset/sdk/client/groups/group.ts'
 import type { Group } from '@ringset/sdk/client/groups/group-api.ts'
@@ -133,7 +133,7 @@ export class UserCalls {
     const { backend } = this.#gateway.ports
     const uid = this.#uid
     const peer = peerOf(parseSession(session), uid)
-    if (peer === undefined || (await backend.latest([session]))[0]!.msgid > 0) return false
+    if (peer === undefined || (await backend.latestOf(session)) > 0) return false
     if (peer === uid) return true
     const { unknown } = await backend.request(peer, 'MAY_ADD', { by: uid, uids: [peer] })
     if (!unknown?.length) return true

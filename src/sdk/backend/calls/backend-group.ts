@@ -1,0 +1,102 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import * as rules from '@ringset/core/protocol/arguments.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { groupSession } from '@ringset/core/protocol/session.ts'
+import { findReaders } from '@ringset/core/roles/route'
+import { type GroupCall, GroupHandle, type GroupKind } from '../../client/groups/group.ts'
+import type { Group } from '../../client/groups/group-api.ts'
+import type { CallOptions } from '../../client/message-api.ts'
+import { idOfKey } from '../../client/sending/message-key.ts'
+import type { BackendLink, Call, CallPath } from './call.ts'
+
+/** See `LogicClient.group`. */
+export interface GroupOptions {
+  readonly uid?: string | undefined
+  readonly key?: string | undefined
+}
+
+type Method = Exclude<keyof Group, 'name' | 'session'>
+
+const groupFields = rules.fields({
+  uid: rules.optional(rules.uid, ''),
+  key: rules.optional(rules.key)
+})
+
+/** The position of the argument with the `CallOptions`. The compiler checks that it is the last. */
+const optionsAt: {
+  [M in Method]: Required<Parameters<Group[M]>> extends [...infer Rest, unknown]
+    ? Rest['length']
+    : never
+} = {
+  create: 1,
+  info: 0,
+  members: 0,
+  memberPage: 0,
+  update: 1,
+  add: 1,
+  remove: 1,
+  join: 0,
+  leave: 0,
+  decline: 1,
+  setRole: 2,
+  transfer: 1,
+  setOwner: 1,
+  mute: 1,
+  unmute: 1,
+  invite: 0,
+  revokeInvitation: 0,
+  dissolve: 0,
+  readBy: 1
+}
+
+/** A group of which each method is one `Call`, however many requests it needs. */
+export function backendGroup(
+  link: BackendLink,
+  path: CallPath,
+  name: string,
+  options: GroupOptions
+): Group {
+  const { uid, key } = groupFields(options, 'group.options')
+  const identify = changeIds(key)
+  const sendIn =
+    (call: Call): GroupCall =>
+    (kind, request) => {
+      const payload = { ...request, uid, ...identify(kind) } as never
+      if (kind === 'READ_BY') return readersOf(link, call, name, payload) as never
+      return call.request(name, kind, payload) as never
+    }
+  const group: Record<string, unknown> = { name, session: groupSession(name) }
+  for (const method of Object.keys(optionsAt) as Method[]) {
+    group[method] = (...given: unknown[]) => {
+      const { signal, timeoutMs } = (given[optionsAt[method]] ?? {}) as CallOptions
+      return path.run(`group.${method}`, { signal, timeoutMs }, call => {
+        const handle = new GroupHandle(name, sendIn(call))
+        return Reflect.apply(handle[method], handle, given)
+      })
+    }
+  }
+  return group as unknown as Group
+}
+
+function readersOf(
+  { env, route }: BackendLink,
+  call: Call,
+  name: string,
+  request: PayloadOf<'READ_BY'>
+) {
+  return call.start<'READ_BY'>([name], options =>
+    findReaders(env, route, request, options, result =>
+      options.onDone(result instanceof RingsetError ? result : packet('READ_BY_OK', result))
+    )
+  )
+}
+
+/** Gives the changes of a group the same ids in each sequence of calls with this key. */
+export function changeIds(key: string | undefined): (kind: GroupKind) => { id?: number } {
+  let changes = 0
+  return kind =>
+    key === undefined || kind !== 'GROUP_CHANGE'
+      ? {}
+      : { id: idOfKey(`${changes++}/${key}`) % 2 ** 48 }
+}

@@ -1,0 +1,131 @@
+/*
+ * Backpressure for a logic client. If all requests of a burst started at once, they would share one
+ * deadline, and a slow cluster would spend its time on requests that then time out. So each set has
+ * a *lane* with an adaptive concurrency limit. Further requests wait in the lane, and cost only
+ * memory there.
+ *
+ * Invariants:
+ * - Requests with the same routing keys start in order, even if their slot moves meanwhile.
+ * - Different keys take turns, so one busy session does not starve the others.
+ * - A set that is down fills only its own lane.
+ */
+
+import { FairQueue } from '@ringset/core/base/collections/fair-queue.ts'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { AdaptiveWindow } from '@ringset/core/limits'
+import type { RouteEnv } from '@ringset/core/roles/route'
+
+/** A uid or another name, or a slot. */
+export type RoutingKey = string | number
+
+/** Starts a request, which must call `done` once. `isServed`: a router has decided it. */
+type Start = (done: (isServed: boolean) => void) => void
+
+const waitingMax = 50_000
+const concurrency = { first: 128, min: 16, max: 4_096, increase: 1 / 8, decrease: 1 / 2 }
+/** The limit grows while latency is below this share of the timeout, and shrinks above twice it. */
+const latencyShare = 1 / 8
+
+/** The requests to one set. */
+export class Lane {
+  /** When the set last served a request. */
+  servedAtMs = 0
+  readonly #env: RouteEnv
+  readonly #targetMs: number
+  readonly #waiting = new FairQueue<Start>(1)
+  readonly #limit = new AdaptiveWindow(concurrency)
+  /** The requests that count towards the limit. */
+  readonly #running = new Set<Start>()
+  #stallTimer: NodeJS.Timeout | undefined
+  #shrunkAtMs = 0
+  #isStarting = false
+
+  constructor(env: RouteEnv, timeoutMs: number) {
+    this.#env = env
+    this.#targetMs = timeoutMs * latencyShare
+  }
+
+  /** Whether requests with this key are waiting. */
+  has(key: string): boolean {
+    return this.#waiting.first(key) !== undefined
+  }
+
+  /** Starts a request now or later. Returns a function that withdraws it. Throws OVERLOADED. */
+  add(key: string, start: Start): () => void {
+    if (this.#waiting.size >= waitingMax) {
+      throw new RingsetError('OVERLOADED', `${waitingMax} calls wait for one set; use appendAll`)
+    }
+    const queued = this.#waiting.add(key, start, 1)
+    this.#startWaiting()
+    return () => void this.#waiting.remove(queued)
+  }
+
+  #startWaiting(): void {
+    // A request that fails at once would otherwise recurse through the whole queue.
+    if (this.#isStarting) return
+    this.#isStarting = true
+    while (this.#waiting.size > 0 && this.#running.size < this.#limit.size) {
+      const startMs = this.#env.nowMs()
+      const start = this.#waiting.take()!
+      this.#running.add(start)
+      this.#stallTimer?.refresh()
+      start(isServed => {
+        this.#running.delete(start)
+        this.#stallTimer?.refresh()
+        if (isServed) this.#onServed(startMs)
+        this.#startWaiting()
+      })
+    }
+    this.#isStarting = false
+    if (this.#waiting.size > 0) {
+      this.#stallTimer ??= setTimeout(() => this.#onStall(), 2 * this.#targetMs).unref()
+    }
+  }
+
+  /** Requests that are stuck, for example on a sealed slot, must not block the rest of the set. */
+  #onStall(): void {
+    this.#stallTimer = undefined
+    if (this.#waiting.size === 0) return
+    this.#running.clear()
+    this.#limit.congested()
+    this.#startWaiting()
+  }
+
+  #onServed(startMs: number): void {
+    this.servedAtMs = this.#env.nowMs()
+    const latencyMs = this.servedAtMs - startMs
+    if (latencyMs < this.#targetMs) this.#limit.succeeded(this.#waiting.size > 0, 1)
+    else if (latencyMs > 2 * this.#targetMs && startMs >= this.#shrunkAtMs) {
+      this.#shrunkAtMs = this.servedAtMs
+      this.#limit.congested()
+    }
+  }
+}
+
+/** The lanes of a client. */
+export class Backlog {
+  readonly #env: RouteEnv
+  readonly #timeoutMs: number
+  readonly #lanes = new Map<string, Lane>()
+
+  constructor(env: RouteEnv, timeoutMs: number) {
+    this.#env = env
+    this.#timeoutMs = timeoutMs
+  }
+
+  /**
+   * The lane of a request, and its key there. Needs a table.
+   * @param keys has two keys for a read that either of two sets can answer.
+   */
+  placeOf(keys: readonly RoutingKey[]): { lane: Lane; key: string } {
+    const key = keys.join('\n')
+    for (const lane of this.#lanes.values()) if (lane.has(key)) return { lane, key }
+    const view = this.#env.table()
+    const sets = keys.map(
+      one => view.owner(typeof one === 'number' ? one : view.slotOf(one))?.setId
+    )
+    const lane = getOrInsert(this.#lanes, sets.join(), () => new Lane(this.#env, this.#timeoutMs))
+    return { lane, key }
+  }
+}

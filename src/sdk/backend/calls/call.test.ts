@@ -1,0 +1,198 @@
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { answer, errorPayload, type Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import { RouteClient, type RouteEnv } from '@ringset/core/roles/route'
+import { twoSetTable, uidsOf } from '@ringset/test/support/router-table.ts'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { BackendCalls } from '../logic-client.ts'
+import { Backlog } from './backlog.ts'
+import { allAnswered } from './batches.ts'
+
+const deadlineMs = 1_000
+
+/** A back end and two sets in virtual time. Every 10 ms, the sets answer `perTick` requests. */
+class World {
+  view = twoSetTable()
+  perTick = Number.POSITIVE_INFINITY
+  downSet = ''
+  sealedSlot = -1
+  readonly sent: Packet[] = []
+  readonly calls: BackendCalls
+  readonly route: RouteClient
+  readonly #inbox: [to: string, Packet][] = []
+  #msgid = 0
+
+  constructor() {
+    const env: RouteEnv = {
+      nowMs: () => performance.now(),
+      random: new Prng(1),
+      bootId: 1,
+      table: () => this.view,
+      send: (to, sent) => {
+        this.sent.push(sent)
+        if (to.split('/')[1] !== this.downSet) this.#inbox.push([to, sent])
+        return true
+      }
+    }
+    const route = new RouteClient(env)
+    const backlog = new Backlog(env, deadlineMs)
+    this.route = route
+    for (const setId of ['s1', 's2']) route.learn({ setId, replicaId: 1, term: 1 })
+    this.calls = new BackendCalls({
+      env,
+      route,
+      backlog,
+      deadlineMs,
+      ready: async () => {},
+      isClosed: () => false
+    })
+    setInterval(() => {
+      for (const [to, request] of this.#inbox.splice(0, this.perTick))
+        route.onPacket(to, this.#answer(to, request))
+      route.tick()
+    }, 10)
+  }
+
+  setOf(uid: string): string {
+    return this.view.owner(this.view.slotOf(uid))!.setId
+  }
+
+  /** Resolves with the msgid, or the code of the error. */
+  note(uid: string, options = {}): Promise<number | ErrorCode> {
+    return this.calls.append({ uid, to: uid, body: 'x' }, options).then(
+      sent => sent.msgid,
+      error => error.code
+    )
+  }
+
+  /** Gives all slots from `first` on to s2, and the others to s1. */
+  divide(first: number): void {
+    const table = this.view.table!
+    const epoch = table.epoch + 1
+    const runs = [
+      { first: 0, count: first, setId: 's1', slotEpoch: epoch },
+      { first, count: table.slotCount - first, setId: 's2', slotEpoch: epoch }
+    ]
+    this.view = compileTable({ ...table, epoch, runs })
+    this.route.onTable()
+  }
+
+  #answer(to: string, request: Packet): Packet {
+    const refuse = (code: ErrorCode) => answer(request, 'ERROR', errorPayload(code))
+    if (request.slot === this.sealedSlot) return refuse('SLOT_SEALED')
+    if (request.kind !== 'LOOKUP')
+      return answer(request, 'APPEND_OK', { msgid: ++this.#msgid, duplicate: false, atMs: 1 })
+    const { uids } = request.payload
+    if (uids.some(uid => this.setOf(uid) !== to.split('/')[1])) return refuse('MOVED')
+    if (uids.some(uid => this.view.slotOf(uid) === this.sealedSlot)) return refuse('SLOT_SEALED')
+    const users = uids.map(uid => ({
+      uid,
+      routes: [],
+      bannedSinceMs: 0,
+      notBeforeMs: 0,
+      changes: 0
+    }))
+    return answer(request, 'LOOKUP_OK', { users })
+  }
+}
+
+/** The result of a promise that must settle within this virtual time. */
+async function within<T>(timeMs: number, promise: Promise<T>): Promise<T> {
+  await vi.advanceTimersByTimeAsync(timeMs)
+  return await Promise.race([promise, Promise.reject(new Error('still pending'))])
+}
+
+const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `user-${i}`)
+const [ofS1, ofS2] = ['s1', 's2'].map(set => uidsOf(twoSetTable(), set, 1)[0]) as [string, string]
+
+let world: World
+beforeEach(() => {
+  vi.useFakeTimers()
+  world = new World()
+})
+afterEach(() => void vi.useRealTimers())
+
+describe('a burst', () => {
+  it('completes although it takes twice the default timeout', async () => {
+    world.perTick = 5
+    const results = await within(3_000, Promise.all(names(1_000).map(uid => world.note(uid))))
+    expect(results.filter(result => typeof result === 'string')).toEqual([])
+  })
+
+  it('fails within the timeout if its set is down, and does not delay another set', async () => {
+    world.downSet = 's2'
+    const burst = Promise.all(names(400).map(() => world.note(ofS2)))
+    expect(await within(20, world.note(ofS1))).toBe(1)
+    const codes = await within(deadlineMs + 100, burst)
+    expect([codes[0], codes.at(-1)]).toEqual(['TIMEOUT', 'OVERLOADED'])
+  })
+
+  it('keeps the order of a session whose slot moves', async () => {
+    const uid = names(100).find(name => world.setOf(name) === 's1' && world.view.slotOf(name) > 0)!
+    world.perTick = 50
+    const early = names(600).map(() => world.note(uid))
+    await vi.advanceTimersByTimeAsync(10)
+    world.divide(1)
+    const msgids = await within(1_000, Promise.all([...early, world.note(uid)]))
+    expect(msgids).toEqual(msgids.map((_, i) => i + 1))
+  })
+
+  it('to a sealed slot does not block the other slots of its set', async () => {
+    world.sealedSlot = world.view.slotOf(ofS1)
+    const other = uidsOf(world.view, 's1', 9).find(
+      uid => world.view.slotOf(uid) !== world.sealedSlot
+    )!
+    for (const _ of names(500)) void world.note(ofS1)
+    expect(await within(deadlineMs / 2, world.note(other))).toBe(1)
+  })
+
+  it('does not extend the timeout of a call behind it', async () => {
+    world.downSet = 's1'
+    for (const _ of names(400)) void world.note(ofS1, { timeoutMs: 60_000 })
+    expect(await within(200, world.note(ofS1, { timeoutMs: 100 }))).toBe('OVERLOADED')
+    expect(await within(deadlineMs + 100, world.note(ofS1))).toBe('OVERLOADED')
+  })
+
+  it('sends nothing after an abort, and frees its places', async () => {
+    const stop = new AbortController()
+    world.downSet = 's1'
+    const burst = Promise.all(names(300).map(() => world.note(ofS1, { signal: stop.signal })))
+    await vi.advanceTimersByTimeAsync(20)
+    const { length } = world.sent
+    stop.abort()
+    expect(new Set(await within(0, burst))).toEqual(new Set(['CANCELLED']))
+    world.downSet = ''
+    expect(await within(deadlineMs, world.note(ofS1))).toBe(1)
+    expect(world.sent).toHaveLength(length + 1)
+  })
+})
+
+describe('a batch', () => {
+  const uids = names(1_000)
+  const failed = async () =>
+    (await within(2_000, world.calls.lookup(uids))).flatMap(({ uid, error }) => (error ? uid : []))
+
+  it('needs a few requests, and keeps order and repeated names', async () => {
+    const asked = [...uids.slice(1), uids[5]!]
+    const users = allAnswered(await within(50, world.calls.lookup(asked)))
+    expect(users.map(({ uid }) => uid)).toEqual(asked)
+    expect(world.sent.length).toBeLessThanOrEqual(6)
+  })
+
+  it('fails only the names of a set that is down', async () => {
+    world.downSet = 's2'
+    expect(await failed()).toEqual(uids.filter(uid => world.setOf(uid) === 's2'))
+  })
+
+  it('fails only the names of a slot that stays sealed', async () => {
+    world.sealedSlot = world.view.slotOf(uids[500]!)
+    expect(await failed()).toEqual(uids.filter(uid => world.view.slotOf(uid) === world.sealedSlot))
+  })
+
+  it('is divided again when some of its slots have moved', async () => {
+    setTimeout(() => world.divide(7), 5)
+    expect(await failed()).toEqual([])
+    expect(world.sent.length).toBeGreaterThan(6)
+  })
+})

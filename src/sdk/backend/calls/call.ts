@@ -1,0 +1,214 @@
+/*
+ * The one path from a method of a back end to the routers. A method can send requests only through
+ * the `Call` that `CallPath.run` gives it, so none can ignore `signal` or `timeoutMs`, bypass
+ * backpressure, or be missing from traces.
+ *
+ * A request waits for the first routing table, then for its turn (backlog.ts), and then belongs to
+ * the route client. `timeoutMs` covers all of that, for all requests of the call. Without it, each
+ * request has the client's `deadlineMs`, which does not run while the request waits for a set that
+ * is serving earlier ones.
+ */
+
+import type { TracingChannel } from 'node:diagnostics_channel'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { WorkMeter } from '@ringset/core/protocol/work/work.ts'
+import type { RequestOptions, RouteClient, RouteEnv } from '@ringset/core/roles/route'
+import { callOptions } from '../../client/client-arguments.ts'
+import { aborted } from '../../client/client-ended.ts'
+import type { CallOptions } from '../../client/message-api.ts'
+import { onAbort, unlessAborted } from '../../client/promises.ts'
+import type { Backlog, RoutingKey } from './backlog.ts'
+
+/** The message of the tracing channel `ringset:logic-client`. */
+export interface TracedCall {
+  /** Such as `append` or `group.dissolve`. */
+  readonly method: string
+  /** Set when the call has resolved. */
+  readonly result?: unknown
+  /** Set when the call has rejected. */
+  readonly error?: unknown
+}
+
+/** How the calls of a back end reach the routers. */
+export interface BackendLink {
+  readonly env: RouteEnv
+  readonly route: RouteClient
+  /** Default timeout of a request, including all retries. */
+  readonly deadlineMs: number
+  /** A node has neither: its services are paced by `charge`, and have metrics. */
+  readonly backlog?: Backlog
+  readonly tracing?: TracingChannel<unknown, TracedCall>
+  /** Resolves when there is a routing table. */
+  ready(timeoutMs: number): Promise<void>
+  isClosed(): boolean
+  /**
+   * Charges a request to the caller whom a service serves, and may delay it. Only the link in a
+   * node has this method.
+   */
+  charge?<T>(isMessage: boolean, send: (meter?: WorkMeter) => Promise<T>): Promise<T>
+}
+
+export type Answer<K extends RequestKind> = PayloadOf<AnswerKind<K>>
+type Send<K extends RequestKind> = (options: RequestOptions<K>) => void
+
+/** Limit of unfinished calls. Above it, calls are rejected with OVERLOADED. */
+const maxCalls = 100_000
+/** The route client gets this long to report a timeout itself, because it knows the reason. */
+const graceMs = 50
+const timerMaxMs = 2 ** 31 - 1
+
+export function closedError(): RingsetError {
+  return new RingsetError('CANCELLED', 'the client is closed')
+}
+
+/** Runs the calls of one back end. */
+export class CallPath {
+  readonly #link: BackendLink
+  #calls = 0
+
+  constructor(link: BackendLink) {
+    this.#link = link
+  }
+
+  run<T>(method: string, options: unknown, body: (call: Call) => Promise<T>): Promise<T> {
+    const { tracing } = this.#link
+    const run = () => this.#run(method, options, body)
+    return tracing?.hasSubscribers ? tracing.tracePromise(run, { method }) : run()
+  }
+
+  async #run<T>(method: string, given: unknown, body: (call: Call) => Promise<T>): Promise<T> {
+    const options: CallOptions = given === undefined ? {} : callOptions(given, `${method}.options`)
+    const { signal } = options
+    if (signal?.aborted) throw aborted(signal)
+    if (this.#calls >= maxCalls) {
+      throw new RingsetError('OVERLOADED', `${maxCalls} calls are in progress`)
+    }
+    this.#calls++
+    try {
+      return await unlessAborted(body(new Call(this.#link, options)), signal)
+    } finally {
+      this.#calls--
+    }
+  }
+}
+
+/** One call of a method. It may consist of several requests. */
+export class Call {
+  readonly signal: AbortSignal | undefined
+  readonly #link: BackendLink
+  readonly #deadlineAtMs: number | undefined
+
+  constructor(link: BackendLink, { signal, timeoutMs }: CallOptions) {
+    this.#link = link
+    this.signal = signal
+    this.#deadlineAtMs = timeoutMs && performance.now() + timeoutMs
+  }
+
+  /** The remaining time of a step of this call. @param sinceMs when the step began. */
+  leftMs(sinceMs = performance.now()): number {
+    return (this.#deadlineAtMs ?? sinceMs + this.#link.deadlineMs) - performance.now()
+  }
+
+  /** The newest routing table. Waits for the first one. */
+  async table(): Promise<TableView> {
+    await this.#link.ready(this.leftMs())
+    return this.#link.env.table()
+  }
+
+  /** Sends a request to the set of `key`. @param spansSlots see `RequestOptions`. */
+  request<K extends RequestKind>(
+    key: RoutingKey,
+    kind: K,
+    payload: PayloadOf<K>,
+    spansSlots = false
+  ): Promise<Answer<K>> {
+    const target = typeof key === 'number' ? { slot: key } : { key }
+    return this.start<K>([key], options =>
+      this.#link.route.request(target, kind, payload, { ...options, spansSlots })
+    )
+  }
+
+  /** Like `request`, for a helper of the route client that sends to the sets of `keys`. */
+  start<K extends RequestKind>(
+    keys: readonly RoutingKey[],
+    send: Send<K>,
+    isMessage = false
+  ): Promise<Answer<K>> {
+    const run = async (meter?: WorkMeter): Promise<Answer<K>> => {
+      const sinceMs = performance.now()
+      await this.#link.ready(this.leftMs())
+      if (this.signal?.aborted) throw aborted(this.signal)
+      return await this.#inTurn(keys, send, sinceMs, meter)
+    }
+    return this.#link.charge?.(isMessage, run) ?? run()
+  }
+
+  #inTurn<K extends RequestKind>(
+    keys: readonly RoutingKey[],
+    send: Send<K>,
+    sinceMs: number,
+    meter: WorkMeter | undefined
+  ): Promise<Answer<K>> {
+    return new Promise((resolve, reject) => {
+      const place = this.#link.backlog?.placeOf(keys)
+      const signal = { aborted: false }
+      let startedMs: number | undefined
+      let timer: NodeJS.Timeout | undefined
+      let withdraw: (() => void) | undefined
+      const clockStartMs = () => startedMs ?? Math.max(sinceMs, place?.lane.servedAtMs ?? 0)
+      const unwatch = onAbort(this.signal, error => fail(error))
+      const end = (): void => {
+        signal.aborted = true
+        clearTimeout(timer)
+        unwatch()
+      }
+      const fail = (error: unknown): void => {
+        end()
+        withdraw?.()
+        reject(error)
+      }
+      // The request may wait behind others with later deadlines, so it needs a timer of its own.
+      const checkTime = (): void => {
+        const leftMs = Math.ceil(this.leftMs(clockStartMs()) + graceMs)
+        if (leftMs > 0) timer = setTimeout(checkTime, Math.min(leftMs, timerMaxMs))
+        else fail(startedMs === undefined ? notStarted() : new RingsetError('TIMEOUT'))
+      }
+      const start = (done?: (isServed: boolean) => void): void => {
+        startedMs = clockStartMs()
+        const onDone: RequestOptions<K>['onDone'] = result => {
+          const isError = result instanceof RingsetError
+          end()
+          if (isError) reject(result)
+          else resolve((result as { payload: unknown }).payload as Answer<K>)
+          done?.(!isError || isDecision(result))
+        }
+        try {
+          const deadlineMs = this.leftMs(startedMs)
+          if (this.#link.isClosed()) throw closedError()
+          if (deadlineMs <= 0) throw notStarted()
+          send({ deadlineMs, meter, signal, onDone })
+        } catch (error) {
+          fail(error)
+          done?.(false)
+        }
+      }
+      if (place === undefined) return start()
+      try {
+        withdraw = place.lane.add(place.key, start)
+        if (!signal.aborted) checkTime()
+      } catch (error) {
+        fail(error)
+      }
+    })
+  }
+}
+
+/** Whether an error is a router's final answer, which shows that its set makes progress. */
+const isDecision = ({ code, outcome }: RingsetError): boolean =>
+  outcome === 'not-done' && !errorCodes[code].retry
+
+const notStarted = (): RingsetError =>
+  new RingsetError('OVERLOADED', 'the call timed out before its request could be sent')

@@ -1,0 +1,163 @@
+import { tracingChannel } from 'node:diagnostics_channel'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { answer } from '@ringset/core/protocol/packets/packet.ts'
+import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
+import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import { constant } from '@ringset/net/reloaded.ts'
+import { type CallSamples, groupSamples, sampleCalls } from '@ringset/test/support/call-samples.ts'
+import { credentialText, testCredential } from '@ringset/test/support/credentials.ts'
+import { realClock } from '@ringset/test/support/peer-network-harness.ts'
+import { oneSetTable } from '@ringset/test/support/router-table.ts'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import type { TracedCall } from './calls/call.ts'
+import { LogicClient } from './logic-client.ts'
+
+const credential = await credentialText('backend', 'test')
+/** Longer than a test, so that only the options of a call can end it. */
+const deadlineMs = 600_000
+
+/** A router of s1 that answers only requests for the sequence `served`. */
+async function startRouter(replicaId: number) {
+  const nodeId = `n${replicaId}`
+  const keeper = createTableKeeper()
+  const network: PeerNetwork = new PeerNetwork({
+    nodeId,
+    bootId: 1,
+    credential: constant(await testCredential('node', nodeId)),
+    purpose: 'node',
+    listen: { host: '127.0.0.1', port: 0 },
+    carry: 'stamp',
+    keeper,
+    log: silentLog,
+    metrics: noMetrics,
+    clock: realClock,
+    random: new Prng(1),
+    onPacket: (to, from, request) => {
+      if (request.kind !== 'SEQUENCE' || request.payload.name !== 'served') return
+      network.send(to, from, {
+        ...answer(request, 'SEQUENCE_OK', { first: 1, count: 1 }),
+        term: replicaId
+      })
+    },
+    onPeer: () => {}
+  })
+  network.addLocal(`router/s1/${replicaId}`)
+  const address = `127.0.0.1:${(await network.listen()).port}`
+  return { network, keeper, entry: { replicaId, nodeId, address } }
+}
+
+type Entry = Awaited<ReturnType<typeof startRouter>>['entry']
+
+function tableWith(router: Entry, arbiter: Entry, epochs = 0): Buffer {
+  const table = oneSetTable().table!
+  const sets = table.sets.map(set => ({
+    ...set,
+    transfers: [],
+    routers: [{ ...set.routers[0]!, ...router }]
+  }))
+  return encodeTable({ ...table, epoch: table.epoch + epochs, sets, arbiters: [arbiter] })
+}
+
+const session = 'p2p/ann/bob'
+const message = { uid: 'ann', to: 'bob', body: 'hi' }
+const target = { uid: 'ann', to: 'bob', msgid: 1 }
+/** These send no request, so they wait only in a client without a table. */
+const localSamples = { ready: [], route: ['ann'], tenants: [], serve: [{ ping: () => 1 }, {}] }
+const samples: Omit<CallSamples<LogicClient>, 'close' | keyof typeof localSamples> = {
+  append: [message],
+  appendAll: [[message]],
+  edit: [{ ...target, body: 'new' }],
+  recall: [target],
+  react: [{ ...target, emoji: '👍' }],
+  unreact: [{ ...target, emoji: '👍' }],
+  retention: [session],
+  setRetention: [session, { maxCount: 5 }],
+  storage: ['ann'],
+  latest: [[session]],
+  lookup: [['ann']],
+  kick: ['ann'],
+  signOut: ['ann'],
+  ban: ['ann'],
+  unban: ['ann'],
+  changeUser: ['ann', 'kick'],
+  history: ['ann', session, 1, 10],
+  historyBefore: ['ann', session, 20, 10],
+  search: ['ann', 'word', {}, undefined],
+  exportUser: ['ann', '', undefined],
+  eraseUser: ['ann'],
+  erasure: ['ann'],
+  publish: [{ room: 'lobby', uid: 'ann', body: 'hi' }],
+  configureRoom: ['lobby', { keep: 1 }],
+  roomInfo: ['lobby'],
+  sequence: ['orders', 1]
+}
+
+describe('a method of a client whose cluster does not answer', () => {
+  const traced: string[] = []
+  const { error: failures } = tracingChannel('ringset:logic-client')
+  const onFailure = (call: unknown): void => void traced.push((call as TracedCall).method)
+  let router: Awaited<ReturnType<typeof startRouter>>
+  let client: LogicClient
+  let withoutTable: LogicClient
+
+  beforeAll(async () => {
+    router = await startRouter(1)
+    router.keeper.adopt(tableWith(router.entry, router.entry))
+    client = new LogicClient({ addresses: [router.entry.address], credential, deadlineMs })
+    withoutTable = new LogicClient({ addresses: ['127.0.0.1:9'], credential, deadlineMs })
+    await client.ready()
+    failures.subscribe(onFailure)
+  })
+  afterAll(async () => {
+    failures.unsubscribe(onFailure)
+    await Promise.all([client.close(), withoutTable.close(), router.network.close()])
+  })
+
+  it.each([
+    ...sampleCalls(samples, () => client),
+    ...sampleCalls(groupSamples, () => client.group('team', { uid: 'ann' }), 'group.'),
+    ...sampleCalls(localSamples, () => withoutTable)
+  ])('%s obeys signal and timeoutMs, and is traced', async (method, call) => {
+    const { requests } = client.counters
+    traced.length = 0
+    expect(await call({ signal: AbortSignal.abort() })).toBe('CANCELLED')
+    expect(client.counters.requests).toBe(requests)
+    expect(await call({ signal: AbortSignal.timeout(5) })).toBe('CANCELLED')
+    expect(await call({ timeoutMs: 5 })).toMatch(
+      /^(TIMEOUT|OVERLOADED|NO_LEADER|SET_UNAVAILABLE|UNREACHABLE|NO_TABLE)$/
+    )
+    expect(new Set(traced)).toEqual(new Set([method.replace('appendAll', 'append')]))
+  })
+})
+
+it('gets a newer table from a node that no call needs, and reports each change', async () => {
+  const [removed, other] = await Promise.all([startRouter(1), startRouter(2)])
+  removed.keeper.adopt(tableWith(removed.entry, other.entry))
+  const client = new LogicClient({
+    addresses: [removed.entry.address],
+    credential,
+    deadlineMs: 30_000
+  })
+  onTestFinished(async () => void (await Promise.all([client.close(), other.network.close()])))
+  const events: string[] = []
+  client.on('table', ({ from }) => events.push(`table from ${from}`))
+  client.on('leader', ({ set, node, previous }) => events.push(`${set}: ${previous} to ${node}`))
+  client.on('link', ({ node, isUp }) => events.push(`${node} ${isUp ? 'up' : 'down'}`))
+  await client.sequence('served')
+  await removed.network.close()
+  other.keeper.adopt(tableWith(other.entry, other.entry, 1))
+  await client.sequence('served')
+  expect(events).toEqual(
+    expect.arrayContaining([
+      'table from n1',
+      'n1 up',
+      's1: undefined to n1',
+      'n1 down',
+      'table from n2',
+      'n2 up',
+      's1: n1 to n2'
+    ])
+  )
+})

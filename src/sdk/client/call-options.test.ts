@@ -1,0 +1,83 @@
+import { type CallSamples, groupSamples, sampleCalls } from '@ringset/test/support/call-samples.ts'
+import { GatewayHarness, platforms } from '@ringset/test/support/gateway-harness.ts'
+import { describe, expect, it } from 'vitest'
+import type { BasicClient } from './api.ts'
+import type { Room } from './rooms/room-api.ts'
+
+const to = 'p2p/ann/bob'
+/** They do not wait for the cluster, or have a test of their own. */
+type Others =
+  | 'connect'
+  | 'messages'
+  | 'close'
+  | 'forget'
+  | 'stored'
+  | 'countUnsent'
+  | 'flushReads'
+  | 'fetch'
+const samples: Omit<CallSamples<BasicClient>, Others> = {
+  send: [to, 'hi'],
+  sendAll: [[{ to: 'bob', body: 'hi' }]],
+  history: [to, { newest: 5 }],
+  conversations: [{}],
+  showPresence: [false],
+  request: ['orders.list', {}],
+  threadHistory: [to, 1, 0],
+  markThreadRead: [to, 1, 2],
+  threads: [],
+  follow: [to, 1, true],
+  mentions: [0],
+  edit: [to, 1, 'new'],
+  recall: [to, 1],
+  react: [to, 1, '👍'],
+  unreact: [to, 1, '👍'],
+  pin: [to, 1],
+  unpin: [to, 1],
+  reactors: [to, 1, '👍'],
+  pinned: [to],
+  search: ['word', {}],
+  updateSettings: [to, { archived: true }],
+  notifyLevel: [],
+  setNotifyLevel: ['all'],
+  markConversationRead: [to],
+  markAllRead: [],
+  clear: [to],
+  retention: [to],
+  setRetention: [to, { maxCount: 5 }],
+  storage: [],
+  accept: [to],
+  block: ['bob'],
+  unblock: ['bob'],
+  blocked: [],
+  privacy: [],
+  updatePrivacy: [{}]
+}
+const roomSamples: CallSamples<Room> = { join: [], send: ['hi'] }
+
+describe('the client of a user', () => {
+  const harness = new GatewayHarness(platforms[0])
+  const signal = AbortSignal.abort()
+
+  it('cancels each call whose signal is aborted', async () => {
+    const client = harness.make()
+    await client.connect()
+    for (const [method, call] of [
+      ...sampleCalls(samples, () => client),
+      ...sampleCalls(groupSamples, () => client.group('team'), 'group.'),
+      ...sampleCalls(roomSamples, () => client.room('lobby'), 'room.')
+    ]) {
+      expect.soft(await call({ signal }), method).toBe('CANCELLED')
+    }
+  })
+
+  it('neither connects nor listens with an aborted signal', async () => {
+    const client = harness.make()
+    const states: unknown[] = []
+    client.on('state', state => states.push(state), { signal })
+    await expect(client.connect({ signal })).rejects.toMatchObject({ code: 'CANCELLED' })
+    await client.connect()
+    await expect(client.flushReads({ signal })).rejects.toMatchObject({ code: 'CANCELLED' })
+    expect(await client.messages({ signal }).next()).toMatchObject({ done: true })
+    expect(states).toEqual([])
+  })
+})
