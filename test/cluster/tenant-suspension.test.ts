@@ -85,11 +85,13 @@ it("a tenant can neither lift the operator's ban nor write as that user", async 
   expect([
     await asTenant('unban-user', user),
     await asTenant('send-message', { ...message, text: 'a' }),
+    await asTenant('send-messages', { messages: [{ ...message, text: 'a' }] }),
+    await asTenant('update-profile', { uid, name: 'Spam' }),
     await asTenant('edit-message', { ...message, msgid, text: 'a' }),
     await asTenant('add-reaction', { uid, to: message.to, msgid, emoji: '👍' }),
     await asTenant('send-room-message', { from: uid, room: 'acme-lobby', text: 'a' }),
     await asTenant('create-group', { group: 'acme-spam', owner: uid })
-  ]).toEqual(Array(6).fill(refused))
+  ]).toEqual(Array(8).fill(refused))
   expect(await asTenant('recall-message', { ...message, msgid })).toBe('ok')
 
   const other = { uid: 'acme-dora', exact: true }

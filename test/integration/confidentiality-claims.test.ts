@@ -69,6 +69,28 @@ describe('if all users of the provider are members unless invited as guests', ()
     expect(await site.visit('lou', verified('lou'))).toBe('BANNED')
   })
 
+  it.each(['banUser', 'deactivateUser', 'eraseUser'] as const)(
+    '%s ends an invitation',
+    async method => {
+      const name = method.toLowerCase()
+      const { uid } = await invite(name)
+      await site.api[method]({ uid, exact: true })
+      expect(await site.visit(name, verified(name))).toBe('BANNED')
+      if (method !== 'eraseUser') return
+      await expect
+        .poll(() => site.api.getErasure({ uid }), { timeout: 30_000 })
+        .not.toMatchObject({ state: 'running' })
+      expect(await site.visit(name, verified(name))).toBe('BANNED')
+      await invite(name)
+      expect(await site.visit(name, verified(name))).toBe(asGuest)
+    }
+  )
+
+  it('refuses a link lifetime, which would have no effect', async () => {
+    const request = { uid: verified('ttl').email, groups: ['project'], ttlSeconds: 1 }
+    await expect(site.api.inviteGuest(request)).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  })
+
   it('a user cannot avoid the next check by withholding the refresh token', async () => {
     const { tokenMs } = site.cluster.test.cluster.config.entry
     const lifetimeMs = async (deletedScope?: string) =>

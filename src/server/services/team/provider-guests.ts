@@ -4,9 +4,8 @@ import { everyone } from '#config/schema/fields.ts'
 import { accountUid } from '../foundation/accounts/accounts.ts'
 import { notAdmitted, type ProviderUser } from '../foundation/accounts/oidc-provider.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
-import { Deactivations } from '../foundation/users/deactivations.ts'
 import { Guests } from '../foundation/users/guests.ts'
-import { currentUid } from '../foundation/users/retired-uids.ts'
+import { currentUid, isBanned } from '../foundation/users/retired-uids.ts'
 
 /**
  * The uid under which the invitation of an e-mail address is stored, in the tenant of the
@@ -33,9 +32,13 @@ export async function applyGuestRole(context: ServiceContext, user: ProviderUser
   const isNew = (await context.accounts.get(uid)) === undefined
   const invitedName = isNew ? invitedUid(context, statedAddress) : undefined
   const address = invitedName && (await currentUid(context, invitedName))
+  // A deactivation, an expiry and a running erasure are bans too.
+  if (address && (await isBanned(context, address))) throw new RingsetError('BANNED')
   const invitation = address ? await guests.invitationOf(address) : undefined
-  // An erased user must not get a new account just by signing in again.
-  const isReturning = isNew && uid !== userNameOf(uid) && !(await guests.has(uid))
+  // Neither an erased user nor an erased invitee gets a new account just by signing in.
+  const wasErased =
+    uid !== userNameOf(uid) || (address !== invitedName && user.membership !== 'member')
+  const isReturning = isNew && wasErased && !(await guests.has(uid))
   if (isReturning && invitation === undefined) throw new RingsetError('BANNED')
   if (invitation && (await guests.hasLostInviter(address!))) {
     throw notAdmitted('whoever has invited this address may no longer invite guests')
@@ -47,8 +50,6 @@ export async function applyGuestRole(context: ServiceContext, user: ProviderUser
   if (invitation && user.address === undefined) {
     throw notAdmitted('the provider has not verified the invited address')
   }
-  if (invitation && (await new Deactivations(context).has(address!)))
-    throw new RingsetError('BANNED')
   await guests.demote(uid, invitation ?? { groups: [], untilMs: 0, invitedBy: 'identity provider' })
   await guests.ensureProfile(uid, claims?.name, claims?.userName ?? '')
   if (invitation === undefined) return

@@ -91,6 +91,12 @@ async function inviteAddress(call: Call, request: ApiRequest<'inviteGuest'>) {
   if (invitedUid(call, address) !== userNameOf(uid)) {
     throw new RingsetError('BAD_REQUEST', 'with OpenID Connect, invite a guest by e-mail address')
   }
+  if (request.ttlSeconds !== undefined) {
+    throw new RingsetError(
+      'BAD_REQUEST',
+      "with OpenID Connect, an invitation has no link that could expire; set an expiry for the guest's access instead"
+    )
+  }
   const mail = mailerOf(call, request.email, false)
   checkExpiry(call, untilMs)
   await checkGroups(call, request)

@@ -138,6 +138,7 @@ export const messageMethods = {
   sendMessages: {
     audit: { of: 'people', title: ({ messages }) => `Send ${messages.length} messages` },
     names: ({ messages }) => messages.flatMap(names),
+    authors: ({ messages }) => messages.map(({ from }) => from),
     async run({ messages }, call) {
       const hasKeys = call.idempotency !== undefined || messages.some(one => one.clientId)
       if (hasKeys) checkRepeatable(messages)

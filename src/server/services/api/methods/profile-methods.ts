@@ -17,6 +17,7 @@ export const profileMethods = {
   updateProfile: {
     audit: { of: 'people', title: ({ uid }) => `Change the profile of ${uid}` },
     names: ({ uid }) => [uid],
+    authors: ({ uid }) => [uid],
     async run({ uid, ...change }, call) {
       await refuseRetired(call, uid)
       return { profile: await call.directory.update(uid, change) }

@@ -9,11 +9,20 @@ import { isPermanentBan, uidsOfName } from '@ringset/core/protocol/revocations/r
 import { checkUid, userNameOf } from '@ringset/core/protocol/session.ts'
 import type { ServiceContext } from '../context/context.ts'
 
+async function bannedSinceMsOf({ asBackend }: ServiceContext, uid: string): Promise<number> {
+  return (await asBackend().request(uid, 'LOOKUP', { uids: [uid] })).users[0]!.bannedSinceMs
+}
+
+/** Whether a uid has a ban of any kind. */
+export async function isBanned(context: ServiceContext, uid: string): Promise<boolean> {
+  return (await bannedSinceMsOf(context, uid)) > 0
+}
+
 /** Whether a uid belongs to an erased user or a deleted bot. */
 export async function isRetired(context: ServiceContext, uid: string): Promise<boolean> {
   const { asBackend, records } = context
   checkUid(uid)
-  const { bannedSinceMs } = (await asBackend().request(uid, 'LOOKUP', { uids: [uid] })).users[0]!
+  const bannedSinceMs = await bannedSinceMsOf(context, uid)
   if (bannedSinceMs === 0) return false
   const [erasure, tombstone] = await Promise.all([
     asBackend().erasure(uid),
