@@ -57,7 +57,7 @@ export interface DirectoryOptions {
 }
 
 /** The users in a guest's conversations. */
-export interface Contacts {
+interface Contacts {
   readonly uids: readonly string[]
   /** The members of groups in a set that is down are missing. */
   readonly isPartial: boolean

@@ -2,7 +2,6 @@ import { ignoring } from '@ringset/core/base/errors.ts'
 import { guestLimits } from '@ringset/core/protocol/guests/guest-kinds.ts'
 import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 import type { ServiceContext } from '../context/context.ts'
-import type { Contacts } from '../directory/directory.ts'
 import { readAvailable } from '../records/sets.ts'
 import { conversationsOf } from './known-users.ts'
 
@@ -13,7 +12,7 @@ import { conversationsOf } from './known-users.ts'
 export async function guestContacts(
   context: ServiceContext,
   uid: string
-): Promise<Contacts | undefined> {
+): Promise<{ uids: string[]; isPartial: boolean } | undefined> {
   if (!(await context.guestScopes.isGuest(uid))) return undefined
   const limit = guestLimits.contacts
   const uids = new Set([uid])
