@@ -76,3 +76,16 @@ describe('TimerWheel', () => {
     )
   })
 })
+
+it('releases cancelled entries long before their time, and wakes the others', () => {
+  const wheel = new TimerWheel(0)
+  for (let i = 0; i < 50_000; i++) {
+    const entry = { wakeAtMs: 0, wakeTick: -1 }
+    wheel.schedule(entry, 5_000 + (i % 3_000))
+    if (i % 100 !== 0) wheel.cancel(entry)
+  }
+  expect(wheel.references).toBeLessThan(5_000)
+  let woken = 0
+  wheel.advance(10_000, () => woken++)
+  expect([woken, wheel.references]).toEqual([500, 0])
+})

@@ -6,14 +6,20 @@ export interface WheelEntry {
   wakeTick: number
 }
 
+/** A wheel with fewer references is never compacted. */
+const compactionMin = 4_096
+
 /**
  * Hashed timing wheel (Varghese, Lauck 1987): O(1) to set, move and cancel, driven by ticks. A
  * moved or cancelled entry leaves an invalid reference, which is dropped when its bucket is due.
+ * Such references keep their entries in memory, so they are also dropped when they become many.
  */
 export class TimerWheel<T extends WheelEntry> {
   readonly #buckets: T[][] = []
   readonly #tickMs: number
   #tick: number
+  #references = 0
+  #compactAt = compactionMin
 
   /**
    * @param tickMs resolution.
@@ -34,6 +40,22 @@ export class TimerWheel<T extends WheelEntry> {
     if (entry.wakeTick === tick) return
     entry.wakeTick = tick
     this.#buckets[tick % this.#buckets.length]!.push(entry)
+    if (++this.#references > this.#compactAt) this.#compact()
+  }
+
+  /** The number of valid and invalid references. */
+  get references(): number {
+    return this.#references
+  }
+
+  #compact(): void {
+    const count = this.#buckets.length
+    for (const [at, bucket] of this.#buckets.entries()) {
+      const valid = bucket.filter(({ wakeTick }) => wakeTick >= 0 && wakeTick % count === at)
+      this.#buckets[at] = valid
+      this.#references -= bucket.length - valid.length
+    }
+    this.#compactAt = Math.max(2 * this.#references, compactionMin)
   }
 
   cancel(entry: T): void {
@@ -53,6 +75,7 @@ export class TimerWheel<T extends WheelEntry> {
       const bucket = this.#buckets[at]!
       if (bucket.length === 0) continue
       this.#buckets[at] = []
+      this.#references -= bucket.length
       for (const entry of bucket) {
         if (entry.wakeTick < 0 || entry.wakeTick % count !== at) continue
         entry.wakeTick = -1
