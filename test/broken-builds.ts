@@ -131,12 +131,14 @@ function row(cells: readonly [string, string, string, string, string]): void {
 
 /** Whether the drill has the verdict `fail` with one of the seeds, and an expected check fails. */
 async function judge(build: BrokenBuild, seeds: number): Promise<boolean> {
-  const { name, scenario, noticedBy } = build
+  const { name, scenario, noticedBy, alsoFails = [] } = build
   for (let seed = 1; seed <= seeds; seed++) {
     const done = await drill(scenario, seed, name)
     const { verdict = 'fail', checks = [] } = done.report ?? {}
     const failed = failedChecks(done)
-    const isExpected = failed.some(check => noticedBy.includes(check))
+    const isExpected =
+      failed.some(check => noticedBy.includes(check)) &&
+      alsoFails.every(check => failed.includes(check))
     const remark = verdict !== 'fail' ? ` (${verdict})` : isExpected ? '' : ' (unexpected)'
     const noticed = `${failed.join(', ') || 'nothing'}${remark}`
     row([name, scenario, `${seed}`, done.seconds.toFixed(0), noticed])
@@ -189,7 +191,9 @@ async function passes(scenario: string, builds: readonly BrokenBuild[]): Promise
   const done = await drill(scenario, 1, '')
   const { verdict = failedChecks(done)[0]!, checks = [] } = done.report ?? {}
   const open = checks.filter(({ ok }) => ok !== true)
-  const alarms = open.filter(({ name }) => builds.some(build => build.noticedBy.includes(name)))
+  const alarms = open.filter(({ name }) =>
+    builds.some(({ noticedBy, alsoFails = [] }) => [...noticedBy, ...alsoFails].includes(name))
+  )
   const reasons = open.map(({ name, detail }) => `${name}: ${detail}`)
   row(['(none)', scenario, '1', done.seconds.toFixed(0), [verdict, ...reasons].join('; ')])
   return done.report !== undefined && alarms.length === 0

@@ -1,6 +1,6 @@
 name: add-set-under-load
 topic: operations
-proves: A third set starts and receives its share of the slots under load. No message is lost, duplicated or refused.
+about: A third set starts and receives its share of the slots.
 seconds: 300
 leastSeconds: 75
 untilDone: true

@@ -1,7 +1,8 @@
 name: arbiter-down
 topic: outages
-proves: Without any arbiter, messages flow and leaders are replaced. Afterwards the epoch continues from its last value.
-seconds: 30
+about: All arbiters are killed, and then the leader of a set.
+seconds: 24
+leastSeconds: 24 # so that the outage outlasts the liveness bound
 faults:
   - { do: kill, target: all of arbiter, at: 2, seconds: 20 }
-  - { do: kill, target: leader of any, at: 8, seconds: 1 }
+  - { do: kill, target: leader of any, at: 4, seconds: 1 }

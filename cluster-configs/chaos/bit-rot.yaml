@@ -1,6 +1,6 @@
 name: bit-rot
 topic: disks
-proves: A flipped bit in the log of a stopped replica is detected and repaired from the other replicas.
+about: A bit flips in the log of a stopped replica.
 seconds: 40
 faults:
   - { do: bitRot, target: follower of any, at: 4, seconds: 1 }

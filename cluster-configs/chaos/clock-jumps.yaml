@@ -1,6 +1,6 @@
 name: clock-jumps
 topic: processes
-proves: Wall clocks that jump by hours, also during leader changes, cause no lost or reordered message.
+about: Wall clocks jump by hours, even during a leader change.
 seconds: 30
 faults:
   - { do: clockOffset, target: leader of any, every: 5, seconds: 3, offsetMs: 3600000 }

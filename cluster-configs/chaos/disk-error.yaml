@@ -1,6 +1,6 @@
 name: disk-error
 topic: disks
-proves: A process stops at once if its disk is full or a sync fails. No acknowledged message is lost.
+about: Writes fail because a disk is full or a sync fails.
 seconds: 30
 faults:
   - { do: diskFull, target: leader of any, at: 2, seconds: 3 }

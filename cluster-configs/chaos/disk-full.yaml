@@ -1,6 +1,6 @@
 name: disk-full
 topic: disks
-proves: A node with a nearly full disk leads no group, and its set continues with the other replicas.
+about: The disk of a leader is nearly full.
 seconds: 30
 sets: 1
 faults:

@@ -1,6 +1,6 @@
 name: everything-at-once
 topic: outages
-proves: All processes die at once under load, twice, while leaders are killed and paused, links fail and slots move. No acknowledged message is lost.
+about: All processes are killed twice, while leaders fail, links break and slots move.
 seconds: 60
 faults:
   - { do: kill, target: everything, at: 12, seconds: 1 }

@@ -1,6 +1,6 @@
 name: flapping-link
 topic: network
-proves: Links that are interrupted, slow or lossy do not stop a set, and do not cause permanent leader changes.
+about: Links are interrupted, slow or lossy.
 seconds: 30
 faults:
   - { do: flap, target: follower of any, at: 2, seconds: 6, flapMs: 300 }

@@ -1,6 +1,6 @@
 name: gateway-freeze
 topic: processes
-proves: Users of a gateway that is frozen for longer than its lease reconnect, and are online again.
+about: A gateway is frozen for longer than its lease.
 seconds: 22
 leastSeconds: 22
 faults:

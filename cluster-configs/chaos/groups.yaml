@@ -1,6 +1,6 @@
 name: groups
 topic: clients
-proves: 300 users write in 30 groups over two sets while gateways and leaders are killed and a set is added. All members get the messages of their memberships once, in one order.
+about: 300 users write in 30 groups while gateways and leaders are killed and a set is added.
 seconds: 400
 leastSeconds: 120
 untilDone: true

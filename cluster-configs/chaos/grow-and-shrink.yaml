@@ -1,6 +1,6 @@
 name: grow-and-shrink
 topic: operations
-proves: At 500 messages per second, a third set is added and removed, and a thousand slots move. All processes receive each table at once, and users hardly wait.
+about: At 500 messages per second, a set is added and removed, and a thousand slots move.
 seconds: 1800
 leastSeconds: 400
 untilDone: true

@@ -1,6 +1,6 @@
 name: handlers
 topic: clients
-proves: With a dead endpoint, a crash loop, and frozen instances and gateways, no request without a key runs twice, and the service recovers.
+about: Handler instances and gateways crash and freeze.
 seconds: 25
 leastSeconds: 16
 workload: { handlerRequestsPerSecond: 20 }

@@ -1,6 +1,6 @@
 name: leader-kill
 topic: processes
-proves: When the leader of a set is killed repeatedly, no message is lost, and messages flow again at once.
+about: The leader of a set is killed repeatedly.
 seconds: 30
 faults:
   - { do: kill, target: leader of any, every: 4, seconds: 1, alone: true }

@@ -1,6 +1,6 @@
 name: leader-pause
 topic: processes
-proves: A paused leader is replaced, and returns no stale data when it continues.
+about: The leader of a set is paused repeatedly.
 seconds: 30
 faults:
   - { do: pause, target: leader of any, every: 7, seconds: 3 }

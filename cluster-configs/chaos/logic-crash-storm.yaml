@@ -1,6 +1,6 @@
 name: logic-crash-storm
 topic: processes
-proves: Logic processes may die one after the other or all at once. Their requests are retried and take effect once.
+about: Logic processes are killed one after the other and all at once.
 seconds: 25
 sets: 1
 layout: apart

@@ -1,6 +1,6 @@
 name: minority-partition
 topic: network
-proves: A leader in a minority partition steps down, and the majority elects another one within 0.8 s. Entries that only the minority has are not acknowledged.
+about: A leader is cut off in a minority partition.
 seconds: 30
 # Where routers and arbiters share machines, two cuts at once would leave no majority.
 faults:

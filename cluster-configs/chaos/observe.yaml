@@ -1,6 +1,6 @@
 name: observe
 topic: outages
-proves: No message is lost while you pull a cable or run another fault tool, and all users are served afterwards.
+about: You pull a cable or run another fault tool.
 seconds: 600
 externalFaults: true
 byNameOnly: true

@@ -1,6 +1,6 @@
 name: old-directory
 topic: disks
-proves: A replica with an earlier copy of its data folder is detected, and does not vote until its leader has restored the data.
+about: A replica starts from a stale data directory.
 seconds: 40
 faults:
   - { do: oldDirectory, target: follower of any, at: 3, seconds: 5 }

@@ -1,6 +1,6 @@
 name: one-way-partition
 topic: network
-proves: A leader that can only send or only receive is replaced within 0.8 s, and returns no stale data.
+about: A leader can only send, or only receive.
 seconds: 30
 faults:
   - { do: cutOneWay, from: leader of any, to: followers of any, at: 2, seconds: 5 }

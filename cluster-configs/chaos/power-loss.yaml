@@ -1,6 +1,6 @@
 name: power-loss
 topic: disks
-proves: A set keeps all acknowledged messages when its machines lose power and all unsynced data.
+about: Machines lose power and all unsynced data.
 seconds: 30
 byNameOnly: true
 faults:

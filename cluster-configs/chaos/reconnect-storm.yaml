@@ -1,6 +1,6 @@
 name: reconnect-storm
 topic: clients
-proves: When half of all users lose their gateway at once, nearly each returns with one attempt, and the others stay fast.
+about: Half of 2,000 users lose their gateway at once.
 seconds: 30
 leastSeconds: 25
 sets: 1

@@ -1,6 +1,6 @@
 name: remove-set-under-load
 topic: operations
-proves: A set moves all its slots to other sets, redirects its users and is removed, under load.
+about: A set moves its slots to the other sets and is removed.
 seconds: 400
 leastSeconds: 120
 untilDone: true

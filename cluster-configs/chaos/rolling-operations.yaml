@@ -1,6 +1,6 @@
 name: rolling-operations
 topic: operations
-proves: Operations under load (leadership hand-over, draining gateways, slot moves, restarting a set) cause no error for any user.
+about: An operator hands over leadership, drains a gateway, moves slots and restarts a set.
 seconds: 40
 leastSeconds: 40
 faults:

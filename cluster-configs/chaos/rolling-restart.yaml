@@ -1,6 +1,6 @@
 name: rolling-restart
 topic: operations
-proves: A rolling restart hands leadership over first and causes no error.
+about: Each node of the sets shuts down gracefully and restarts.
 seconds: 40
 faults:
   - { do: terminate, target: node s1-a, at: 2, seconds: 0.2, alone: true }

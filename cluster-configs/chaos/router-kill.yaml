@@ -1,6 +1,6 @@
 name: router-kill
 topic: processes
-proves: When only the process of a router leader dies, and gateways and logics keep running, another router takes over within half a second.
+about: A router leader is killed while gateways and logics keep running.
 seconds: 40
 sets: 1
 layout: split

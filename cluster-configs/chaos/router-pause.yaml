@@ -1,6 +1,6 @@
 name: router-pause
 topic: processes
-proves: A paused router leader, whose connections stay open, is replaced after one election timeout.
+about: A router leader is paused while gateways and logics keep running.
 seconds: 40
 sets: 1
 layout: split

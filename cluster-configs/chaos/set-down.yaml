@@ -1,6 +1,6 @@
 name: set-down
 topic: outages
-proves: The outage of a whole set affects only its own users and conversations. Their messages arrive later.
+about: A whole set is down for 25 seconds.
 seconds: 70
 leastSeconds: 70
 workload: { messagesPerSecond: 400 }

@@ -1,6 +1,6 @@
 name: set-rollback
 topic: disks
-proves: A set whose replicas all start from earlier copies of their folders is fenced before it acknowledges a message. With its newest folders it continues without a loss.
+about: All replicas of a set start from stale data directories, and then from their newest ones.
 seconds: 40
 leastSeconds: 40
 faults:

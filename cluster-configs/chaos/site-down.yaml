@@ -1,6 +1,6 @@
 name: site-down
 topic: outages
-proves: The distance between three sites causes no election. The loss of a site loses no message, and its leaders return.
+about: One of three distant sites fails.
 seconds: 32
 leastSeconds: 32
 byNameOnly: true

@@ -1,6 +1,6 @@
 name: slot-move-with-leader-kill
 topic: operations
-proves: Slots move while the leaders of both sets and of the arbiter are killed. Each user always has exactly one home set.
+about: Slots move while the leaders of the sets and of the arbiters are killed.
 seconds: 35
 leastSeconds: 16 # so that most moves can finish
 faults:

@@ -1,6 +1,6 @@
 name: slow-disk
 topic: disks
-proves: A slow or blocked disk delays only its own process. The set continues with the other replicas, and a leader with such a disk is replaced.
+about: The disks of leaders and followers are slow or blocked.
 seconds: 30
 sets: 1
 faults:

@@ -1,6 +1,6 @@
 name: stale-table
 topic: network
-proves: A process that was paused or disconnected during slot moves has an old routing table. It receives the new one, and nothing is lost.
+about: Processes are paused or cut off while slots move, and miss routing tables.
 seconds: 30
 leastSeconds: 16 # so that most moves can finish
 faults:

@@ -1,6 +1,6 @@
 name: thousand-moves
 topic: operations
-proves: A thousand slots move under load during the drill. Each is unavailable only for a moment.
+about: A thousand slots move.
 seconds: 100
 leastSeconds: 15
 workload:

@@ -1,6 +1,6 @@
 name: transfer-crash
 topic: processes
-proves: Users of a failed gateway reconnect to another one within two seconds and receive every message.
+about: Gateways are killed repeatedly.
 seconds: 30
 workload: { users: 60, secondDevices: 0.5 }
 faults:

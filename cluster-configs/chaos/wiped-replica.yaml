@@ -1,6 +1,6 @@
 name: wiped-replica
 topic: disks
-proves: A replica without its database does not vote until its leader has restored the data. No acknowledged message is lost.
+about: A replica loses its database.
 seconds: 40
 faults:
   - { do: wipe, target: follower of any, at: 4, seconds: 1 }

@@ -1,6 +1,6 @@
 name: zone-drain
 topic: operations
-proves: The drain of a zone, healthy or slow, fails no request and takes less than a minute. Afterwards the slow zone delays no message.
+about: A healthy zone is drained, and then a slow one.
 seconds: 50
 leastSeconds: 50
 byNameOnly: true

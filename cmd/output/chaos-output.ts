@@ -37,6 +37,7 @@ export function contractOf(report: ChaosReport): object {
     verdict,
     safety: report.safety,
     time: report.time,
+    claims: report.claims,
     checks: checks.map(({ name, ok, detail, examples, timeLimit = false }) => {
       return { name, ok, detail, examples, timeLimit }
     }),
@@ -132,6 +133,8 @@ export function printReport(report: ChaosReport, isVerbose: boolean): void {
   const { messages, recoveryMs, impact, faults } = report
   printChecks(report, isVerbose)
   print()
+  for (const { result, text } of report.claims) printText(`${result}: ${text}`)
+  print()
   for (const { action, nodes, target, from, to } of faults) {
     if (action !== 'external') continue
     printText(clean(`${nodes.join(', ')} ${target} from ${from.toFixed(1)} to ${to.toFixed(1)} s`))
@@ -166,7 +169,7 @@ export function printReport(report: ChaosReport, isVerbose: boolean): void {
   }
   if (sealedMs.count > 0) {
     printText(
-      `${counted(sealedMs.count, 'slot')} moved; sealed for ${halfAndMost(sealedMs)} (p50 / p99)`
+      `moving slots were sealed for ${halfAndMost(sealedMs)} (p50 / p99 of ${counted(sealedMs.count, 'measurement')})`
     )
   }
   if (isVerbose) for (const { action, text } of operations) printText(clean(`${action}: ${text}`))
@@ -183,9 +186,7 @@ function printVerdict(report: ChaosReport): void {
   const wait = longestWaitText(report)
   if (wait !== undefined) printText(clean(wait))
   const { verdict, safety, time, seed, longestWait } = report
-  const judged = longestWait
-    ? ` (longest wait ${duration(longestWait.ms)}, limit ${duration(longestWait.limitMs)})`
-    : ''
+  const judged = longestWait ? ` (longest wait ${duration(longestWait.ms)})` : ''
   printText(
     `safety: ${paint(safety, verdictColours[safety])}, time: ${paint(time, verdictColours[time])}${time === 'pass' ? judged : ''}`
   )

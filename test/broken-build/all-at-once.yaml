@@ -1,5 +1,4 @@
 name: all-at-once
-proves: A set keeps acknowledged messages when all its replicas die at once while their disks are slow.
 seconds: 12
 faults:
   - { do: slowDisk, target: all of s2, at: 1, seconds: 4, delayMs: 300, jitterMs: 50 }

@@ -1,5 +1,4 @@
 name: brief-drain
-proves: Messages that users send while their gateway is drained arrive.
 seconds: 8
 faults:
   - { do: drain, target: transfer of s1, at: 1, seconds: 3 }

@@ -1,5 +1,6 @@
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { World } from '../../src/verify/sim/world.ts'
+import { withMethods } from '../mutants/mutant.ts'
 import { mutantNamed } from '../mutants/registry.ts'
 import {
   delaysAcknowledgements,
@@ -8,6 +9,14 @@ import {
   logsPackets,
   reversesBacklog
 } from './gateway-defects.ts'
+import {
+  closedWhileNodeDead,
+  electionNeedsArbiter,
+  exitsLate,
+  movesSlowly,
+  offlineWhileNodeDead,
+  slowWhileNodeDead
+} from './outage-defects.ts'
 
 /** Nodes with an intentional defect, and a drill on real processes that detects it. */
 export interface BrokenBuild {
@@ -17,6 +26,8 @@ export interface BrokenBuild {
   readonly scenario: string
   /** Checks of the report that must detect it. NODE_FAILED: the nodes detect it and stop. */
   readonly noticedBy: readonly string[]
+  /** Further checks, each of which must fail too. */
+  readonly alsoFails?: readonly string[]
   /** Called once per process. */
   tamper(): Tampering
 }
@@ -40,7 +51,7 @@ function build(
   return { name, scenario, noticedBy, tamper }
 }
 
-/** One build for each check of a drill, and for each kind of fault that can lose a message. */
+/** One build for each claim of a drill, and for each kind of fault that can lose a message. */
 export const brokenBuilds: readonly BrokenBuild[] = [
   build('all-at-once.yaml', 'early-ack', ['loss', 'reassigned', 'session-log']),
   build('all-at-once.yaml', 'sequence-again', ['sequences']),
@@ -48,6 +59,23 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   build('minority-partition', 'commits-alone', ['loss', 'reassigned', 'session-log']),
   build('one-way-partition', 'deaf-leads-on', ['first-ack']),
   build('leader-kill', 'channel-skips', ['loss', 'contiguity', 'settled']),
+  build('arbiter-down', 'election-needs-arbiter', ['liveness'], electionNeedsArbiter),
+  build('leader-kill', 'offline-while-node-dead', ['presence'], offlineWhileNodeDead),
+  {
+    ...build('gateway-loss.yaml', 'slow-while-node-dead', ['isolation'], slowWhileNodeDead),
+    alsoFails: ['untouched', 'during', 'first-ack-median']
+  },
+  {
+    ...build('gateway-loss.yaml', 'closed-while-node-dead', ['users-back'], closedWhileNodeDead),
+    alsoFails: ['attempts', 'wrong-online']
+  },
+  build('gateway-alone.yaml', 'slow-while-others-return', ['connected'], slowWhileNodeDead),
+  { ...build('few-moves.yaml', 'slow-moves', ['sealed'], movesSlowly), alsoFails: ['converged'] },
+  build('brief-zone-drain.yaml', 'slow-in-drain', ['drained'], delaysAcknowledgements),
+  build('disk-error', 'exits-late', ['fail-stop'], exitsLate),
+  build('busy-groups.yaml', 'removed-member-reads-on', ['groups']),
+  build('hand-over.yaml', 'keeps-leadership', ['operations'], keepsLeadership),
+  build('near-sites.yaml', 'restless-leaders', ['homes'], restlessLeaders),
   build('retry-storm', 'new-id-on-retry', ['duplicates', 'reassigned']),
   build('no-majority.yaml', 'gives-up', ['errors']),
   build('brief-drain.yaml', 'drains-on', ['settled'], drainsOn),
@@ -77,6 +105,21 @@ function drainsOn(): Tampering {
   return {
     transfer: ({ departure }) => {
       departure.undrain = () => true
+    }
+  }
+}
+
+/** A leader accepts a request to hand over, and does nothing. */
+function keepsLeadership(): Tampering {
+  return { replica: replica => withMethods(replica, { handOverLeadership: () => undefined }) }
+}
+
+/** The leaders of the arbiters hand over without a reason. */
+function restlessLeaders(): Tampering {
+  return {
+    replica: (replica, { group }) => {
+      if (group === 'arbiter') setInterval(() => replica.handOverLeadership(), 5_000).unref()
+      return replica
     }
   }
 }

@@ -1,4 +1,3 @@
 name: everyday
-proves: Without faults, all functions of the messenger work.
 seconds: 5
 workload: { users: 16, secondDevices: 0.5, messagesPerSecond: 60, newDevicesPerSecond: 1 }

@@ -3,7 +3,7 @@ import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import { withMethods } from '../mutants/mutant.ts'
 
 /** A gateway that passes packets of its clients on through `receive`. */
-function receiving(
+export function receiving(
   receive: (connId: number, received: Packet, pass: () => void) => void
 ): NonNullable<Tampering['transfer']> {
   return role => {
@@ -33,12 +33,12 @@ export function delaysOneUser(): Tampering {
 }
 
 /** Each acknowledgement is sent one and a half seconds late. */
-export function delaysAcknowledgements(): Tampering {
+export function delaysAcknowledgements(isActive = () => true): Tampering {
   return {
     links: links =>
       withMethods(links, {
         send: (connId, sent) => {
-          if (sent.kind !== 'ACK') return links.send(connId, sent)
+          if (sent.kind !== 'ACK' || !isActive()) return links.send(connId, sent)
           setTimeout(() => links.send(connId, sent), 1_500)
           return true
         }

@@ -1,5 +1,4 @@
 name: no-majority
-proves: Messages to a set without a majority wait for it. None is refused.
 seconds: 6
 # The gateways keep running.
 layout: split

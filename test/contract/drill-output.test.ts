@@ -36,13 +36,28 @@ it('counts only the faults and the operations that took place', () => {
   expect(textOf(withMoves(2))).toMatch(/^unknown +operations: 2 of 9 .*^inconclusive/ms)
 })
 
-it('judges the longest wait by the length of the faults', () => {
+it('excuses a long wait only by an outage of the set, or by a saturated machine', () => {
   const samples = traffic(6_000, 6_200, 12_000)
   const late = samples.find(({ dueMs }) => dueMs === kill.atMs)!
   late.deliveredMs = late.ackedMs + 23_000
-  expect(textOf({ samples })).toMatch(/^FAILED +longest-wait: b waited 23.*time: fail/ms)
-  const faults = [kill, { ...kill, atMs: 6_500, repairedMs: 15_000 }]
-  expect(textOf({ samples, faults })).toMatch(/time: pass \(longest wait 23 s, limit 24 s\)/)
+  const lasting = { ...kill, repairedMs: 30_000 }
+  expect(textOf({ samples, faults: [lasting] })).toMatch(
+    /^FAILED +liveness: 1 of .*delivery of b waited for 23.*^refuted: Users who.*time: fail/ms
+  )
+  const faults = [{ ...lasting, nodes: ['s1-a', 's1-b'] }]
+  expect(textOf({ samples, faults })).toMatch(/^holds: Users who.*time: pass/ms)
+  const processorsDuring = () => ({ count: 2, busyShare: 1, waitShare: 0.9 })
+  expect(textOf({ samples, processorsDuring })).toMatch(/^undecided: Users.*time: inconclusive/ms)
+})
+
+it('does not pass if a claim had no data', () => {
+  const { judgement } = facts()
+  const checks = judgement.checks.map(one =>
+    one.name === 'presence' ? { ...one, judged: 0 } : one
+  )
+  expect(textOf({ judgement: { ...judgement, checks } })).toMatch(
+    /^unknown +presence: not tested.*^not tested: Lookups find.*safety: inconclusive/ms
+  )
 })
 
 it('ends the wait of a sender at the error', () => {

@@ -7,7 +7,6 @@ import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const harsh = `name: harsh
-proves: What a drill has done to a running cluster is mended, whenever it ends.
 seconds: 60
 workload: { users: 6, messagesPerSecond: 20, backends: 1 }
 faults:
@@ -16,7 +15,6 @@ faults:
   - { do: diskFull, target: follower of s1, at: 0.1, seconds: 50 }
 `
 const mild = `name: mild
-proves: A drill knows a cluster by its control interface alone.
 seconds: 2
 workload: { users: 6, messagesPerSecond: 20, backends: 1 }
 faults:

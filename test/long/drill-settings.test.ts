@@ -9,7 +9,6 @@ import { CommandLine } from '../support/command-line.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const scenario = `name: settings
-proves: The drill adapts to the settings of the cluster.
 seconds: 4
 workload: { users: 12, messagesPerSecond: 20 }
 faults:

@@ -5,7 +5,6 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { Drill } from '../support/drill.ts'
 
 const common = `name: topology
-proves: The drill knows the set of each user.
 workload: { users: 8, messagesPerSecond: 10 }
 `
 const scenarios = {

@@ -5,7 +5,6 @@ import { Drill } from '../support/drill.ts'
 
 /** The test damages one of its nodes during the drill. */
 const spoiled = `name: spoiled
-proves: What could not be done or undone is no pass.
 seconds: 4
 workload: { users: 8, messagesPerSecond: 20 }
 faults: [{ do: kill, target: node s1-b, at: 2, seconds: 0.5 }]

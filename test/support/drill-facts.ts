@@ -59,8 +59,14 @@ export function oneAcknowledged(): HistoryRecorder {
   })
   history.add('a#0', 'invoke', 'send', 'p2p/a/b', { uid: 'a', deviceId: 'd', clientMsgId: 1 })
   history.add('a#0', 'ok', 'send', 'p2p/a/b', { msgid: 1, duplicate: false })
+  history.add('watch', 'invoke', 'lookup', 'a', null)
+  history.add('watch', 'ok', 'lookup', 'a', { routes: [] })
   return history
 }
+
+const nodesOf = (set: string): string[] => ['a', 'b', 'c'].map(zone => `${set}-${zone}`)
+const setOf = (id: string) =>
+  [id, { voters: nodesOf(id), gateways: nodesOf(id), logics: nodesOf(id) }] as const
 
 const following = { group: 's1', term: 1, led: true, wasLed: false }
 
@@ -73,9 +79,10 @@ export function facts(change: Partial<RunFacts> = {}): RunFacts {
   history.add('b/d', 'ok', 'receive', null, { ...received, sender: 'a', senderDevice: 'd' })
   return {
     scenario: parseScenario(
-      'name: t\nproves: <b>nothing</b> much\nfaults: [{ do: kill, target: leader of s1, at: 1 }]\nexpect: { firstAckMs: 500, untouchedTimes: 1.1, errors: 2 }',
+      'name: t\nabout: <b>nothing</b> much\nworkload: { groups: 0 }\nfaults: [{ do: kill, target: leader of s1, at: 1 }]\nexpect: { firstAckMs: 500, untouchedTimes: 1.1, errors: 2 }',
       't.yaml'
     ),
+    layout: { nodes: [...nodesOf('s1'), ...nodesOf('s2')], sets: new Map(['s1', 's2'].map(setOf)) },
     seed: 1,
     processors: { count: 2, busyShare: 0.88, waitShare: 0.12 },
     startMs,

@@ -28,9 +28,11 @@ import { changesText } from '@ringset/operations/launch/open-changes.ts'
 import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
 import { Roll } from '@ringset/operations/roll/roll.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
+import { claimsOf } from '@ringset/verify/chaos/claims.ts'
 import { type AttachOptions, obstaclesOn } from '@ringset/verify/chaos/cluster/attach.ts'
 import { undoDrill } from '@ringset/verify/chaos/cluster/undo.ts'
 import type { RollWork } from '@ringset/verify/chaos/faults/operations.ts'
+import { scenarioText, withRandomFaults } from '@ringset/verify/chaos/faults/random-faults.ts'
 import { setsOn } from '@ringset/verify/chaos/faults/targets.ts'
 import { type ProgramFault, programFaults } from '@ringset/verify/chaos/program/program-faults.ts'
 import { serveIfSampleInstance } from '@ringset/verify/chaos/program/sample-instance.ts'
@@ -228,7 +230,7 @@ function configureRun(command: Command): void {
 function configureSuite(command: Command): void {
   command
     .description(
-      'Runs several scenarios, one at a time, and prints a table. Exit code 0 only if all of them ran and passed.'
+      'Runs several scenarios, one at a time, and prints a table. Exit code 0 only if all that ran passed, and it was not interrupted.'
     )
     .option(
       '--minutes <m>',
@@ -292,17 +294,25 @@ function names(text: string): string[] {
 function listScenarios(json: boolean): void {
   const scenarios = shippedScenarios()
   if (json) {
-    printJson(scenarios)
+    printJson(scenarios.map(scenario => ({ ...scenario, claims: claimsOf(scenario) })))
     return
   }
+  const textsOf = (scenario: Scenario): string[] => claimsOf(scenario).map(({ text }) => text)
+  const common = textsOf(scenarios[0]!).filter(text =>
+    scenarios.every(scenario => textsOf(scenario).includes(text))
+  )
   for (const topic of topics) {
     const own = scenarios.filter(scenario => scenario.topic === topic)
-    const rows = own.map(({ name, seconds: length, untilDone, proves }) => {
-      return [name, `${untilDone ? 'up to ' : ''}${length} s`, proves]
+    const rows = own.map(scenario => {
+      const { name, seconds: length, untilDone, about } = scenario
+      const claims = textsOf(scenario).filter(text => !common.includes(text))
+      const text = claims.length === 0 ? about : `${about} Checks: ${claims.join(' ')}`
+      return [name, `${untilDone ? 'up to ' : ''}${length} s`, text]
     })
-    for (const line of tableLines([topic, 'load', 'proves'], rows)) print(line)
+    for (const line of tableLines([topic, 'load', 'drill'], rows)) print(line)
     print()
   }
+  printText(`Every drill checks: ${common.join(' ')}`)
   print(`Begin with ${firstDrills.join(', ')}.`)
   const apart = scenarios.filter(({ byNameOnly }) => byNameOnly).map(({ name }) => name)
   printText(
@@ -312,7 +322,10 @@ function listScenarios(json: boolean): void {
 
 async function listForCluster(options: JsonOptions & TargetOptions): Promise<void> {
   const scenarios = shippedScenarios()
-  const obstacles = await obstaclesOn(options, scenarios)
+  const obstacles = await obstaclesOn(
+    options,
+    scenarios.map(scenario => withRandomFaults(scenario, 1))
+  )
   if (options.json) {
     printJson(scenarios.map((scenario, i) => ({ ...scenario, obstacle: obstacles[i] ?? null })))
     return
@@ -340,7 +353,7 @@ async function runScenario(
   const named = withRoundTrip(found, options.roundTrip)
   const scenario = duration === undefined ? named : withDuration(named, duration)
   const attach = attachOptions(options)
-  noteText(`${scenario.name}, seed ${seed}: ${scenario.proves}`)
+  noteText(titleOf(scenario, seed))
   const { externalFaults } = scenario
   let kept: string | undefined
   const onKept = (directory: string): void => {
@@ -350,7 +363,7 @@ async function runScenario(
     runChaos({
       rate: options.rate,
       isSafetyOnly: options.safetyOnly,
-      scenario,
+      scenario: withRandomFaults(scenario, seed),
       seed,
       reportDirectory: report,
       onProgress: progress => {
@@ -373,6 +386,7 @@ async function runScenario(
     process.exitCode = verdictCodes[decisiveVerdict(done, options.safetyOnly)]
     if (json) printJson({ ...contractOf(done), kept })
     else printReport(done, options.verbose === true)
+    if (done.verdict !== 'pass') noteSchedule(scenario, seed)
     if (report !== undefined) noteText(`report: ${report}/report.html`)
     if (report !== undefined && done.verdict === 'fail') {
       noteText(`to see what happened to a message: ringset chaos follow ${report} MESSAGE`)
@@ -383,6 +397,17 @@ async function runScenario(
       note(`to remove it: ringset down --data ${kept} && rm -r ${kept}`)
     }
   }
+}
+
+function titleOf({ name, about }: Scenario, seed: number): string {
+  return `${name}, seed ${seed}${about && `: ${about}`}`
+}
+
+/** Prints the faults that a random drill has drawn, as a scenario file. */
+function noteSchedule(scenario: Scenario, seed: number): void {
+  if (!scenario.randomFaults) return
+  note(`# The same schedule: ringset chaos run ./THIS.yaml --seed ${seed}`)
+  for (const line of scenarioText(withRandomFaults(scenario, seed)).split('\n')) note(line)
 }
 
 function withRoundTrip(scenario: Scenario, roundTripMs: number | undefined): Scenario {
@@ -422,12 +447,12 @@ async function suite(options: SuiteCommandOptions, junit: PendingJunit): Promise
       seed,
       budgetSeconds: budget === undefined ? undefined : budget * 60,
       reportDirectory: report,
-      onScenario: ({ name, proves }, own, i) =>
-        noteText(`[${i + 1}/${count}] ${name}, seed ${own}: ${proves}`),
-      onRun: ({ scenario, verdict, failures }) => {
+      onScenario: (scenario, own, i) => noteText(`[${i + 1}/${count}] ${titleOf(scenario, own)}`),
+      onRun: ({ seed: own, verdict, failures }, scenario) => {
         junit.keep()
         eraseLine()
-        noteText(`  ${scenario}: ${[verdict, ...failures].join(', ')}`)
+        noteText(`  ${scenario.name}: ${[verdict, ...failures].join(', ')}`)
+        if (verdict !== 'pass') noteSchedule(scenario, own)
       },
       onProgress: progress => {
         junit.reached(progress.phase)

@@ -54,10 +54,14 @@ function reportLines({ ok, problems, operations, nodes }: SoakReport): string[] 
     `${Object.values(failed).reduce((sum, count) => sum + count, 0)}`
   ])
   const sizes = Object.entries(nodes).flatMap(([node, series]) =>
-    series.map(({ name, unit, values, isGrowing, bound }) => {
+    series.map(({ name, unit, values, isGrowing, ceilingBytes }) => {
       const shown = (value = 0) =>
         unit === 'bytes' ? `${Math.round(value / 1_024)} KiB` : `${value}`
-      const trend = bound ? `fills up to ${bound}` : isGrowing ? 'GROWS' : 'steady'
+      const trend = ceilingBytes
+        ? `ceiling: ${shown(ceilingBytes)}`
+        : isGrowing
+          ? 'GROWS'
+          : 'steady'
       return [node, name, shown(values[0]), shown(values.at(-1)), trend]
     })
   )

@@ -38,6 +38,7 @@ import { cutWhileIdle, droppedEarly, usersBack } from './observe/users-back.ts'
 import { HandlerDrill } from './program/handler-drill.ts'
 import { Program } from './program/program.ts'
 import { programFaults } from './program/program-faults.ts'
+import { layoutOf } from './report/checks/liveness-check.ts'
 import { buildReport, type ChaosReport } from './report/report.ts'
 import { isTemporary, type ReportCheck, type RunFacts } from './report/report-checks.ts'
 import { clearReport, historyFile, writeReport } from './report/report-folder.ts'
@@ -176,6 +177,7 @@ class ChaosRun {
     await this.#checkService(workload)
     await this.#verifyFeatures(workload, missing.length === 0)
     missing.push(...(await this.#readBack(workload, missing.length === 0)))
+    if (missing.length === 0) this.#history.presence.confirm()
     this.#processorsAtEnd = processors.use()
     this.#phase = 'judging'
     this.#progress()
@@ -319,7 +321,8 @@ class ChaosRun {
       const users = workload.usersBySet()
       const name = `${prefix}watch`
       const routers = routerAddresses(config)
-      this.#presence = new PresenceWatch(routers, credential, users, name, this.#presenceLog)
+      const records = { log: this.#presenceLog, history }
+      this.#presence = new PresenceWatch(routers, credential, users, name, records)
       await this.#presence.start()
     }
     return workload
@@ -585,11 +588,15 @@ class ChaosRun {
       hasReachedRetention: workload?.hasReachedRetention === true,
       samples: workload?.samples().filter(({ dueMs }) => dueMs >= startMs) ?? [],
       reads: workload?.reads.filter(({ atMs }) => atMs >= startMs) ?? [],
+      lookups: this.#presence?.lookups.filter(({ atMs }) => atMs >= startMs),
+      layout: layoutOf(cluster.config),
       errors: new Map(workload?.errors),
       attempts: [...(workload?.groupMessages ?? []), ...(features?.samples ?? [])].filter(
         operation => operation.atMs >= startMs
       ),
       features,
+      electionMinMs: cluster.config.raft.electionMinMs,
+      heartbeatMs: cluster.config.presence.heartbeatMinMs,
       entryNodes: entries.map(({ id }) => id),
       receiver,
       sinkBacklog: this.#sinkBacklog
@@ -607,6 +614,7 @@ class ChaosRun {
       : this.#schedule.faults
     const workload = this.#workload
     workload?.recordUnfinished()
+    this.#history.presence.writeTo(this.#history)
     const idle = this.#serviceCheck?.idle
     const outages = [...(workload?.outages ?? []), ...(idle?.outages ?? [])]
     const logs = logsWithMoves(this.#arena, this.#watch.nodes, startMs)
@@ -636,8 +644,6 @@ class ChaosRun {
       outages,
       usersBack: usersBack(faults, outages, gatewaysOf, endMs),
       gatewaysOf: (uid, atMs) => this.#presenceLog.gatewaysOf(uid, atMs),
-      electionMinMs: cluster.config.raft.electionMinMs,
-      heartbeatMs: cluster.config.presence.heartbeatMinMs,
       leaderChanges: this.#watch.leaderChanges,
       homes: this.#homes,
       commitWaits: this.#watch.commitWaits.long,
@@ -663,6 +669,7 @@ class ChaosRun {
       processorsDuring: (fromMs, untilMs) => this.#loadMeter?.during(fromMs, untilMs) ?? null,
       processorsAtEnd: this.#processorsAtEnd,
       hasRoom: this.#room.hasRoom,
+      slotsMoved: new Set(taken.map(({ slot, epoch }) => `${slot} ${epoch}`)).size,
       sealedMs: logs && sealedTimes(logs)
     }
   }

@@ -4,7 +4,7 @@ import { shortened, withDuration } from './scenario-length.ts'
 
 describe('a shortened scenario', () => {
   const scenario = parseScenario(
-    'name: a\nproves: it does something\nseconds: 40\nfaults:\n' +
+    'name: a\nabout: it does something\nseconds: 40\nfaults:\n' +
       '  - { do: kill, target: everything, at: 20, seconds: 4 }\n' +
       '  - { do: kill, target: everything, every: 30, seconds: 1 }',
     'a.yaml'
@@ -34,7 +34,7 @@ describe('a shortened scenario', () => {
 
 describe('a scenario with another duration', () => {
   const scenario = parseScenario(
-    'name: a\nproves: it does something\nseconds: 40\nleastSeconds: 4\nfaults:\n' +
+    'name: a\nabout: it does something\nseconds: 40\nleastSeconds: 4\nfaults:\n' +
       '  - { do: kill, target: everything, at: 20, seconds: 4 }\n' +
       '  - { do: cut, target: everything, every: 30, seconds: 5 }',
     'a.yaml'

@@ -8,6 +8,7 @@ import {
   isOperation,
   killsNodes,
   mayDisconnect,
+  movesSlots,
   type Scenario,
   type ScenarioFault,
   scenarioSchema
@@ -22,7 +23,7 @@ type Written = Readonly<Record<string, unknown>>
 type Planned = ClusterNames & Pick<Scenario, 'layout'>
 type Fits = (action: FaultAction, mayHitGateway: boolean) => boolean
 
-const movers: readonly FaultAction[] = ['moveSlots', 'addSet', 'removeSet']
+const movers: readonly FaultAction[] = faultActions.filter(movesSlots)
 /** Faults that are complete when they end, and need not be undone. */
 const lasting: readonly FaultAction[] = [...movers, 'handOver', 'roll']
 const links = faultActions.filter(isLinkAction)
@@ -65,6 +66,7 @@ const subjects: Readonly<Partial<Record<keyof Scenario['expect'], readonly [stri
   firstAckMs: ['faults', () => true],
   firstAckMedianMs: ['faults', () => true],
   untouchedTimes: ['faults', () => true],
+  untouchedMs: ['faults', () => true],
   duringMs: ['faults', () => true],
   drainedMs: ['`drainZone`', action => action === 'drainZone'],
   convergeMs: ['faults', () => true],
@@ -92,6 +94,9 @@ export function violations(written: unknown, cluster: ClusterKind): Violation[] 
     ]),
     ...(file.externalFaults === true && faults.length > 0
       ? [noEffect(['faults'], 'with `externalFaults`')]
+      : []),
+    ...(file.externalFaults === true && file.randomFaults === true
+      ? [noEffect(['randomFaults'], 'with `externalFaults`')]
       : []),
     ...timeViolations(file, faults),
     ...workloadViolations(file),
@@ -229,7 +234,7 @@ function unmetNeeds(file: Written, faults: readonly Written[], names?: Planned):
   const found: Violation[] = []
   for (const [field, [what, fits]] of Object.entries(subjects)) {
     if (asObject(file.expect)[field] === undefined) continue
-    if (file.externalFaults === true && fits('external', true)) continue
+    if ((file.externalFaults || file.randomFaults) && fits('external', true)) continue
     if (actions.some((action, i) => fits(action, mayHitGateway(faults[i]!, names)))) continue
     found.push(noEffect(['expect', field], `without ${what}`))
   }

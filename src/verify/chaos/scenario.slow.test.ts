@@ -49,21 +49,21 @@ const pick = (text: string, seed = 1, taken: readonly string[] = []): string[] =
   )
 
 describe('scenarios', () => {
-  it('that are built in are valid, named like their files, and say what they prove', () => {
+  it('that are built in are valid, and named like their files', () => {
     const all = shippedScenarios()
     expect(all.length).toBeGreaterThanOrEqual(9)
     expect(new Set(all.map(({ name }) => name)).size).toBe(all.length)
-    for (const { name, topic, faults, externalFaults } of all) {
+    for (const { name, topic, faults, externalFaults, randomFaults } of all) {
       expect(topic, name).toBeDefined()
       expect(findScenario(name).name).toBe(name)
-      expect(faults.length === 0).toBe(externalFaults)
+      expect(faults.length === 0).toBe(externalFaults || randomFaults)
     }
   })
 
   /** Problems of a scenario with these lines, without the file position. */
   const problemsOf = (...lines: string[]): string[] => {
     try {
-      parseScenario(['name: a', 'proves: it does something', ...lines].join('\n'), 'x')
+      parseScenario(['name: a', 'about: it does something', ...lines].join('\n'), 'x')
     } catch (error) {
       expect(error).toMatchObject({ code: 'CONFIG_INVALID' })
       return (error as Error).message.split('\n').map(line => line.replace(/^x:/, ''))
@@ -157,7 +157,7 @@ describe('scenarios', () => {
 
   it('for a running cluster are refused with all names that this cluster does not have', () => {
     const nodes = ['s1-1', 'x', 'y'].map(id => `{ do: kill, target: node ${id}, at: 1 }`)
-    const text = `{ name: a, proves: it does something, faults: [${nodes}] }`
+    const text = `{ name: a, about: it does something, faults: [${nodes}] }`
     const { faults } = parseScenario(text, 'x', 'running')
     expect(() => selectionsOf(faults, names)).toThrow(/^faults\[1\].* node x;.*\n.* node y;/)
   })

@@ -72,6 +72,9 @@ export const isLinkAction = (action: FaultAction): action is LinkAction =>
   linkActions.some(known => known === action)
 export const isOperation = (action: FaultAction): action is Operation =>
   operations.some(known => known === action)
+export const movesSlots = (action: FaultAction): boolean =>
+  ['moveSlots', 'addSet', 'removeSet'].includes(action)
+
 /** The fault begins with SIGKILL, and its nodes are down until it ends. */
 export const killsNodes = (action: FaultAction): boolean =>
   ['kill', 'wipe', 'bitRot', 'powerLoss'].includes(action)
@@ -138,7 +141,8 @@ export const roundTripMaxMs = 500
 export const scenarioSchema = z.strictObject({
   name: z.string().regex(/^[a-z][a-z0-9-]{0,40}$/),
   topic: z.enum(topics).optional(),
-  proves: z.string().min(10).max(300),
+  /** What happens in the drill. Its claims follow from its checks: see `claimsOf`. */
+  about: z.string().max(300).default(''),
   /** Duration of the load, in which all faults occur. */
   seconds: seconds.default(30),
   /** Minimum duration of the shortened scenario, because some effects take a fixed time. */
@@ -149,6 +153,8 @@ export const scenarioSchema = z.strictObject({
   byNameOnly: z.boolean().default(false),
   /** The operator or another tool causes the faults, in a running cluster. */
   externalFaults: z.boolean().default(false),
+  /** Adds faults that the seed chooses: see `withRandomFaults`. */
+  randomFaults: z.boolean().default(false),
   sets: z.number().int().min(1).max(8).default(2),
   /**
    * `together`: gateways and logics run on the nodes of routers.
@@ -222,6 +228,8 @@ export const scenarioSchema = z.strictObject({
        * Limit for the p99 of sets without a fault, as a multiple of their p99 before the faults.
        */
       untouchedTimes: z.number().min(1).optional(),
+      /** Limit for the p99 of sets without a fault, while other sets have one. */
+      untouchedMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /** From due to acknowledged while faults are active, at the 99th percentile. */
       duringMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /**
@@ -275,5 +283,5 @@ export const plainFault = (action: FaultAction): ScenarioFault => fault.parse({ 
 
 /** Identifies a scenario as it runs, with its changed or shortened fields. */
 export function crc32OfScenario(scenario: Scenario): number {
-  return crc32OfString(JSON.stringify({ ...scenario, topic: undefined }))
+  return crc32OfString(JSON.stringify({ ...scenario, topic: undefined, about: undefined }))
 }

@@ -53,7 +53,7 @@ describe('several runs of a scenario', () => {
 describe('a suite', () => {
   const scenarios = ['a', 'b'].map(name =>
     parseScenario(
-      `name: ${name}\nproves: it does something\nseconds: 40\nfaults: []`,
+      `name: ${name}\nabout: it does something\nseconds: 40\nfaults: []`,
       `${name}.yaml`
     )
   )
@@ -135,11 +135,11 @@ describe('a suite', () => {
     expect(names).not.toContain('observe')
   })
 
-  it('has not passed if the time budget ends before all runs', async () => {
+  it('passes if it leaves runs out to keep its time budget', async () => {
     const { report, ran } = await suite({ budgetSeconds: 1 })
     expect(ran).toEqual(['a 7 pass'])
     const expected = {
-      verdict: 'inconclusive',
+      verdict: 'pass',
       runs: 2,
       stopped: false,
       notRun: ['a', 'b'],

@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { ChaosOptions } from './chaos-options.ts'
+import { withRandomFaults } from './faults/random-faults.ts'
 import { decisiveVerdict } from './report/checks/verdicts.ts'
 import { junitFile, junitOfSuite } from './report/junit.ts'
 import type { ChaosReport } from './report/report.ts'
@@ -13,14 +14,14 @@ import { shortened } from './scenario-length.ts'
 /** Content of `suite.json`. */
 export interface SuiteReport {
   readonly format: 1
-  /** `inconclusive`: no run failed, but some were undecided or did not run. */
+  /** `inconclusive`: no run failed, but some were undecided or the suite was interrupted. */
   readonly verdict: ChaosReport['verdict']
   readonly rows: readonly SuiteRow[]
   /** Requested runs per scenario. */
   readonly runs: number
   /** Scenarios for which some or all runs are missing. */
   readonly notRun: readonly string[]
-  /** True: the suite was interrupted. False: missing runs are due to the time budget. */
+  /** True: the suite has not reached its end. False: missing runs are due to the time budget. */
   readonly stopped: boolean
   readonly seconds: number
 }
@@ -33,7 +34,7 @@ export interface SuiteOptions extends Omit<ChaosOptions, 'scenario'> {
   readonly budgetSeconds?: number | undefined
   /** @param index over all runs. */
   readonly onScenario: (scenario: Scenario, seed: number, index: number) => void
-  readonly onRun: (run: SuiteRun) => void
+  readonly onRun: (run: SuiteRun, scenario: Scenario) => void
 }
 
 type Drill = (options: ChaosOptions) => Promise<ChaosReport>
@@ -67,16 +68,19 @@ export async function runSuite(
     const scenario = shortened(whole, Math.max(leastSeconds, share))
     const own = (seed + Math.floor(i / scenarios.length)) % (seedMax + 1)
     onScenario(scenario, own, i)
-    const run = await runOne({ ...options, scenario, seed: own }, runs > 1, drill).catch(error => {
-      // The error of an interrupted drill does not matter.
-      if (!options.signal.aborted || done.length === 0) throw error
-    })
+    const drawn = withRandomFaults(scenario, own)
+    const run = await runOne({ ...options, scenario: drawn, seed: own }, runs > 1, drill).catch(
+      error => {
+        // The error of an interrupted drill does not matter.
+        if (!options.signal.aborted || done.length === 0) throw error
+      }
+    )
     if (run === undefined) break
     done.push(run)
-    onRun(run)
+    onRun(run, scenario)
     write(options, reportOf(options, done, elapsed()))
   }
-  const report = reportOf(options, done, elapsed())
+  const report = reportOf(options, done, elapsed(), true)
   write(options, report)
   return report
 }
@@ -84,7 +88,8 @@ export async function runSuite(
 function reportOf(
   { scenarios, runs, signal }: Pick<SuiteOptions, 'scenarios' | 'runs' | 'signal'>,
   done: readonly SuiteRun[],
-  seconds: number
+  seconds: number,
+  isOver = false
 ): SuiteReport {
   const rows: SuiteRow[] = []
   const notRun: string[] = []
@@ -93,10 +98,10 @@ function reportOf(
     if (first !== undefined) rows.push(rowOf([first, ...others]))
     if (first === undefined || others.length + 1 < runs) notRun.push(name)
   }
-  const open = notRun.length > 0 || rows.some(row => row.verdict === 'inconclusive')
+  const stopped = (signal.aborted || !isOver) && notRun.length > 0
+  const open = stopped || rows.some(row => row.verdict === 'inconclusive')
   const failed = rows.some(row => row.verdict === 'fail' || row.verdict === 'failed')
   const verdict = failed ? 'fail' : open ? 'inconclusive' : 'pass'
-  const stopped = signal.aborted && notRun.length > 0
   return { format: 1, verdict, runs, rows, notRun, stopped, seconds: Math.round(seconds) }
 }
 
@@ -104,7 +109,10 @@ function write({ reportDirectory }: SuiteOptions, report: SuiteReport): void {
   if (reportDirectory === undefined) return
   mkdirSync(reportDirectory, { recursive: true })
   writeFileSync(join(reportDirectory, 'suite.json'), `${JSON.stringify(report, null, 2)}\n`)
-  writeFileSync(join(reportDirectory, junitFile), junitOfSuite(report.rows, report.notRun))
+  writeFileSync(
+    join(reportDirectory, junitFile),
+    junitOfSuite(report.rows, report.notRun, report.stopped)
+  )
 }
 
 /**

@@ -6,13 +6,13 @@ export interface NodeSize extends HeapCensus {
 
 /** How one quantity has developed. */
 export interface Series {
-  /** `heap`, `descriptors`, `timers`, `listeners`, or a holder: see `HeapCensus`. */
+  /** `heap`, `descriptors`, `timers`, `listeners`, a holder of `HeapCensus`, or a buffer. */
   readonly name: string
   readonly unit: 'bytes' | 'count'
   readonly values: readonly number[]
   readonly isGrowing: boolean
-  /** For a holder that fills slowly by design: what limits it. It does not fail the soak. */
-  readonly bound?: string | undefined
+  /** For holders that fill slowly by design: they may grow, but only up to this size. */
+  readonly ceilingBytes?: number
 }
 
 /** A leak of 100 bytes exceeds this after 330 connections or requests. */
@@ -20,17 +20,31 @@ const holderToleranceBytes = 32 * 1_024
 const heapToleranceBytes = 1_024 * 1_024
 const countTolerance = 30
 
-/** The holders that reach their limit only after longer than a soak. */
-const bounds: readonly (readonly [holder: RegExp, bound: string])[] = [
-  [/RouteCloser\.#recent/, '10,000 closed routes of each gateway'],
-  [/KeptTables\.#tables|> partsOf$/, '64 earlier routing tables'],
-  [/GroupLog\.#records/, 'the 10,000 entries that a log keeps for slow followers'],
-  [/History\.#points/, 'the time span of the charts'],
-  [/> Chains\.#\w+$/, 'the length of the change log'],
-  [/> texts$/, 'the fixed size of the cache of short texts'],
-  [/ReadAhead\.#(young|old)$/, '1 MiB of prefetched rows'],
-  [/RecentKeys\.#runs$/, "the keys in LevelDB's write buffers"],
-  [/\.young$|Table\.#old$|Dedup\.#old$/, '`storage.cacheBytes`']
+const kib = 1_024
+const mib = 1_024 * kib
+
+/** The setting `storage.cacheBytes` of a soak. The smallest caches fill during the warm-up. */
+export const cacheBytes = 8 * mib
+/** Each node of a soak has a gateway and a router of both sets, and an arbiter. */
+const perNode = { gateways: 2, routers: 2, replicas: 3 }
+
+/**
+ * The buffers that reach their limit only after longer than a soak. A ceiling covers all matching
+ * holders of a node. It is the number of buffers, times the limit of each, times the heap that one
+ * unit of the limit may take. The limits are not imported, so that raising one fails the soak.
+ */
+const buffers: readonly (readonly [name: string, holder: RegExp, ceilingBytes: number])[] = [
+  ['closed routes', /RouteCloser\.#recent/, perNode.gateways * 10_000 * 512],
+  ['earlier routing tables', /KeptTables\.#tables|> partsOf$/, 64 * 64 * kib],
+  // A log keeps 10,000 entries for slow followers, and only their positions are in memory.
+  ['Raft log index', /GroupLog\.#records/, perNode.replicas * 10_000 * 256],
+  ['chart points', /History\.#points/, 720 * 4 * kib],
+  ['change index', /> Chains\.#\w+$/, perNode.routers * 512 * 1_024 * 96],
+  ['cache of short texts', /> texts$/, 8_192 * 128],
+  ['prefetched rows', /ReadAhead\.#(young|old)$/, perNode.replicas * mib * 2],
+  // Up to eight write buffers of 16 MiB, with a hash of 16 bytes for a row of 64 bytes.
+  ['recently written keys', /RecentKeys\.#runs$/, ((8 * 16 * mib) / 64) * 16],
+  ['row caches', /\.young$|Table\.#old$|Dedup\.#old$/, cacheBytes * 2]
 ]
 
 /**
@@ -54,7 +68,10 @@ export function isNearlySorted(values: readonly number[]): boolean {
   return falls.filter(Boolean).length <= falls.length / 10
 }
 
-/** The totals of a node, and each holder that grows. @param sizes at least three, oldest first. */
+/**
+ * The totals of a node, its buffers, and each other holder that grows.
+ * @param sizes at least three, oldest first.
+ */
 export function seriesOf(sizes: readonly NodeSize[]): Series[] {
   const series = (
     name: string,
@@ -65,17 +82,44 @@ export function seriesOf(sizes: readonly NodeSize[]): Series[] {
     const values = sizes.map(read)
     return { name, unit, values, isGrowing: isGrowing(values, tolerance) }
   }
-  const boundOf = (holder: string) => bounds.find(([pattern]) => pattern.test(holder))?.[1]
-  const unboundedBytes = ({ holders }: NodeSize): number =>
-    [...holders].reduce((sum, [holder, sizeBytes]) => sum + (boundOf(holder) ? 0 : sizeBytes), 0)
+  const bufferOf = (holder: string) => buffers.find(([, pattern]) => pattern.test(holder))?.[0]
+  const bytesIn =
+    (buffer: string | undefined) =>
+    ({ holders }: NodeSize): number =>
+      [...holders].reduce(
+        (sum, [holder, bytes]) => sum + (bufferOf(holder) === buffer ? bytes : 0),
+        0
+      )
   const holders = [...sizes.at(-1)!.holders.keys()]
+    .filter(name => bufferOf(name) === undefined)
     .map(name => series(name, 'bytes', holderToleranceBytes, size => size.holders.get(name) ?? 0))
     .filter(one => one.isGrowing && isNearlySorted(one.values))
   return [
-    series('heap', 'bytes', heapToleranceBytes, unboundedBytes),
+    series('heap', 'bytes', heapToleranceBytes, bytesIn(undefined)),
     ...(['descriptors', 'timers', 'listeners'] as const).map(name =>
       series(name, 'count', countTolerance, size => size[name])
     ),
-    ...holders.map(one => ({ ...one, bound: boundOf(one.name) }))
+    ...buffers.map(([name, , ceilingBytes]) => ({
+      ...series(name, 'bytes', holderToleranceBytes, bytesIn(name)),
+      ceilingBytes
+    })),
+    ...holders
   ]
+}
+
+/** Why a series fails the soak; undefined: it passes. */
+export function problemOf({
+  name,
+  unit,
+  values,
+  isGrowing,
+  ceilingBytes
+}: Series): string | undefined {
+  if (ceilingBytes === undefined) {
+    const grown = `${name} grew from ${values[0]} to ${values.at(-1)}`
+    return isGrowing ? `${grown}${unit === 'bytes' ? ' bytes' : ''}` : undefined
+  }
+  const peakBytes = Math.max(...values)
+  if (peakBytes <= ceilingBytes) return undefined
+  return `${name} took ${peakBytes} bytes; the ceiling is ${ceilingBytes}`
 }

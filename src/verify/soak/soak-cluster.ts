@@ -11,7 +11,7 @@ import type {
   NodeInput,
   RoleInput
 } from '@ringset/server/config/schema/schema.ts'
-import type { NodeSize } from './growth.ts'
+import { cacheBytes, type NodeSize } from './growth.ts'
 import { takeCensus } from './heap-census.ts'
 
 const nodeIds = ['m1', 'm2', 'm3']
@@ -73,8 +73,7 @@ async function soakConfig(sink: SinkFields): Promise<ClusterConfigInput> {
     files: { reserveBytes: 0 },
     retention: { maxAgeMs: retentionMs, deduplicationMs: retentionMs, graceMs: 0 },
     limits: { idempotencyWindowMs: retentionMs },
-    // The smallest caches fill during the warm-up.
-    storage: { cacheBytes: 8 * 2 ** 20 }
+    storage: { cacheBytes }
   }
 }
 

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { isGrowing, isNearlySorted, seriesOf } from './growth.ts'
+import { isGrowing, isNearlySorted, problemOf, seriesOf } from './growth.ts'
 import { takeCensus } from './heap-census.ts'
 
 it.each([
@@ -21,6 +21,23 @@ it('tells a noisy leak from a holder that fluctuates', () => {
   expect(isNearlySorted([0, 25, 20, 30, 55, 50, 60, 60, 80])).toBe(true)
   expect(isNearlySorted([185, 93, 112, 221, 156, 116, 170, 157, 186])).toBe(false)
 })
+
+it.each(['Store.#log > GroupLog.#records', 'Replica.#ahead > ReadAhead.#young'])(
+  '%s may fill, but not beyond its ceiling',
+  holder => {
+    const problems = (...sizesMib: number[]): string[] => {
+      const counts = { timers: 0, listeners: 0, descriptors: 0 }
+      const sizes = sizesMib.map(mib => ({
+        ...counts,
+        holders: new Map([[holder, mib * 2 ** 20]])
+      }))
+      return seriesOf(sizes).flatMap(series => problemOf(series) ?? [])
+    }
+    expect(problems(0, 1, 2)).toEqual([])
+    expect(problems(300, 600, 900)).toEqual([expect.stringContaining('the ceiling is')])
+    expect(problems(900, 900, 900)).toHaveLength(1)
+  }
+)
 
 it('finds a leaking map by its name, and leaking timers and listeners, in a real heap', () => {
   const program = `

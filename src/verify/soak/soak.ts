@@ -12,7 +12,7 @@ import type { RunningCluster } from '@ringset/operations/launch/running-cluster.
 import { drillFolder, sweepFolders } from '#chaos/cluster/dead-drills.ts'
 import { LogKeeper } from '#chaos/cluster/log-keeper.ts'
 import { EventReceiver } from '#traffic/features/event-receiver.ts'
-import { type NodeSize, type Series, seriesOf } from './growth.ts'
+import { type NodeSize, problemOf, type Series, seriesOf } from './growth.ts'
 import {
   logBytes,
   measuredNodes,
@@ -132,9 +132,7 @@ function* problemsOf({
   quietLogBytes
 }: Omit<SoakReport, 'ok' | 'problems'>): Generator<string> {
   for (const [node, series] of Object.entries(nodes)) {
-    for (const { name, unit, values } of series.filter(one => one.isGrowing && !one.bound)) {
-      yield `${node}: ${name} grew from ${values[0]} to ${values.at(-1)}${unit === 'bytes' ? ' bytes' : ''}`
-    }
+    for (const problem of series.flatMap(one => problemOf(one) ?? [])) yield `${node}: ${problem}`
   }
   // A busy machine can cause an election in some rounds. A line for each request appears in all.
   if (Math.min(...quietLogBytes) > 0) yield 'the logs grew in every round while there was no fault'

@@ -20,8 +20,6 @@ export interface Device extends GroupDevice {
 
 interface DevicesOptions {
   readonly history: HistoryRecorder
-  /** The newest era of the cluster before the traffic. A break of a later one is a loss. */
-  readonly era: number
   /** Undefined if the users have no groups. */
   readonly groups?: GroupTraffic | undefined
   /** Address → gateway. */
@@ -205,21 +203,28 @@ export class Devices {
     client.on('message', message => {
       if (message.msgid > (device.held.get(message.session) ?? 0)) this.#advances++
       if (isGroup(message.session)) this.groups?.received(device, message)
-      else if (this.#isFirstBreak(message)) this.#recordStart(name, message)
-      else this.#received(device, message)
+      else if (!this.#isFirstBreak(message)) this.#received(device, message)
     })
     client.on('membership', event => this.groups?.receivedEvent(device, event))
     this.connections.follow(client, name, this.#options.gateways)
+    this.#recordPresence(device)
+  }
+
+  #recordPresence({ uid, deviceId, client }: Device): void {
+    const { history, gateways, start } = this.#options
+    client.on('state', ({ state }) => {
+      if (state !== 'connected') return history.presence.disconnected(uid, deviceId)
+      // Behind a proxy or a load balancer, an address does not identify the gateway.
+      const address = client.gateway ?? ''
+      const isDirect = start.entry === undefined && address.includes('127.0.0.1:')
+      const gateway = isDirect ? gateways.get(address) : undefined
+      history.presence.connected(uid, deviceId, route => !gateway || route.transferId === gateway)
+    })
   }
 
   /** After a restore or a recovery, even a new conversation begins with a break. */
   #isFirstBreak({ type, msgid }: Message): boolean {
-    return type === 'break' && msgid <= this.#options.era * eraMessages
-  }
-
-  /** For the checks, the msgids before that break have expired. */
-  #recordStart(device: string, { session, msgid }: Message): void {
-    this.#options.history.add(device, 'ok', 'expiry', session, { session, msgid, first: msgid })
+    return type === 'break' && msgid <= this.#options.history.era * eraMessages
   }
 
   #received(device: Device, message: Message): void {

@@ -32,3 +32,15 @@ describe('a recorded history', () => {
     expect(history.judge().lines).toBe(3)
   })
 })
+
+it.each([
+  [1, true],
+  [0, false]
+])('in era %i, a read may be the first to show a msgid of era 1: %s', (era, ok) => {
+  const history = new HistoryRecorder()
+  history.era = era
+  history.add('a', 'invoke', 'send', 'p2p/a/b', { uid: 'a', deviceId: 'd', clientMsgId: 1 })
+  history.add('b', 'invoke', 'latest', 'p2p/a/b', null)
+  history.add('b', 'ok', 'latest', 'p2p/a/b', { msgid: 2 ** 32 + 1 })
+  expect(history.judge().checks.find(({ name }) => name === 'session-log')!.ok).toBe(ok)
+})

@@ -1,8 +1,10 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { deflateSync, inflateSync } from 'node:zlib'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import { type Judgement, type JudgeName, judge } from '../check/check.ts'
 import { formatLine, type HistoryLine, type LineType, parseHistory } from '../check/history.ts'
+import { PresenceRecorder } from '../check/presence/presence-recorder.ts'
 
 /** Checks that have no data in a history of messages alone. */
 export const onlyMessages: readonly JudgeName[] = [
@@ -17,12 +19,19 @@ export const onlyMessages: readonly JudgeName[] = [
 /** Checks that need every msgid. An expiry takes one, which the SDK does not show. */
 export const needsEveryMsgid: readonly JudgeName[] = ['contiguity', 'session-log', 'reads']
 
+const showMsgids = ['send', 'receive', 'latest', 'history']
+
 /**
  * Records a history in the format of `ringset check`. All lines except the newest are stored as
  * compressed text. With millions of objects, garbage collections would stop this process for
  * seconds and distort its measurements.
  */
 export class HistoryRecorder {
+  readonly presence = new PresenceRecorder()
+  /** The newest era of the cluster before the traffic. A break of a later one is a loss. */
+  era = 0
+  /** The sessions whose first msgid is recorded. */
+  readonly #started = new Set<string>()
   readonly #pieces: Buffer[] = []
   readonly #linesToPiece: number
   #newest: HistoryLine[] = []
@@ -34,9 +43,24 @@ export class HistoryRecorder {
   }
 
   add(process: string, type: LineType, f: string, key: string | null, value: unknown): void {
+    if (this.era > 0 && type === 'ok' && key !== null) this.#recordStart(f, key, value)
     const time = Math.floor((performance.now() - this.startMs) * 1e6)
     this.#newest.push({ time, process, type, f, key, value })
     if (this.#newest.length >= this.#linesToPiece) this.#cut()
+  }
+
+  /**
+   * After a restore or a recovery, even a new conversation begins with a break. For the checks, the
+   * msgids before it have expired. Any result may be the first to show that.
+   */
+  #recordStart(f: string, session: string, value: unknown): void {
+    if (!showMsgids.includes(f) || this.#started.has(session)) return
+    const { latest = 0, msgid = latest } = value as { msgid?: number; latest?: number }
+    if (msgid === 0) return
+    this.#started.add(session)
+    const first = msgid - (msgid % eraMessages)
+    if (first === 0 || first > this.era * eraMessages) return
+    this.add('members', 'ok', 'expiry', session, { session, msgid: first, first })
   }
 
   fault(what: string): void {

@@ -11,8 +11,10 @@ export interface MessagePath {
   readonly receiverSet: string
 }
 
-/** A read of history. Times by `performance.now`. */
+/** A read of history, or a lookup. Times by `performance.now`. */
 export interface ReadSample {
+  readonly uid: string
+  readonly isBackend?: boolean
   /** Set of the reader. */
   readonly set: string
   readonly atMs: number

@@ -26,7 +26,7 @@ const retryMs = 500
  */
 export class RecordedReads {
   /** Of the reads during the load. */
-  readonly times: (Omit<ReadSample, 'set'> & { readonly uid: string })[] = []
+  readonly times: Omit<ReadSample, 'set'>[] = []
   readonly #operations: RecordedOperations
 
   constructor(operations: RecordedOperations) {
@@ -58,7 +58,7 @@ export class RecordedReads {
 
   /** @param uid a member of the session. */
   async byBackend(client: LogicClient, uid: string, session: string, from: number): Promise<void> {
-    await this.#page(uid, session, { from }, () => client.history(uid, session, from, limit))
+    await this.#page(uid, session, { from }, () => client.history(uid, session, from, limit), true)
   }
 
   /** Returns false if the request failed. */
@@ -119,14 +119,15 @@ export class RecordedReads {
     uid: string,
     session: string,
     range: Range,
-    work: () => Promise<History>
+    work: () => Promise<History>,
+    isBackend = false
   ): Promise<History | undefined> {
     const request = { ...range, uid }
     const atMs = performance.now()
     const page = await this.#operations.recorded(uid, 'history', session, request, work, pageValue)
     const error = page === undefined ? 'failed' : undefined
     if (range.settled === undefined)
-      this.times.push({ uid, atMs, ms: performance.now() - atMs, error })
+      this.times.push({ uid, isBackend, atMs, ms: performance.now() - atMs, error })
     return page
   }
 }

@@ -68,6 +68,7 @@ export class Workload {
     const { entry, onName = () => {} } = options
     this.#options = options
     this.#table = options.table
+    history.era = this.#era
     this.#operations = new RecordedOperations(history)
     this.#reads = new RecordedReads(this.#operations)
     this.#random = new Prng(options.seed, 'workload')
@@ -87,7 +88,6 @@ export class Workload {
     })
     this.#devices = new Devices({
       history,
-      era: this.#era,
       groups: plan.groups ? this.#groupTraffic : undefined,
       gateways: new Map([...gatewayAddresses(config), ...gatewayAddresses(config, true)]),
       start: entry
@@ -222,7 +222,7 @@ export class Workload {
 
   /** Times of all reads of history during the load. */
   get reads(): ReadSample[] {
-    return this.#reads.times.map(({ uid, ...read }) => ({ set: this.setOf(uid), ...read }))
+    return this.#reads.times.map(read => ({ set: this.setOf(read.uid), ...read }))
   }
 
   /** Error code → number of operations. */
@@ -236,13 +236,13 @@ export class Workload {
   }
 
   /** Users by their current set. */
-  usersBySet(): string[][] {
+  usersBySet(): Map<string, string[]> {
     const groups = new Map<string, string[]>()
     for (const uid of this.#uids) {
       const set = this.setOf(uid)
       groups.set(set, [...(groups.get(set) ?? []), uid])
     }
-    return [...groups.values()]
+    return groups
   }
 
   /**
@@ -267,10 +267,10 @@ export class Workload {
     return new ReadBack(this.#devices, this.#reads, this.#backends?.client, this.#uids, random)
   }
 
-  /** Undefined without a secret for its users' tokens, or if conversations begin with a break. */
+  /** Undefined without a secret for its users' tokens. */
   serviceCheck(signal: AbortSignal): ServiceCheck | undefined {
     const { config, secret, credential, prefix = '' } = this.#options
-    if (secret === undefined || credential === undefined || this.#era > 0) return undefined
+    if (secret === undefined || credential === undefined) return undefined
     const { sender, receiver } = this.#pairs.all()[0]!
     const others = [sender, receiver] as const
     const connected = (): Map<string, number> => this.#devices.connected()

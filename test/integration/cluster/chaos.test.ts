@@ -12,7 +12,6 @@ import { sample } from '../../support/sample.ts'
 import { builtProgram } from '../../support/test-cluster.ts'
 
 const scenario = `name: short
-proves: The drill itself works from its first process to its last.
 seconds: 30
 untilDone: true
 workload: { users: 12, messagesPerSecond: 40, backends: 1, newDevicesPerSecond: 1 }
@@ -25,7 +24,6 @@ faults:
 `
 /** A short scenario whose faults last until the cleanup at its end. */
 const brief = `name: brief
-proves: A drill can be stopped at any moment.
 seconds: 1
 workload: { users: 4, messagesPerSecond: 20, backends: 1 }
 faults:
@@ -79,7 +77,9 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
       (verdict.checks as ReportCheck[]).map(check => [check.name, check.detail])
     )
     expect(details.get('features')).toContain('send to a group, edit, sign in, share a file')
-    expect([...details.keys()]).toEqual(expect.arrayContaining(['groups', 'sink']))
+    expect([...details.keys()]).toEqual(
+      expect.arrayContaining(['groups', 'sink', 'presence', 'liveness'])
+    )
     expect(details.get('program')).toBe('the program exited with code 0')
     expect(details.get('program-users')).toContain('stored once, and received once in order')
     expect(verdict.acked).toBeGreaterThan(200)
@@ -97,7 +97,7 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
       'report.json'
     ])
     const history = readFileSync(join(drill.report, 'history.jsonl'))
-    const judged = judge(parseHistory([history]), { without: ['presence', 'ownership'] })
+    const judged = judge(parseHistory([history]), { without: ['ownership'] })
     expect(judged.verdict).toBe('pass')
     // One device that connects late, and one for each replica whose set was read again.
     const receives = [...parseHistory([history])].filter(({ f }) => f === 'receive')

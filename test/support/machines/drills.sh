@@ -41,7 +41,6 @@ done
 echo '== Kill a drill on a machine during its faults'
 cat >/mnt/killed.yaml <<END
 name: killed
-proves: Faults end without the drill.
 workload: { users: 4, messagesPerSecond: 10 }
 faults:
   - { do: isolate, target: all of s2, at: 0, seconds: 25 }

@@ -20,7 +20,7 @@ import {
 
 const scenarioOf = (...faults: string[]): Scenario => {
   const lines = faults.map(fault => `  - { ${fault}, at: 1 }`)
-  return parseScenario(`name: a\nproves: it does something\nfaults:\n${lines.join('\n')}`, 'a')
+  return parseScenario(`name: a\nabout: it does something\nfaults:\n${lines.join('\n')}`, 'a')
 }
 const kill = 'do: kill, target: everything'
 const cut = 'do: cut, target: zone a'

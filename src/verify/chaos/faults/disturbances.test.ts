@@ -5,7 +5,7 @@ import { parseScenario } from '../scenario-files.ts'
 import { linkDisturbances, nodeDisturbances, orderOf } from './disturbances.ts'
 
 function fault(text: string): ScenarioFault {
-  const head = 'name: a\nproves: it does something\nfaults:\n'
+  const head = 'name: a\nabout: it does something\nfaults:\n'
   return parseScenario(`${head}  - { ${text}, at: 1 }`, 'a.yaml', 'running').faults[0]!
 }
 

@@ -14,6 +14,7 @@ import {
   type ScenarioFault
 } from '../scenario.ts'
 import {
+  clientPeer,
   type Disturbances,
   distances,
   isolation,
@@ -292,6 +293,7 @@ export class FaultSchedule {
     const known = there === undefined ? nodes : [...nodes, ...others]
     // Disconnected clients do not affect leadership.
     const record = this.#record(fault, nodes, known, clients ? [] : this.#ledBy(nodes))
+    record.peers = clients ? [clientPeer] : others
     const end = clients ? 'clients' : there === undefined ? 'all others' : others.join(', ')
     const what = `${fault.do} ${nodes.join(', ')} ${fault.do === 'cutOneWay' ? '→' : '–'} ${end}`
     const start = nodes.join(', ')

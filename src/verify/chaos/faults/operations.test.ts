@@ -70,7 +70,7 @@ function setUp(
 
 describe('slots that a drill moves', () => {
   const [fault] = parseScenario(
-    'name: a\nproves: it does something\nfaults: [{ do: moveSlots, slots: 5, at: 1 }]',
+    'name: a\nabout: it does something\nfaults: [{ do: moveSlots, slots: 5, at: 1 }]',
     'a'
   ).faults
 

@@ -181,7 +181,8 @@ export function gatewaysOn(node: string, config: ClusterConfig): string[] {
   return held.flatMap(role => (role.role === 'transfer' ? [role.id] : []))
 }
 
-function holdersOf(config: ClusterConfig, set: string, role: RoleName): string[] {
+/** The nodes with this role of a set. */
+export function holdersOf(config: ClusterConfig, set: string, role: RoleName): string[] {
   return config.nodes
     .filter(node => node.roles.some(held => held.role === role && held.set === set))
     .map(({ id }) => id)

@@ -4,12 +4,12 @@ import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
 import type { RunFacts } from '../report/report-checks.ts'
 import type { Scenario } from '../scenario.ts'
 
-/** The checks that do not apply to a drill. A set that goes back in time uses its terms again. */
+/** The checks that do not apply. A set that goes back in time reuses its terms and routes. */
 export function unjudgedIn({ faults }: Scenario, hasMoves: boolean): JudgeName[] {
   const ofRaft = faults.some(fault => fault.do === 'rollBack')
-    ? (['terms', 'leaders'] as const)
+    ? (['terms', 'leaders', 'presence'] as const)
     : []
-  return ['presence', ...(hasMoves ? [] : (['ownership'] as const)), ...ofRaft]
+  return [...(hasMoves ? [] : (['ownership'] as const)), ...ofRaft]
 }
 
 /**

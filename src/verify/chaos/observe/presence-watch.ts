@@ -1,6 +1,8 @@
 import { pause } from '@ringset/core/base/wait.ts'
 import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
+import type { ReadSample } from '../../traffic/message-sample.ts'
 import type { PresenceLog } from './presence-log.ts'
 
 const everyMs = 250
@@ -8,8 +10,10 @@ const deadlineMs = 2_000
 
 /** Continuously looks up the connections of all users, set by set, as a backend does. */
 export class PresenceWatch {
+  readonly lookups: ReadSample[] = []
+  readonly #history: HistoryRecorder
   readonly #client: LogicClient
-  readonly #groups: readonly (readonly string[])[]
+  readonly #groups: ReadonlyMap<string, readonly string[]>
   readonly #log: PresenceLog
   readonly #stop = new AbortController()
   #work: Promise<unknown> = Promise.resolve()
@@ -21,10 +25,11 @@ export class PresenceWatch {
   constructor(
     addresses: readonly string[],
     credential: string,
-    groups: readonly (readonly string[])[],
+    groups: ReadonlyMap<string, readonly string[]>,
     name: string,
-    log: PresenceLog
+    { log, history }: { log: PresenceLog; history: HistoryRecorder }
   ) {
+    this.#history = history
     this.#client = new LogicClient({ addresses: [...addresses], credential, name, deadlineMs })
     this.#groups = groups
     this.#log = log
@@ -32,7 +37,7 @@ export class PresenceWatch {
 
   async start(): Promise<void> {
     await this.#client.ready()
-    this.#work = Promise.all(this.#groups.map((uids, group) => this.#poll(uids, group)))
+    this.#work = Promise.all([...this.#groups].map(([set, uids], i) => this.#poll(set, uids, i)))
   }
 
   async end(): Promise<void> {
@@ -41,17 +46,20 @@ export class PresenceWatch {
     await this.#client.close().catch(() => {})
   }
 
-  async #poll(uids: readonly string[], group: number): Promise<void> {
+  async #poll(set: string, uids: readonly string[], group: number): Promise<void> {
     const { signal } = this.#stop
     while (!signal.aborted) {
       const askedMs = performance.now()
-      await this.#client
+      const record = this.#history.presence.lookup(askedMs - this.#history.startMs)
+      const users = await this.#client
         .lookup(uids)
         .then(allAnswered)
-        .then(
-          users => this.#log.answered(group, askedMs, users),
-          () => {}
-        )
+        .catch(() => undefined)
+      const timing = { atMs: askedMs, ms: performance.now() - askedMs }
+      const error = users === undefined ? 'failed' : undefined
+      this.lookups.push({ uid: `the users of ${set}`, set, isBackend: true, ...timing, error })
+      if (users !== undefined) this.#log.answered(group, askedMs, users)
+      for (const { uid, routes } of users ?? []) record(uid, routes)
       await pause(everyMs, signal)
     }
   }

@@ -38,8 +38,12 @@ export function junitOfError(name: string, reason: string): string {
   return documentOf([suiteOf(name, 0, [drill])])
 }
 
-/** JUnit XML with a test case for each run. */
-export function junitOfSuite(rows: readonly SuiteRow[], notRun: readonly string[]): string {
+/** JUnit XML with a test case for each run. Runs that the time budget left out are skipped. */
+export function junitOfSuite(
+  rows: readonly SuiteRow[],
+  notRun: readonly string[],
+  isStopped: boolean
+): string {
   const done = rows.map(({ scenario, seconds, runs }) => {
     const cases = runs.map(({ seed, verdict, failures }): TestCase => {
       const result = verdict === 'pass' ? 'pass' : verdict === 'fail' ? 'failure' : 'error'
@@ -47,7 +51,8 @@ export function junitOfSuite(rows: readonly SuiteRow[], notRun: readonly string[
     })
     return suiteOf(scenario, seconds, cases)
   })
-  const missing: TestCase = { name: 'all runs', result: 'error', message: 'not run', lines: [] }
+  const result = isStopped ? 'error' : 'skipped'
+  const missing: TestCase = { name: 'all runs', result, message: 'not run', lines: [] }
   return documentOf([...done, ...notRun.map(name => suiteOf(name, 0, [missing]))])
 }
 

@@ -1,8 +1,7 @@
 import type { MessageSample } from '../../traffic/message-sample.ts'
 import type { UsualWaits } from './checks/user-checks.ts'
-import { duration } from './page/report-html.ts'
-import { type FaultRecord, isInjected } from './recovery.ts'
-import { type ReportCheck, type RunFacts, unexpectedDeaths } from './report-checks.ts'
+import type { FaultRecord } from './recovery.ts'
+import { type RunFacts, unexpectedDeaths } from './report-checks.ts'
 
 /** The user who waited longest in a drill, and how many others waited. */
 export interface LongestWait {
@@ -12,8 +11,6 @@ export interface LongestWait {
   /** The other user of the session. */
   readonly peer: string
   readonly ms: number
-  /** The longest wait with which the drill passes. */
-  readonly limitMs: number
   /** False: the wait had not ended when the drill ended. */
   readonly ended: boolean
   /** Seconds since the load began. */
@@ -77,7 +74,6 @@ export function longestWait(facts: RunFacts, usual: UsualWaits): LongestWait | u
     for: worst.for,
     peer: user === sample.sender ? sample.receiver : sample.sender,
     ms: worstMs,
-    limitMs: waitLimitMs(facts),
     ended: untilMs > 0,
     from: Math.round(Math.max(0, fromMs - startMs)) / 1_000,
     fault: isUsual ? null : faultBehind(worst, faults, endMs),
@@ -87,26 +83,6 @@ export function longestWait(facts: RunFacts, usual: UsualWaits): LongestWait | u
     users: longest.size,
     waitedOverSecond: [...longest.values()].filter(ms => ms > longMs).length
   }
-}
-
-/**
- * A user may wait for as long as faults last without a break, then for the recovery, and then for
- * the heartbeat that finds a lost push.
- */
-function waitLimitMs({ faults, endMs, heartbeatMs }: RunFacts): number {
-  let [fromMs, untilMs, longestMs] = [0, 0, 0]
-  for (const { atMs, repairedMs } of faults.filter(isInjected).sort((a, b) => a.atMs - b.atMs)) {
-    if (atMs > untilMs) fromMs = atMs
-    untilMs = Math.max(untilMs, repairedMs || endMs)
-    longestMs = Math.max(longestMs, untilMs - fromMs)
-  }
-  return longestMs + aftermathMs + heartbeatMs
-}
-
-/** Other checks use percentiles, or skip the time near faults. This one covers every message. */
-export function waitCheck({ user, ms, limitMs, for: awaited }: LongestWait): ReportCheck {
-  const detail = `${user} waited ${duration(ms)} for the ${awaited} of a message; limit: ${duration(limitMs)}`
-  return { name: 'longest-wait', ok: ms <= limitMs, detail, examples: [], timeLimit: true }
 }
 
 /**

@@ -11,6 +11,8 @@ export interface FaultRecord {
   readonly line: number
   readonly target: string
   readonly nodes: readonly string[]
+  /** For a fault of links: the nodes at their other ends, or `clients`. */
+  peers?: readonly string[]
   /** Sets whose users may be affected. */
   sets: readonly string[]
   /** Groups whose leader ran on one of the nodes, if the fault makes them elect another leader. */

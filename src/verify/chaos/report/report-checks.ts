@@ -2,6 +2,7 @@ import { counted } from '@ringset/core/base/counted.ts'
 import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import type { Judgement } from '../../check/check.ts'
 import type { Check } from '../../check/findings.ts'
+import type { Layout } from '../../check/liveness/reachability.ts'
 import type { Outage } from '../../traffic/connection-log.ts'
 import type { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { Features } from '../../traffic/features/features.ts'
@@ -36,6 +37,8 @@ export interface RunFacts {
   readonly healedMs: number
   readonly samples: readonly MessageSample[]
   readonly reads?: readonly ReadSample[]
+  readonly lookups?: readonly ReadSample[] | undefined
+  readonly layout: Layout
   /** Messages per second. Default: that of the scenario. */
   readonly rate?: number
   /** The number of users. Default: that of the scenario. */
@@ -80,6 +83,8 @@ export interface RunFacts {
   readonly sights: readonly NodeSights[]
   /** How long each moving slot was unavailable; undefined: no readable log has the moves. */
   readonly sealedMs?: readonly number[] | undefined
+  /** Moves that the logs report. A move across a change of leader has no entry in `sealedMs`. */
+  readonly slotsMoved?: number
   /** Undefined: the logs cannot be read. */
   readonly logs?: LogGrowth | undefined
   /** Devices and replicas that did not catch up, and slots whose move did not finish. */
@@ -399,12 +404,15 @@ export function withoutMoveLogs(name: string): ReportCheck {
   return { name, ok: 'unknown', detail, examples: [] }
 }
 
-function moved({ sealedMs }: RunFacts, least: number): ReportCheck {
+function moved(
+  { sealedMs, slotsMoved = sealedMs?.length ?? 0 }: RunFacts,
+  least: number
+): ReportCheck {
   if (sealedMs === undefined) return withoutMoveLogs('moves')
   return {
     name: 'moves',
-    ok: sealedMs.length >= least,
-    detail: `${counted(sealedMs.length, 'slot')} moved; required: ${least}`,
+    ok: slotsMoved >= least,
+    detail: `${counted(slotsMoved, 'slot')} moved; required: ${least}`,
     examples: []
   }
 }

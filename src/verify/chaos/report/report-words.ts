@@ -32,7 +32,7 @@ const others: Readonly<Record<string, string>> = {
   settled: 'devices or replicas were unreachable or not up to date at the end',
   serving: 'messages were not accepted at the end',
   delivery: 'connected devices received messages late',
-  'longest-wait': 'a user waited much longer than the faults lasted',
+  liveness: 'users who could have been served waited too long',
   service: 'functions of the messenger did not work',
   features: 'groups, edits, sign-ins or files did not work',
   program: 'your program failed',

@@ -259,7 +259,6 @@ describe('a report', () => {
     const ack = { user: 'a', for: 'acknowledgement', peer: 'b', ms: 205, from: 5, fault: 0 }
     expect(longestWait).toEqual({
       ...ack,
-      limitMs: 16_000,
       died: null,
       usualMs: null,
       ended: true,
@@ -341,7 +340,7 @@ describe('a report', () => {
     const check = report.checks.find(({ name }) => name === 'history')
     expect(check).toMatchObject({
       ok: false,
-      examples: [expect.stringContaining('line 5: latest')]
+      examples: [expect.stringContaining('line 7: latest')]
     })
   })
 

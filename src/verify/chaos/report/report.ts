@@ -7,13 +7,15 @@ import type { WrongOnline } from '../observe/presence-log.ts'
 import { machineText, type ProcessorUse } from '../observe/processor-use.ts'
 import type { UsersBack } from '../observe/users-back.ts'
 import { crc32OfScenario } from '../scenario.ts'
+import { idleChecks, missingChecks, type TestedClaim, testedClaims } from './checks/claim-checks.ts'
+import { livenessCheck } from './checks/liveness-check.ts'
 import { resourceChecks } from './checks/resource-checks.ts'
 import { timeLimits } from './checks/time-limits.ts'
 import { readChecks, sendingOrder, userChecks, usualWaits } from './checks/user-checks.ts'
 import { untilEarlyEnd, type Verdicts, verdictsOf } from './checks/verdicts.ts'
 import { featureChecks, type ImpactRow, impactRows } from './impact.ts'
 import { liveDeliveries } from './live-deliveries.ts'
-import { type LongestWait, longestWait, waitCheck } from './longest-wait.ts'
+import { type LongestWait, longestWait } from './longest-wait.ts'
 import {
   type FaultRecord,
   isInjected,
@@ -38,7 +40,7 @@ import { homeChecks, type PathRow, pathRows } from './sites.ts'
 import { type Stall, stalls } from './stalls.ts'
 
 /** Changes with the fields of the report. */
-export const reportFormat = 11
+export const reportFormat = 12
 
 /** Times of two runs are comparable only if these are equal. */
 interface RunConditions {
@@ -56,7 +58,8 @@ interface RunConditions {
 export interface ChaosReport extends Verdicts {
   readonly format: typeof reportFormat
   readonly scenario: string
-  readonly proves: string
+  readonly about: string
+  readonly claims: readonly TestedClaim[]
   readonly seed: number
   readonly conditions: RunConditions
   readonly program: {
@@ -92,7 +95,7 @@ export interface ChaosReport extends Verdicts {
   /** The distance that the drill has put between the zones. */
   readonly roundTripMs: number | null
   readonly impact: readonly ImpactRow[]
-  /** Parts of the workload that the cluster does not offer, each with the reason. */
+  /** Parts of the workload that the cluster does not offer, and checks without data, with the reason. */
   readonly notTested: readonly string[]
   /** Null if no message was due. */
   readonly longestWait: LongestWait | null
@@ -152,8 +155,8 @@ export function buildReport(facts: RunFacts): ChaosReport {
   const live = liveDeliveries(faults, found, samples)
   const usual = usualWaits(facts)
   const sending = sendingOrder(samples)
-  const wait = longestWait(facts, usual)
-  const checks = allChecks(facts, { found, live, usual, sending, wait })
+  const checks = allChecks(facts, { found, live, usual, sending })
+  const verdicts = verdictsOf(checks, facts)
   const isLossShown = checks.some(({ name, ok }) => name === 'loss' && ok === false)
   const acked = samples.filter(({ ackedMs }) => ackedMs > 0)
   const delivered = samples.filter(({ deliveredMs }) => deliveredMs > 0)
@@ -161,9 +164,10 @@ export function buildReport(facts: RunFacts): ChaosReport {
   return {
     format: reportFormat,
     scenario: scenario.name,
-    proves: scenario.proves,
+    about: scenario.about,
+    claims: testedClaims(facts, checks, verdicts),
     seed,
-    ...verdictsOf(checks, facts),
+    ...verdicts,
     conditions: conditionsOf(facts, checks),
     program: programOf(facts),
     checks,
@@ -184,8 +188,8 @@ export function buildReport(facts: RunFacts): ChaosReport {
     paths: pathRows(beforeFaults(facts)),
     roundTripMs: scenario.roundTripMs ?? null,
     impact: impactRows(facts),
-    notTested: facts.features?.omitted ?? [],
-    longestWait: wait ?? null,
+    notTested: [...(facts.features?.omitted ?? []), ...idleChecks(facts, checks)],
+    longestWait: longestWait(facts, usual) ?? null,
     injectedFaults: faults.filter(isInjected).length,
     faults: faults.map(({ action, target, nodes, sets, atMs, inForceMs, repairedMs }) => {
       const times = { from: second(atMs), to: second(repairedMs || endMs) }
@@ -224,17 +228,13 @@ function programOf({ startMs, historyStartMs = startMs }: RunFacts): ChaosReport
 }
 
 interface Findings {
-  readonly wait: LongestWait | undefined
   readonly found: readonly Recovery[]
   readonly live: ReturnType<typeof liveDeliveries>
   readonly usual: ReturnType<typeof usualWaits>
   readonly sending: ReturnType<typeof sendingOrder>
 }
 
-function allChecks(
-  facts: RunFacts,
-  { found, live, usual, sending, wait }: Findings
-): ReportCheck[] {
+function allChecks(facts: RunFacts, { found, live, usual, sending }: Findings): ReportCheck[] {
   const all = [
     ...judgeChecks(facts.judgement),
     ...ownChecks(facts, live, new Set(usual.slowMs.keys())),
@@ -244,9 +244,10 @@ function allChecks(
     ...resourceChecks(facts),
     ...homeChecks(facts),
     ...timeLimits(facts, found),
-    ...(wait ? [waitCheck(wait)] : []),
+    livenessCheck(facts),
     ...(facts.programChecks ?? [])
   ]
+  all.push(...missingChecks(facts, all))
   const decided = facts.hasReachedRetention ? all.map(afterExpiry) : all
   return untilEarlyEnd(decided, facts)
 }

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { silentLog } from '@ringset/core/base/ports.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { ClientSettings } from '@ringset/sdk/client/api.ts'
-import type { CheckUsers } from './check-users.ts'
+import { type CheckUsers, onMessage } from './check-users.ts'
 
 /**
  * An application stops when it has not processed message two and not sent message four, and misses
@@ -20,7 +20,7 @@ export async function restartApplication(
   const first = users.metered(uid, settings)
   const processed: string[] = []
   let failed = 0
-  first.client.on('message', async ({ text }) => {
+  onMessage(first.client, async ({ text }) => {
     if (text === 'two') {
       failed++
       throw new Error('the disk is full')
@@ -36,7 +36,7 @@ export async function restartApplication(
   await first.client.close()
   await write('three')
   const second = users.lasting(uid, settings)
-  second.on('message', ({ text }) => processed.push(text))
+  onMessage(second, ({ text }) => processed.push(text))
   await users.connect(second)
   const expected = 'one, two, three, four'
   await users.soon(

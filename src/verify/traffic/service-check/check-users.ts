@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { RingsetError } from '@ringset/core/base/errors.ts'
 import { silentLog } from '@ringset/core/base/ports.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
+import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { createToken } from '@ringset/sdk/backend/create-token.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
@@ -107,7 +108,7 @@ export class CheckUsers {
     const user: CheckUser = { client, got: [], notified: [], lost: [] }
     let connected = false
     this.#sent.record(client)
-    client.on('message', message => user.got.push(message))
+    onMessage(client, message => user.got.push(message))
     client.on('notify', message => user.notified.push(message))
     client.on('state', ({ state, error }) => {
       if (connected && state === 'connecting') user.lost.push(error?.code ?? 'no reason')
@@ -223,6 +224,26 @@ export class CheckUsers {
     // Steps end these clients on purpose, which must not appear as a warning of the drill.
     return { uid: this.noted(uid), token, addresses, class: 'mobile', log: silentLog }
   }
+}
+
+/**
+ * The number of a message in a new conversation, from 1. On a restored cluster, a conversation
+ * begins in a later era, with a break that has the number 0.
+ */
+export const numberOf = (msgid: number): number => msgid % eraMessages
+
+/** False for the break with which a conversation begins on a restored cluster. */
+export const isWritten = ({ msgid }: Message): boolean => numberOf(msgid) > 0
+
+/** Listens to the messages for which `isWritten` holds. */
+export function onMessage(client: BasicClient, listener: (message: Message) => unknown): void {
+  client.on('message', message => (isWritten(message) ? listener(message) : undefined))
+}
+
+/** The msgid of the message with this number in the conversation of the pair. */
+export function msgidOf(pair: Pair, number: number): number {
+  const seen = pair.friend.got.find(({ session }) => session === sessionOf(pair))?.msgid ?? 0
+  return seen - numberOf(seen) + number
 }
 
 /** The code of the error that has ended the client. */

@@ -1,7 +1,7 @@
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { connectPatiently } from '../driver.ts'
-import { type CheckUsers, promptMs } from './check-users.ts'
+import { type CheckUsers, onMessage, promptMs } from './check-users.ts'
 
 interface Contact {
   readonly client: BasicClient
@@ -39,7 +39,7 @@ export class Contacts {
       // A gateway also learns contacts from the messages that it pushes. They must come first, so
       // that only the answer of the set counts.
       const awaited = new Set(othersOf(uid))
-      client.on('message', ({ from }) => {
+      onMessage(client, ({ from }) => {
         if (awaited.delete(from) && awaited.size === 0) client.watchPresence(othersOf(uid))
       })
       void connectPatiently(client)

@@ -2,7 +2,7 @@ import { pause } from '@ringset/core/base/wait.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { isConnected } from '../driver.ts'
-import type { CheckUsers } from './check-users.ts'
+import { type CheckUsers, onMessage } from './check-users.ts'
 import { countDevices } from './device-steps.ts'
 
 const idleMs = 5_000
@@ -26,7 +26,7 @@ export async function measureData(
   const phone = users.metered(`${prefix}kim`)
   const { client } = phone
   let received = 0
-  client.on('message', () => received++)
+  onMessage(client, () => received++)
   await users.connect(client)
   // The token expires in a day. The time of the connection must be a different one.
   await countDevices(users, backend, client.uid, [`mobile ${client.deviceId}`])

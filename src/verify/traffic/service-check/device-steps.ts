@@ -3,7 +3,15 @@ import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { Conversation } from '@ringset/sdk/client/api.ts'
 import { isConnected } from '../driver.ts'
-import { type CheckUser, type CheckUsers, endOf, type Pair, sessionOf } from './check-users.ts'
+import {
+  type CheckUser,
+  type CheckUsers,
+  endOf,
+  numberOf,
+  onMessage,
+  type Pair,
+  sessionOf
+} from './check-users.ts'
 import { messages } from './sending.ts'
 
 /** Duration of a check, and deviation of the clocks of the drill and the nodes. */
@@ -84,11 +92,11 @@ export async function openBrowser(users: CheckUsers, pair: Pair): Promise<void> 
   await users.soon('a new browser receives the next message', () => browser.got.length > 0)
   await users.soon(
     'the conversation list shows the next message as unread',
-    () => unread === 1 && last === messages + 1
+    () => unread === 1 && numberOf(last) === messages + 1
   )
   users.compare('a new browser shows another message than was sent', browser.got)
   const earlier = browser.got.filter(
-    message => message.session !== session || message.msgid <= messages
+    message => message.session !== session || numberOf(message.msgid) <= messages
   )
   if (earlier.length > 0) {
     users.wrong.push(`a new browser received ${earlier.length} messages from before its start`)
@@ -99,7 +107,8 @@ export async function openBrowser(users: CheckUsers, pair: Pair): Promise<void> 
 /** Both users have received and read everything. */
 function judgeState(users: CheckUsers, shown: Conversation | undefined): void {
   const { unread, readTo, peerReadTo, peerDeliveredTo, latest } = shown ?? {}
-  const state = [unread, readTo, peerReadTo, peerDeliveredTo, latest?.msgid]
+  const msgids = [readTo, peerReadTo, peerDeliveredTo, latest?.msgid]
+  const state = [unread, ...msgids.map(msgid => numberOf(msgid ?? 0))]
   const expected = [0, messages, messages, messages, messages]
   if (`${state}` === `${expected}`) return
   const names = 'unread, readTo, peerReadTo, peerDeliveredTo, latest'
@@ -128,7 +137,7 @@ export async function changeNetwork(
   })
   const next = users.lasting(uid, { ...settings, addresses: addresses.slice(-1) })
   let received = 0
-  next.on('message', () => received++)
+  onMessage(next, () => received++)
   await users.connect(next)
   await users.soon('a phone at another gateway loses its earlier connection', () => {
     return client.status.state === 'closed'

@@ -1,7 +1,7 @@
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
-import type { CheckUsers } from './check-users.ts'
+import { type CheckUsers, numberOf } from './check-users.ts'
 
 /** Some of them are in slots that move, if the scenario moves a tenth of all slots. */
 const count = 40
@@ -42,10 +42,11 @@ export class KeptStates {
   async store(backend: LogicClient): Promise<void> {
     await this.#each(this.#readers, async (client, reader) => {
       const { uid, friend } = reader
+      const msgids: number[] = []
       for (let i = 0; i < received; i++) {
-        await backend.append({ uid: friend, to: uid, body: 'hello' })
+        msgids.push((await backend.append({ uid: friend, to: uid, body: 'hello' })).msgid)
       }
-      client.markRead(p2pSession(uid, friend), readTo)
+      client.markRead(p2pSession(uid, friend), msgids[readTo - 1]!)
       await client.showPresence(false)
       await this.#users.soon('messages are marked as read', async () => {
         if (await isKept(client, friend)) this.#ready.add(reader)
@@ -95,5 +96,5 @@ export class KeptStates {
 async function isKept(client: BasicClient, friend: string): Promise<boolean> {
   const { items } = await client.conversations()
   const found = items.find(({ peer }) => peer === friend)
-  return found?.unread === received - readTo && found.readTo === readTo
+  return found?.unread === received - readTo && numberOf(found.readTo) === readTo
 }

@@ -2,7 +2,7 @@ import { pause } from '@ringset/core/base/wait.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { isConnected } from '../driver.ts'
-import { type CheckUser, type CheckUsers, type Pair, sessionOf } from './check-users.ts'
+import { type CheckUser, type CheckUsers, onMessage, type Pair, sessionOf } from './check-users.ts'
 
 /** One signal per key. The cluster forwards two a second, and does not repeat lost ones. */
 const signalEveryMs = 100
@@ -82,7 +82,7 @@ export async function watchOthers(
   viewer!.on('delivered', ({ uid }) => uid === silent!.uid && leaks.add('receipts'))
   viewer!.on('read', ({ uid }) => uid === silent!.uid && leaks.add('receipts'))
   silent!.on('signal', () => leaks.add('signals'))
-  silent!.on('message', ({ msgid }) => received.push(msgid))
+  onMessage(silent!, ({ msgid }) => received.push(msgid))
   viewer!.on('conversation', ({ peer }) => listed.add(peer))
   viewer!.watchPresence([contact!.uid, silent!.uid])
   await Promise.all([
@@ -93,7 +93,7 @@ export async function watchOthers(
     'a user who connects for the first time gets a message',
     () => received.length > 0
   )
-  silent!.markRead(session, 1)
+  silent!.markRead(session, received[0] ?? 1)
   viewer!.sendSignal(session, 'typing')
   await laptop.close()
   await users.soon('a user who has never written is shown as offline', () => online === false)

@@ -1,4 +1,11 @@
-import { type CheckUser, type CheckUsers, type Pair, sessionOf } from './check-users.ts'
+import {
+  type CheckUsers,
+  msgidOf,
+  numberOf,
+  onMessage,
+  type Pair,
+  sessionOf
+} from './check-users.ts'
 import { fromFriend, messages } from './sending.ts'
 
 /** See `messages` for who has written which. */
@@ -9,10 +16,10 @@ export async function markRead(users: CheckUsers, pair: Pair): Promise<void> {
   let seenTo = 0
   let unread = -1
   laptop.client.on('delivered', ({ uid, msgid }) => {
-    if (uid === friend.client.uid) deliveredTo = msgid
+    if (uid === friend.client.uid) deliveredTo = numberOf(msgid)
   })
   phone.client.on('read', ({ uid, msgid }) => {
-    if (uid === friend.client.uid) seenTo = msgid
+    if (uid === friend.client.uid) seenTo = numberOf(msgid)
   })
   const counts = async (): Promise<number[]> => {
     const lists = await Promise.all([laptop, friend].map(({ client }) => client.conversations()))
@@ -33,30 +40,35 @@ export async function markRead(users: CheckUsers, pair: Pair): Promise<void> {
   laptop.client.on('conversation', conversation => {
     if (conversation.session === session) unread = conversation.unread
   })
-  await readInSteps(users, phone, session, () => unread)
-  phone.client.markRead(session, messages)
+  await readInSteps(users, pair, () => unread)
+  phone.client.markRead(session, msgidOf(pair, messages))
   await users.soon('messages read on one device are shown as read on the other', () => unread === 0)
-  friend.client.markRead(session, messages)
+  friend.client.markRead(session, msgidOf(pair, messages))
   await users.soon('messages are shown as read to their sender', () => seenTo === messages)
   await users.soon('read messages are not unread on any device', async () => {
     return (await counts()).every(count => count === 0)
   })
-  await markEarlier(users, phone.client.uid, session)
+  await markEarlier(users, phone.client.uid, session, msgidOf(pair, 3))
   if ((await counts()).some(count => count > 0)) {
     users.wrong.push('messages are unread again after another device has marked earlier ones')
   }
 }
 
 /** A device that does not know the read state marks an earlier message. */
-async function markEarlier(users: CheckUsers, uid: string, session: string): Promise<void> {
+async function markEarlier(
+  users: CheckUsers,
+  uid: string,
+  session: string,
+  msgid: number
+): Promise<void> {
   const browser = users.lasting(uid, { class: 'web' })
   let hasMessage = false
-  browser.on('message', message => {
-    hasMessage ||= message.session === session && message.msgid >= 3
+  onMessage(browser, message => {
+    hasMessage ||= message.session === session && message.msgid >= msgid
   })
   await users.connect(browser)
   await users.soon('a new device receives old messages', () => hasMessage)
-  browser.markRead(session, 3)
+  browser.markRead(session, msgid)
   // Is answered after the mark.
   await browser.conversations()
   await browser.close()
@@ -67,16 +79,13 @@ async function markEarlier(users: CheckUsers, uid: string, session: string): Pro
  * instead of adding up the steps.
  * @param onOther number of unread messages that the other device of the user shows.
  */
-async function readInSteps(
-  users: CheckUsers,
-  { client }: CheckUser,
-  session: string,
-  onOther: () => number
-): Promise<void> {
-  for (const msgid of [3, 4]) {
-    const expected = fromFriend - msgid
+async function readInSteps(users: CheckUsers, pair: Pair, onOther: () => number): Promise<void> {
+  const { client } = pair.phone
+  const session = sessionOf(pair)
+  for (const number of [3, 4]) {
+    const expected = fromFriend - number
     let unread = 0
-    client.markRead(session, msgid)
+    client.markRead(session, msgidOf(pair, number))
     await users.soon(
       `${expected} messages are unread on both devices`,
       async () => {

@@ -3,7 +3,14 @@ import { p2pSession } from '@ringset/core/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient, Conversation, History } from '@ringset/sdk/client/api.ts'
 import type { MeteredClient } from '@ringset/sdk/client/node/metered-client.ts'
-import { type CheckUsers, type Pair, sessionOf } from './check-users.ts'
+import {
+  type CheckUsers,
+  isWritten,
+  msgidOf,
+  numberOf,
+  type Pair,
+  sessionOf
+} from './check-users.ts'
 import { messages, otherNames } from './sending.ts'
 
 /**
@@ -22,11 +29,13 @@ export async function readHistory(
   const { uid } = friend.client
   const session = sessionOf(pair)
   const pages = await Promise.all([
-    phone.client.history(session, { from: 2, limit: 2 }),
+    phone.client.history(session, { from: msgidOf(pair, 2), limit: 2 }),
     friend.client.history(session),
-    backend.history(uid, session, 1, messages)
+    backend.history(uid, session, msgidOf(pair, 1), messages)
   ])
-  const [few, whole, byBackend] = pages.map(page => page.messages.map(({ msgid }) => msgid))
+  const [few, whole, byBackend] = pages.map(page =>
+    page.messages.filter(isWritten).map(({ msgid }) => numberOf(msgid))
+  )
   judgeIds(users, 'a history read of messages 2 and 3', few!, 2, 3)
   judgeIds(users, `${uid}, who reads the newest messages,`, whole!, 1, messages)
   judgeIds(users, 'a back end', byBackend!, 1, messages)
@@ -46,7 +55,7 @@ function judgeIds(
 
 function judgePage(users: CheckUsers, { first, latest, stale, messages: shown }: History): void {
   users.compare('the history shows another message than was sent', shown)
-  if (first !== 1 || latest !== messages) {
+  if (first !== Math.max(1, latest - messages) || numberOf(latest) !== messages) {
     const range = `from ${first} to ${latest} instead of 1 to ${messages}`
     users.wrong.push(`the history reports messages ${range}`)
   }
@@ -88,7 +97,7 @@ export async function listConversations(users: CheckUsers, pair: Pair): Promise<
     users.wrong.push('the conversation list does not begin with the newest message')
   }
   const shown = listed.find(({ session }) => session === sessionOf(pair))?.latest?.msgid
-  if (listed.length === count && shown !== messages) {
+  if (listed.length === count && shown !== msgidOf(pair, messages)) {
     users.wrong.push(`the conversation list shows message ${shown} instead of ${messages}`)
   }
   const wrongPeer = listed.find(({ session, peer }) => session !== p2pSession(client.uid, peer))

@@ -2,7 +2,7 @@ import { p2pSession } from '@ringset/core/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient, Conversation } from '@ringset/sdk/client/api.ts'
 import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
-import type { CheckUsers } from './check-users.ts'
+import { type CheckUsers, isWritten, numberOf, onMessage } from './check-users.ts'
 import { listAll } from './reading.ts'
 
 /** More than a page of the list, and than a page of the index of a user. */
@@ -71,7 +71,7 @@ export class ReturningUser {
     friend.on('delivered', ({ msgid }) => {
       deliveredTo = msgid
     })
-    client.on('message', message => {
+    onMessage(client, message => {
       received++
       users.compare('a returning user gets another message than was sent', [message])
     })
@@ -84,7 +84,7 @@ export class ReturningUser {
       () => `a returning user has ${received} messages instead of ${expected}`
     )
     await users.soon('messages are shown as delivered when their receiver returns', () => {
-      return deliveredTo === last
+      return numberOf(deliveredTo) === last
     })
     await friend.send({ to: this.#uid }, 'welcome back')
     await users.soon('a message in a long conversation arrives', () => received > expected)
@@ -95,7 +95,7 @@ export class ReturningUser {
     // With several pages, the receipt for a later one would hide that another is missing.
     const again = users.lasting(this.#uid, { store })
     const missed: number[] = []
-    again.on('message', message => missed.push(message.msgid))
+    onMessage(again, message => missed.push(message.msgid))
     await again.connect()
     await users.soon('a message is shown as delivered when its receiver is back', () => {
       return deliveredTo === msgid
@@ -133,10 +133,11 @@ export class ReturningUser {
         before === undefined ? { newest: pageMessages } : { before, limit: pageMessages }
       const { messages } = await client.history(session, range)
       this.#users.compare('scrolling up shows another message than was sent', messages)
-      shown.unshift(...messages.map(({ msgid }) => msgid))
+      shown.unshift(...messages.filter(isWritten).map(({ msgid }) => msgid))
     }
-    if (shown.length === last && shown.every((msgid, i) => msgid === i + 1)) return
-    const missing = Array.from({ length: last }, (_, i) => i + 1).find(id => !shown.includes(id))
+    const numbers = shown.map(numberOf)
+    if (shown.length === last && numbers.every((number, i) => number === i + 1)) return
+    const missing = Array.from({ length: last }, (_, i) => i + 1).find(id => !numbers.includes(id))
     const text = `shows ${shown.length}; ${missing ? `msgid ${missing} is missing` : 'some twice'}`
     this.#users.wrong.push(`scrolling up through ${last} messages ${text}`)
   }

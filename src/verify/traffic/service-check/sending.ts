@@ -5,6 +5,8 @@ import { isConnected } from '../driver.ts'
 import {
   type CheckUser,
   type CheckUsers,
+  isWritten,
+  onMessage,
   type Pair,
   promptMs,
   refused,
@@ -126,10 +128,10 @@ export async function answerAtOnce(users: CheckUsers, uid: string): Promise<void
   const bot = users.lasting(`${uid}'s bot`, { class: 'bot' })
   let answers = 0
   let deliveredTo = 0
-  bot.on('message', ({ from, session }) => {
+  onMessage(bot, ({ from, session }) => {
     if (from === uid) void bot.send({ session }, 'answer').catch(() => {})
   })
-  customer.on('message', ({ from }) => {
+  onMessage(customer, ({ from }) => {
     if (from === bot.uid) answers++
   })
   customer.on('delivered', ({ msgid }) => {
@@ -165,7 +167,7 @@ export async function sendLarge(
   await Promise.all(Array.from({ length: largeCount }, write))
   const receiver = users.lasting(to)
   const got: string[] = []
-  receiver.on('message', message => got.push(message.text))
+  onMessage(receiver, message => got.push(message.text))
   await Promise.all([users.connect(receiver), users.connect(client)])
   await users.soon(`all ${what} arrive when their receiver connects`, () => {
     return got.length === largeCount
@@ -189,7 +191,7 @@ export async function writeNotes(
   const twice = (['web', 'bot'] as const).filter(kind => limits[kind] > 1)
   const others = [...twice, ...twice].map(kind => users.lasting(uid, { class: kind }))
   const got: string[] = []
-  laptop.on('message', ({ text }) => got.push(text))
+  onMessage(laptop, ({ text }) => got.push(text))
   await Promise.all([phone, laptop, ...others].map(client => client.connect()))
   const { session } = await phone.send({ to: uid }, 'buy milk 🥛')
   await users.soon('a note appears on the other device', () => got.length > 0)
@@ -202,7 +204,7 @@ export async function writeNotes(
   if (`${shown}` !== expected) {
     users.wrong.push(`the list of a user with notes shows "${shown}" instead of "${expected}"`)
   }
-  const { messages: read } = await laptop.history(session)
+  const read = (await laptop.history(session)).messages.filter(isWritten)
   if (read.length !== 1) users.wrong.push(`the history of one note has ${read.length} messages`)
   got.length = 0
   const notes = Array.from({ length: noteCount }, (_, i) => `${i + 1}`)

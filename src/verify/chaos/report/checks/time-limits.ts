@@ -37,8 +37,11 @@ export function timeLimits(facts: RunFacts, found: readonly Recovery[]): ReportC
   if (connectedTimes !== undefined) {
     checks.push(slowed('connected', whileOthersReturn(facts), connectedTimes, noiseMs))
   }
-  if (duringMs !== undefined) checks.push(awaited(underFaults(faults, samples), duringMs))
-  const { drainedMs } = scenario.expect
+  if (duringMs !== undefined) checks.push(awaited('during', underFaults(faults, samples), duringMs))
+  const { drainedMs, untouchedMs } = scenario.expect
+  if (untouchedMs !== undefined) {
+    checks.push(awaited('isolation', untouched(faults, samples), untouchedMs))
+  }
   if (drainedMs !== undefined) checks.push(whileDrained(facts, drainedMs))
   if (convergeMs !== undefined) checks.push(converged(facts, convergeMs))
   return checks.map(check => ({ ...check, timeLimit: true }))
@@ -214,8 +217,7 @@ function slowed(
 }
 
 /** A message that is never acknowledged counts as too slow. */
-function awaited(compared: AroundFaults | null, mostMs: number): ReportCheck {
-  const name = 'during'
+function awaited(name: string, compared: AroundFaults | null, mostMs: number): ReportCheck {
   if (compared === null) return incomparable(name)
   const { during } = compared
   return {
@@ -246,7 +248,7 @@ function whileDrained({ faults, samples }: RunFacts, mostMs: number): ReportChec
 }
 
 const incomparable = (name: string): ReportCheck => {
-  return { name, ok: 'unknown', detail: 'nothing to compare', examples: [] }
+  return { name, ok: 'unknown', detail: 'not tested: nothing to compare', examples: [] }
 }
 
 const unackedShare = ({ unacked, count }: Waits): number => unacked / (unacked + count)

@@ -28,14 +28,14 @@ describe('acknowledgement', () => {
 
 describe('reading', () => {
   it('fails if users of a set without a fault wait for history', () => {
-    const read = (set: string, ms: number) => ({ reads: [{ set, atMs: 7_000, ms }] })
+    const read = (set: string, ms: number) => ({ reads: [{ uid: 'a', set, atMs: 7_000, ms }] })
     expect(named('reading', read('s2', 2_900))?.ok).toBe(true)
     expect(named('reading', read('s2', 3_100))?.ok).toBe(false)
     expect(named('reading', read('s1', 3_100))).toBeUndefined()
   })
 
   it('leaves out the time that slow elections take after a fault', () => {
-    const reads = [{ set: 's1', atMs: 25_000, ms: 3_100 }]
+    const reads = [{ uid: 'a', set: 's1', atMs: 25_000, ms: 3_100 }]
     expect(named('reading', { reads })?.ok).toBe(false)
     expect(named('reading', { reads, electionMinMs: 10_000 })).toBeUndefined()
   })

@@ -73,6 +73,7 @@ const final = [
   'recipients',
   'session-log',
   'reads',
+  'presence',
   'sequences',
   'handlers',
   'ownership',

@@ -35,7 +35,7 @@ describe('the page of a report', () => {
   it('begins with the verdict in words and the longest wait', () => {
     const passed = buildReport(facts())
     expect(verdictText(passed)).toBe(
-      'All 21 checks passed under 1 fault. All 1,100 acknowledged messages arrived once, in the same order on all devices.'
+      'All 22 checks passed under 1 fault. All 1,100 acknowledged messages arrived once, in the same order on all devices.'
     )
     expect(longestWaitText(passed)).toBe(
       'Longest wait: a waited 205\u00a0ms for the acknowledgement of a message to b, starting at 5.0 s (fault 1: kill s1-a, 5.0 to 6.0 s). None of the 2 users of the load waited more than a second.'

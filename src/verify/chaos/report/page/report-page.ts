@@ -15,7 +15,7 @@ const known = (ms: number | null): string => (ms === null ? 'never' : duration(m
 
 /** A single HTML file that loads nothing: the verdict first, then the details. */
 export function reportPage(report: ChaosReport): string {
-  const { scenario, proves, verdict, program } = report
+  const { scenario, about, claims, verdict, program } = report
   return html`<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1">
 <title>${scenario}: ${verdict}</title><style>${pageStyle}</style></head><body>
@@ -24,7 +24,10 @@ export function reportPage(report: ChaosReport): string {
 <div class="wide">${timeline(report)}</div>
 <p>Shaded periods are planned faults.${report.deaths.length > 0 ? ' A red line marks when a process was found dead.' : ''} The bars show the leader of each group; amber means that it was electing one, and red that it had no majority, so it could not store anything.</p>
 <h2>Result</h2>
-<p>Tested claim: ${proves}</p><p>${verdictText(report)}</p><p>${longestWaitText(report) ?? ''}</p><p>${adviceText(report)}</p>
+<p>${about}</p><p>${verdictText(report)}</p><p>${longestWaitText(report) ?? ''}</p><p>${adviceText(report)}</p>
+<h2>Claims</h2>
+<ul>${claims.map(({ text, result }) => html`<li>${result}: ${text}</li>`)}</ul>
+${report.notTested.map(text => html`<p>Not tested: ${text}</p>`)}
 <h2>Checks</h2>
 ${checksTable(report)}
 <h2>Figures</h2>

@@ -1,0 +1,46 @@
+import { type Claim, claimsOf } from '../../claims.ts'
+import type { ReportCheck, RunFacts } from '../report-checks.ts'
+import { isFailure, type Verdicts } from './verdicts.ts'
+
+export interface TestedClaim extends Claim {
+  readonly result: 'holds' | 'refuted' | 'undecided' | 'not tested'
+}
+
+const notTested = 'not tested'
+
+/** An undecided check for each claim without data, so that the drill cannot pass. */
+export function missingChecks(facts: RunFacts, ran: readonly ReportCheck[]): ReportCheck[] {
+  const detail = `${notTested}: the drill recorded no data for it`
+  return plannedClaims(facts)
+    .map(({ checks: [name] }): ReportCheck => ({ name, ok: 'unknown', detail, examples: [] }))
+    .filter(({ name }) => ran.every(check => check.name !== name))
+}
+
+/** The checks of the history that had no data, and on which no claim of this drill depends. */
+export function idleChecks({ judgement }: RunFacts, ran: readonly ReportCheck[]): string[] {
+  const idle = judgement.checks.filter(({ name }) => ran.every(check => check.name !== name))
+  return idle.length === 0 ? [] : [`${idle.map(({ name }) => name).join(', ')} (no data)`]
+}
+
+/** The result of each claim. No claim holds unless the planned faults have happened. */
+export function testedClaims(
+  facts: RunFacts,
+  ran: readonly ReportCheck[],
+  verdicts: Verdicts
+): TestedClaim[] {
+  const hadFaults =
+    !facts.interrupted && ran.some(({ name, ok }) => name === 'faults' && ok === true)
+  const resultOf = ({ checks }: Claim): TestedClaim['result'] => {
+    const own = ran.filter(({ name }) => checks.includes(name))
+    if (own.some(check => isFailure(check, verdicts))) return 'refuted'
+    const first = own.find(({ name }) => name === checks[0])
+    if (first === undefined || first.detail.startsWith(notTested)) return notTested
+    return hadFaults && own.every(({ ok }) => ok === true) ? 'holds' : 'undecided'
+  }
+  return plannedClaims(facts).map(claim => ({ ...claim, result: resultOf(claim) }))
+}
+
+/** A cluster that the drill has not planned may have no home sites. */
+function plannedClaims({ scenario, homes }: RunFacts): Claim[] {
+  return claimsOf(homes?.size ? scenario : { ...scenario, roundTripMs: undefined })
+}

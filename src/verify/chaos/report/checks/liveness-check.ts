@@ -1,0 +1,149 @@
+import { counted } from '@ringset/core/base/counted.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import {
+  boundMs,
+  judgeLiveness,
+  type Overdue,
+  overdueText,
+  type Timeouts,
+  type Wait
+} from '#check/liveness/liveness.ts'
+import { clients, type Faults, type Layout } from '#check/liveness/reachability.ts'
+import type { ReadSample } from '#traffic/message-sample.ts'
+import { holdersOf } from '../../faults/targets.ts'
+import { machineDuring } from '../../observe/processor-use.ts'
+import { isOperation, movesSlots } from '../../scenario.ts'
+import { duration } from '../page/report-html.ts'
+import type { FaultRecord } from '../recovery.ts'
+import { examplesMax, type ReportCheck, type RunFacts } from '../report-checks.ts'
+
+/**
+ * The timeouts of links and clients that no setting changes. They are not imported, so that a build
+ * which raises one of them fails the drill.
+ */
+const fixedMs = { link: 1_500, backoff: 5_000, firstHeartbeat: 30_000, heartbeatAnswer: 10_000 }
+/** Between sites, a failover, a reconnect and the request need up to this many round trips. */
+const roundTrips = 20
+
+/** Where the roles of a configuration run. */
+export function layoutOf(config: ClusterConfig): Layout {
+  const sets = config.sets.map(({ id }) => {
+    const voters = holdersOf(config, id, 'router')
+    const gateways = holdersOf(config, id, 'transfer')
+    return [id, { voters, gateways, logics: holdersOf(config, id, 'logic') }] as const
+  })
+  return { nodes: config.nodes.map(({ id }) => id), sets: new Map(sets) }
+}
+
+/** Applies the liveness rule to each message between two users, each read and each lookup. */
+export function livenessCheck(facts: RunFacts): ReportCheck {
+  const { layout, startMs } = facts
+  const timeouts = timeoutsOf(facts)
+  const faults = facts.faults.map(fault => {
+    return { ...effectOf(fault), fromMs: fault.atMs, untilMs: fault.repairedMs || Infinity }
+  })
+  const { judged, overdue, unmasked } = judgeLiveness(layout, faults, waitsOf(facts), timeouts)
+  const machine = causeOf(overdue, facts)
+  const texts = [
+    `${overdue.length} of ${counted(judged, 'request')} that could be served were late`,
+    `limit: ${duration(boundMs(timeouts))}, plus further failovers and heartbeats`,
+    ...(unmasked.length > 0 ? [`not counted: ${unmasked.length} in a partial partition`] : [])
+  ]
+  return {
+    ...(machine && { machine }),
+    name: 'liveness',
+    ok: judged === 0 ? 'unknown' : overdue.length === 0,
+    detail: judged === 0 ? 'not tested: no request could be served' : texts.join('; '),
+    examples: [...overdue, ...unmasked].slice(0, examplesMax).map(it => overdueText(it, startMs)),
+    timeLimit: true
+  }
+}
+
+function timeoutsOf({ electionMinMs, heartbeatMs, scenario }: RunFacts): Timeouts {
+  return {
+    electionMinMs,
+    linkMs: fixedMs.link,
+    retryMs: fixedMs.backoff + roundTrips * (scenario.roundTripMs ?? 0),
+    heartbeatMs: Math.max(heartbeatMs, fixedMs.heartbeatAnswer),
+    idleHeartbeatMs: Math.max(heartbeatMs, fixedMs.firstHeartbeat) + fixedMs.heartbeatAnswer
+  }
+}
+
+/** Judges the machine by its load during the late requests themselves. */
+function causeOf(overdue: readonly Overdue[], facts: RunFacts): ReportCheck['machine'] {
+  const causes = new Set(
+    overdue.map(({ fromMs, untilMs, limitMs }) =>
+      machineDuring(facts.processorsDuring?.(fromMs, untilMs) ?? null, (untilMs - fromMs) / limitMs)
+    )
+  )
+  if (causes.has('calm')) return 'calm'
+  return causes.size === 1 ? [...causes][0] : undefined
+}
+
+/** An operation of an administrator or a wrong clock excuses no delay. */
+function effectOf({ action, nodes, sets, peers = [] }: FaultRecord): Faults {
+  if (isOperation(action)) return {}
+  const ways = nodes.flatMap(a => peers.filter(b => b !== a).map(b => [a, b] as const))
+  switch (action) {
+    case 'clockOffset':
+      return {}
+    case 'cutOneWay':
+      return { cuts: ways }
+    case 'cut':
+      return { cuts: [...ways, ...ways.map(([a, b]) => [b, a] as const)] }
+    case 'isolate':
+      return { stoppedSets: sets }
+    case 'pause':
+    case 'stuckDisk':
+    case 'external':
+      return { silent: nodes }
+    case 'flap':
+    case 'delay':
+    case 'loss':
+    case 'bandwidth':
+    case 'slowDisk':
+    case 'cpuPressure':
+    case 'memoryPressure':
+      return { degraded: nodes }
+    default:
+      return { crashed: nodes }
+  }
+}
+
+function* waitsOf(facts: RunFacts): Generator<Wait> {
+  const { samples, reads = [], lookups = [], layout, faults, endMs } = facts
+  // If slots move, a request may depend on any set, and its set may have been removed since.
+  const others = faults.some(({ action }) => movesSlots(action)) ? [...layout.sets.keys()] : []
+  const setsOf = (...own: string[]) =>
+    [...new Set([...own, ...others])].filter(id => others.length === 0 || others.includes(id))
+  for (const sample of samples) {
+    const { dueMs, ackedMs, failedMs, deliveredMs, liveWaitMs, homeSet } = sample
+    const sender = { who: sample.sender, sets: setsOf(sample.senderSet, homeSet) }
+    const outcome = ackedMs > 0 ? 'done' : failedMs === undefined ? 'open' : 'failed'
+    yield { kind: 'send', ...sender, fromMs: dueMs, untilMs: ackedMs || failedMs || endMs, outcome }
+    if (ackedMs === 0) continue
+    const receiver = { who: sample.receiver, sets: setsOf(sample.receiverSet, homeSet) }
+    const delivery = { kind: 'delivery', fromMs: ackedMs, outcome: 'done' } as const
+    if (deliveredMs === 0) yield { ...delivery, ...receiver, untilMs: endMs, outcome: 'open' }
+    else yield { ...delivery, ...receiver, untilMs: Math.max(ackedMs, deliveredMs) }
+    // Another device of either user may have received the message later.
+    const lastMs = ackedMs + liveWaitMs
+    if (liveWaitMs > 0 && Math.abs(lastMs - deliveredMs) >= 1) {
+      yield { ...delivery, ...(sample.ownWait ? sender : receiver), untilMs: lastMs }
+    }
+  }
+  const waitOf = (
+    kind: Wait['kind'],
+    { uid, set, isBackend, atMs, ms, error }: ReadSample
+  ): Wait => ({
+    kind,
+    who: uid,
+    sets: setsOf(set),
+    backend: isBackend ? clients : undefined,
+    fromMs: atMs,
+    untilMs: atMs + ms,
+    outcome: error === undefined ? 'done' : 'failed'
+  })
+  for (const read of reads) yield waitOf('read', read)
+  for (const lookup of lookups) yield waitOf('lookup', lookup)
+}

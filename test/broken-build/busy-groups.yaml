@@ -1,0 +1,3 @@
+name: busy-groups
+seconds: 8
+workload: { users: 24, messagesPerSecond: 20, groups: 2, groupOperationsPerSecond: 30 }

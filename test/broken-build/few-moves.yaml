@@ -1,0 +1,7 @@
+name: few-moves
+seconds: 40
+untilDone: true
+workload: { users: 12, messagesPerSecond: 20 }
+faults:
+  - { do: moveSlots, slots: 2, at: 1 }
+expect: { sealedMs: 1000, convergeMs: 1000 }

@@ -1,0 +1,89 @@
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { Role } from '@ringset/core/protocol/role.ts'
+import { Router } from '@ringset/core/roles/router'
+import { Transfer } from '@ringset/core/roles/transfer'
+import type { Tampering } from '../../src/verify/sim/tampering.ts'
+import { reachingCore } from '../mutants/core-of.ts'
+import { withMethods } from '../mutants/mutant.ts'
+import { reportsOffline } from '../mutants/presence.ts'
+import { neverCampaigns } from '../mutants/raft-votes.ts'
+import { delaysAcknowledgements, receiving } from './gateway-defects.ts'
+
+/** Returns a function that says for each known peer of these roles whether it is connected. */
+function watchPeers(roles: RegExp): () => boolean[] {
+  const isUp = new Map<string, boolean>()
+  for (const role of [Router.prototype, Transfer.prototype] as Role[]) {
+    const { onPeer } = role
+    role.onPeer = function (peer, up, refused) {
+      if (roles.test(peer)) isUp.set(peer, up)
+      onPeer.call(this, peer, up, refused)
+    }
+  }
+  return () => [...isUp.values()]
+}
+
+function whileNodeDead(): () => boolean {
+  const peers = watchPeers(/^(router|arbiter|transfer)\//)
+  return () => peers().includes(false)
+}
+
+/** No router starts an election while it has lost all arbiters, or has restarted without them. */
+export function electionNeedsArbiter(): Tampering {
+  const arbiters = watchPeers(/^arbiter\//)
+  const { createReplica } = reachingCore(neverCampaigns(() => !arbiters().includes(true)))
+  return {
+    createReplica: (create, site) =>
+      site.group === 'arbiter' ? create() : createReplica!(create, site)
+  }
+}
+
+export const offlineWhileNodeDead = (): Tampering => reportsOffline(whileNodeDead())
+
+export const slowWhileNodeDead = (): Tampering => delaysAcknowledgements(whileNodeDead())
+
+/** Gateways drop new connections while any node is dead, so stale routes are not replaced. */
+export function closedWhileNodeDead(): Tampering {
+  const isActive = whileNodeDead()
+  let close = (_connId: number): void => {}
+  return {
+    links: links => {
+      close = connId => links.close(connId)
+      return links
+    },
+    transfer: receiving((connId, { kind }, pass) =>
+      kind === 'CONNECT' && isActive() ? close(connId) : pass()
+    )
+  }
+}
+
+/** Routers answer reads of moving slots late, and each third replica adopts its tables late. */
+export function movesSlowly(): Tampering {
+  const { onPacket } = Router.prototype
+  Router.prototype.onPacket = function (from, received: Packet) {
+    if (received.kind !== 'SLOT_READ') return onPacket.call(this, from, received)
+    setTimeout(() => onPacket.call(this, from, received), 1_200)
+  }
+  let isLate = false
+  return {
+    replica: (replica, { group, replicaId }) => {
+      isLate = group !== 'arbiter' && replicaId === 3
+      return replica
+    },
+    keeper: keeper =>
+      withMethods(keeper, {
+        adopt: encoded => {
+          if (!isLate) return keeper.adopt(encoded)
+          const copy = Buffer.from(encoded)
+          setTimeout(() => keeper.adopt(copy), 2_000)
+          return 'same'
+        }
+      })
+  }
+}
+
+/** A process lingers for ten seconds after a fatal error. */
+export function exitsLate(): Tampering {
+  const { exit } = process
+  process.exit = code => (code ? setTimeout(exit, 10_000, code) : exit(code)) as never
+  return {}
+}
