@@ -104,10 +104,12 @@ function scenarioWords(scenario: string): string[] {
 
 /** A build that was not in force proves nothing. */
 function mustHaveRun(logs: string, name: string): void {
-  const mark = `{"level":"warn","event":"broken_build","name":${JSON.stringify(name)}}`
-  for (const file of readdirSync(logs)) {
-    const text = readFileSync(join(logs, file), 'utf8')
-    if (!text.includes(mark)) throw new Error(`${file} does not say that it ran ${mark}`)
+  const texts = readdirSync(logs).map(file => readFileSync(join(logs, file), 'utf8'))
+  for (const hook of ['keeper', 'replica', 'transfer']) {
+    const mark = JSON.stringify({ level: 'warn', event: 'broken_build', name, hook })
+    const count = texts.filter(text => text.includes(mark)).length
+    // Every node has a table, but only some have a replica or a gateway.
+    if (count < (hook === 'keeper' ? texts.length : 1)) throw new Error(`a log lacks ${mark}`)
   }
 }
 

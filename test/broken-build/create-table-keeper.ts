@@ -1,10 +1,11 @@
 import { createTableKeeper as createWhole } from '@ringset/core/protocol/table/create-table-keeper.ts'
 import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
 import type { TableKeeperOptions } from '../../src/core/protocol/table/create-table-keeper.ts'
-import { siteOf, tampering } from './tampering.ts'
+import { logHook, siteOf, tampering } from './tampering.ts'
 
 /** Replaces the function of the same name in nodes. */
 export function createTableKeeper(options: TableKeeperOptions): TableKeeper {
+  logHook('keeper')
   const keeper = createWhole(options)
   return tampering.keeper?.(keeper, siteOf('', 0).process) ?? keeper
 }

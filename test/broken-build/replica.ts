@@ -2,10 +2,13 @@ import { createReplica as createWhole, type ReplicaApi } from '@ringset/core/raf
 import type { ReplicaOptions } from '../../src/core/raft/replica/replica-api.ts'
 import { ArbiterMachine } from '../../src/core/roles/arbiter/arbiter-machine.ts'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'
-import { siteOf, tampering } from './tampering.ts'
+import { logHook, siteOf, tampering } from './tampering.ts'
+
+export * from '@ringset/core/raft'
 
 /** Replaces the function of the same name in nodes. */
 export function createReplica(options: ReplicaOptions): ReplicaApi {
+  logHook('replica')
   const { machine, store, config } = options
   const site = siteOf(machine instanceof ArbiterMachine ? arbiterGroup : 'router', config.id)
   const broken: ReplicaOptions = {

@@ -30,4 +30,7 @@ if (packet !== undefined) {
   }
 }
 
-process.stderr.write(`${JSON.stringify({ level: 'warn', event: 'broken_build', name })}\n`)
+/** Logs that the node uses a replaced module. A changed import would disable it silently. */
+export function logHook(hook: 'keeper' | 'replica' | 'transfer'): void {
+  process.stderr.write(`${JSON.stringify({ level: 'warn', event: 'broken_build', name, hook })}\n`)
+}
