@@ -237,7 +237,8 @@ it('the test users of `roll` and of a drill pass on a restored cluster', async (
   const { stdout } = await cli.run('chaos', 'run', 'observe', '--json', ...options)
   const checks: { name: string; ok: unknown }[] = JSON.parse(stdout).checks
   expect(checks.filter(({ ok }) => ok !== true)).toMatchObject([{ name: 'faults', ok: 'unknown' }])
-})
+  expect(checks.map(({ name }) => name)).toContain('service')
+}, 600_000)
 
 const flipLastByte = (path: string): void => {
   const bytes = readFileSync(path)

@@ -42,7 +42,9 @@ export function withRandomFaults(scenario: Scenario, seed: number): Scenario {
       if (scenario.sets === 1 || at > scenario.seconds / 2) continue
       faults.push({ ...plainFault(action), at })
     } else if (taken.every(one => freeAt.get(one)! <= at)) {
-      if (action === 'wipe' && !/-[abc]$/.test(node)) continue
+      // A drill destroys the data of only one router at a time, and its repair has no fixed length.
+      const mayWipe = /-[abc]$/.test(node) && faults.every(fault => fault.do !== 'wipe')
+      if (action === 'wipe' && !mayWipe) continue
       for (const one of taken) freeAt.set(one, at + seconds + restSeconds)
       faults.push({ ...plainFault(action), target: `node ${node}`, at, seconds })
     }

@@ -95,7 +95,7 @@ export interface ChaosReport extends Verdicts {
   /** The distance that the drill has put between the zones. */
   readonly roundTripMs: number | null
   readonly impact: readonly ImpactRow[]
-  /** Parts of the workload that the cluster does not offer, and checks without data, with the reason. */
+  /** Parts of the workload that the cluster does not offer, and checks without data. */
   readonly notTested: readonly string[]
   /** Null if no message was due. */
   readonly longestWait: LongestWait | null

@@ -31,7 +31,7 @@ export function drawFrozenFaults({ seed, nodes, topology }: World): Faults {
   return { crashed, silent, cuts }
 }
 
-/** Injects crashes, pauses and cuts that never end. A cut may also name a back end, such as `b0`. */
+/** Injects crashes, pauses and cuts that never end. A cut may name a back end, such as `b0`. */
 export function freeze(world: World, faults: Faults): void {
   const { network, trace, kernel } = world
   const processOf = (id: string) => network.homeOf(`client/${id}`) ?? world.node(id)

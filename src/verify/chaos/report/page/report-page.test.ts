@@ -42,13 +42,13 @@ describe('the page of a report', () => {
     )
     const lossy = buildReport(facts({ judgement: oneAcknowledged().judge(), missing: ['x'] }))
     expect(verdictText(lossy)).toMatch(
-      /^2 of 16 checks failed \(1 delivery lost\): acknowledged messages did not arrive; devices .*\. First findings: loss \(.*p2p\/a\/b.*\), settled \(x\)\.$/
+      /^2 of 18 checks failed \(1 delivery lost\): acknowledged messages did not arrive; devices .*\. First findings: loss \(.*p2p\/a\/b.*\), settled \(x\)\.$/
     )
     expect(adviceText(lossy)).toMatch(/^Do not deploy/)
     expect(adviceText(passed)).toMatch(/^A pass covers only the faults/)
     const alone = buildReport(facts({ faults: [{ ...kill, sets: ['s1', 's2'] }] }))
     expect(verdictText(alone)).toBe(
-      'No check failed, but 1 of 21 checks could not be decided: untouched. All 1,100 acknowledged messages arrived once, in the same order on all devices.'
+      'No check failed, but 1 of 22 checks could not be decided: untouched. All 1,100 acknowledged messages arrived once, in the same order on all devices.'
     )
     const saturated = { ...alone, conditions: { ...alone.conditions, saturated: true } }
     expect(adviceText(saturated)).toMatch(/^The undecided checks/)
