@@ -234,7 +234,10 @@ it('the test users of `roll` and of a drill pass on a restored cluster', async (
   expect(await probe.end()).toMatchObject({ ok: true, findings: [] })
   if (!isLongRun) return
   const options = ['--attach', '--duration', '8', '--safety-only', '--data', restored!.directory]
-  const { stdout } = await cli.run('chaos', 'run', 'observe', '--json', ...options)
+  // Erasing the users of the check `service` takes minutes.
+  const patient = new CommandLine(folder, restored!.directory, 540_000)
+  onTestFinished(() => patient.close())
+  const { stdout } = await patient.run('chaos', 'run', 'observe', '--json', ...options)
   const checks: { name: string; ok: unknown }[] = JSON.parse(stdout).checks
   expect(checks.filter(({ ok }) => ok !== true)).toMatchObject([{ name: 'faults', ok: 'unknown' }])
   expect(checks.map(({ name }) => name)).toContain('service')
