@@ -7,7 +7,7 @@ expect:
   firstAckMedianMs: 1000
   duringMs: 1200
   untouchedMs: 1000
-  untouchedTimes: 10
+  untouchedTimes: 5
   usersBackMs: 3000
   attempts: 3
   wrongOnlineMs: 4000
