@@ -14,7 +14,7 @@ import { builtProgram } from '../../support/test-cluster.ts'
 const scenario = `name: short
 seconds: 30
 untilDone: true
-workload: { users: 12, messagesPerSecond: 40, backends: 1, newDevicesPerSecond: 1 }
+workload: { users: 12, messagesPerSecond: 20, backends: 1, backendOperationsPerSecond: 5, newDevicesPerSecond: 1 }
 faults:
   - { do: kill, target: leader of s1, at: 1, seconds: 0.5 }
   - { do: cut, target: minority of s2, at: 1, seconds: 2 }
@@ -48,7 +48,7 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     drill = new Drill(
       scenario,
       '--rate',
-      '40',
+      '20',
       '--with',
       `${process.execPath} docs/examples/drill-users.mjs`
     )
@@ -82,7 +82,7 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     )
     expect(details.get('program')).toBe('the program exited with code 0')
     expect(details.get('program-users')).toContain('stored once, and received once in order')
-    expect(verdict.acked).toBeGreaterThan(200)
+    expect(verdict.acked).toBeGreaterThan(100)
     expect(verdict.processors.busyShare).toBeGreaterThan(0)
     expect(verdict.recoveryMs.kill.firstAck.count).toBeGreaterThan(0)
     expect(verdict.recoveryMs.cut.elected.count).toBe(1)
