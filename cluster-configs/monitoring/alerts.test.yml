@@ -231,6 +231,32 @@ tests:
         exp_samples:
           - { value: 1, labels: '{cluster="c",node="n1",peer="n2",severity="warning"}' }
 
+  - name: BrokenLink
+    interval: 1m
+    input_series:
+      - series: ringset_link_detour{cluster="c",node="n1",peer="n2",via="n3"}
+        values: 1x5
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetBrokenLink",alertstate="firing"}
+        eval_time: 1m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetBrokenLink",alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",node="n1",peer="n2",via="n3",severity="warning"}' }
+
+  - name: DeliveryDelayed
+    interval: 1m
+    input_series:
+      - series: ringset_set_outbox_age_seconds{cluster="c",node="n1",set="s1"}
+        values: 29 29 31 91
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetDeliveryDelayed",alertstate="firing"}
+        eval_time: 2m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetDeliveryDelayed",alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",node="n1",set="s1",severity="critical"}' }
+
   - name: DiskAboveWatermark
     interval: 1m
     input_series:

@@ -120,6 +120,22 @@ groups:
           summary: "The link from {{ $labels.node }} to {{ $labels.peer }} carries only {{ $value | humanize }}B/s."
           description: Transfers continue at this rate. If it is unexpected, check the network.
 
+      - alert: RingsetBrokenLink
+        expr: ringset_link_detour
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The link from {{ $labels.node }} to {{ $labels.peer }} is broken. Traffic takes a detour through {{ $labels.via }}."
+          description: Check the firewall, routes and MTU between the two machines.
+
+      - alert: RingsetDeliveryDelayed
+        expr: ringset_set_outbox_age_seconds > 30
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A message from set {{ $labels.set }} to another set has waited for {{ $value | humanizeDuration }}."
+          description: Run ringset status. Check the other set, and the network between the two leaders.
+
       - alert: RingsetDiskAboveWatermark
         expr: |
           1 - ringset_disk_free_bytes / ringset_disk_size_bytes

@@ -8,14 +8,18 @@ export interface DialFailure {
   readonly final: boolean
 }
 
+/** The network has prevented a connection. */
+export function unreachable(address: string, cause: Error): DialFailure {
+  const text = `cannot connect to a node at ${address}: ${cause.message}`
+  return { error: new RingsetError('UNREACHABLE', text, { address }, cause), final: false }
+}
+
 /** The reason why an outgoing connection closed before its handshake was complete. */
 export function dialFailure({ failure, failureText, remote, socket }: PeerLink): DialFailure {
   const facts = { address: remote }
   if (failure === undefined || failure === 'HANDSHAKE_TIMEOUT') {
-    const { errored } = socket
-    const cause = errored?.message ?? (failure ? 'no response' : 'the connection was closed')
-    const text = `cannot connect to a node at ${remote}: ${cause}`
-    return { error: new RingsetError('UNREACHABLE', text, facts, errored), final: false }
+    const reason = failure ? 'no response' : 'the connection was closed'
+    return unreachable(remote, socket.errored ?? new Error(reason))
   }
   const { summary, retry } = errorCodes[failure]
   const text = `${remote}: ${failureText || summary}`

@@ -187,7 +187,7 @@ it('the proxy tells an EventSource to come again while no server is reachable', 
 it('the proxy of a machine avoids drained nodes, and keeps its connections', async () => {
   const proxy = join(folder, 'draining-proxy')
   cpSync(join(machine, 'proxy'), proxy, { recursive: true })
-  await checkDrains(proxy, ['m1', 'm2', 'm3'], ['10.0.0.1', '10.0.0.2', '10.0.0.3'])
+  await checkDrains(proxy, ['m1', 'm2', 'm3'], ['10.0.0.1', '10.0.0.2', '10.0.0.3'], 'm1')
 })
 
 it.runIf(isLongRun)('the proxy of the chart avoids drained nodes too', async () => {

@@ -35,11 +35,11 @@ ringset deploy init --hosts a.example.com,b.example.com,c.example.com --cores 2 
   --public-url https://chat.example.com --certificate fullchain.pem --key privkey.pem
 ringset deploy install
 export RINGSET_DATA=deploy
-marks() { ssh a.example.com 'grep -c "7080 backup; # node m3" /run/ringset-proxy/nginx.conf || true'; }
+marks() { ssh c.example.com 'grep -c "7080 backup; # node m3" /run/ringset-proxy/nginx.conf || true'; }
 uses_c() {
   count() { ssh c.example.com curl -s http://127.0.0.1:7041/metrics | grep ^ringset_entry_requests_total; }
   before=$(count)
-  for i in 1 2 3 4 5 6; do curl -fs --connect-to ::a.example.com: https://chat.example.com/v1/sign-in; done
+  for i in 1 2 3 4 5 6; do curl -fs --connect-to ::c.example.com: https://chat.example.com/v1/sign-in; done
   # The monitoring port keeps its metrics for this time.
   sleep 0.1
   [[ $(count) != "$before" ]]

@@ -31,11 +31,27 @@ async function statesOf(nodeId: string): Promise<string[]> {
 
 const leadingArbiter = async (): Promise<string | null> => (await cluster.status()).arbiter.leader
 
-it('a node without a link to the leading arbiter stays in the table until it ends', async () => {
+it('a node without a path to the leading arbiter stays in the table until it ends', async () => {
   const leader = await eventually('the arbiters have a leader', 20_000, leadingArbiter)
-  const address = cluster.peerAddress('s1-a')
-  const links = [{ ...unseen, peer: 's1-a', address, direction: 'both', cut: true }]
-  await cluster.cluster.control.node(leader).calls.setFaults({ links, leaseMs: 60_000, ...noOther })
+  const ids = cluster.cluster.config.nodes.map(({ id }) => id)
+  const cut = (node: string, peers: string[]) => {
+    const links = peers.map(peer => ({
+      ...unseen,
+      peer,
+      address: cluster.peerAddress(peer),
+      direction: 'both',
+      cut: true
+    }))
+    return cluster.cluster.control
+      .node(node)
+      .calls.setFaults({ links, leaseMs: 60_000, ...noOther })
+  }
+  // No node reaches both directly, so there is no detour.
+  await cut(
+    's1-a',
+    ids.filter(id => !id.startsWith('s1-'))
+  )
+  await cut(leader, ['s1-b', 's1-c'])
   const endMs = performance.now() + cutMs
   const seen = new Set<string>()
   while (performance.now() < endMs) for (const state of await statesOf('s1-a')) seen.add(state)

@@ -199,6 +199,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   TABLE: empty,
   LINK_PING: empty,
   LINK_PONG: empty,
+  LINK_PROBE: { via: 'n3', padding: Buffer.alloc(4) },
   CONNECT: {
     token: 'rs1.YW5u.1900000000000.MAC',
     deviceId,
@@ -560,5 +561,5 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   DESCRIBE: {},
   DESCRIBE_OK: { peerAddress: '10.0.0.4:7001', controlAddress: '10.0.0.4:7011', zone: 'b' },
   LOAD: empty,
-  LOAD_OK: { connections: 130, capacity: 50_000 }
+  LOAD_OK: { connections: 130, capacity: 50_000, hasLease: true }
 }

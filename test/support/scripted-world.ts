@@ -37,6 +37,7 @@ export const calm: Partial<Swarm> = {
   frozen: false,
   lookups: false,
   lanes: false,
+  detours: false,
   mixed: false,
   spare: false,
   shared: false,

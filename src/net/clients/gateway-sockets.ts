@@ -1,20 +1,13 @@
-import { connect as connectTcp, isIP, type Socket } from 'node:net'
-import {
-  connect as connectTls,
-  createSecureContext,
-  rootCertificates,
-  type SecureContext
-} from 'node:tls'
+import { createSecureContext, rootCertificates, type SecureContext } from 'node:tls'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 import { parseAddress } from '../address.ts'
+import { dialServer } from '../dial/dial-server.ts'
 import { WriteTurn } from '../packet-stream.ts'
 import { SocketTransport } from '../transports/socket-transport.ts'
 import type { Transport } from '../transports/transport.ts'
 import { turnEnd } from '../turn-end.ts'
 import type { ClientTransports } from './client-connection.ts'
-
-const connectTimeoutMs = 5_000
 
 /** Codes of certificates from authorities that Node.js does not know. */
 const untrusted = new Set([
@@ -50,48 +43,32 @@ export function gatewaySockets(ca?: string, localAddress?: () => string): Client
   return { turn: sharedTurn, open: address => open(address, secureContext, localAddress?.()) }
 }
 
-function open(
+async function open(
   address: string,
   secureContext: SecureContext | undefined,
   localAddress: string | undefined
 ): Promise<Transport> {
-  return new Promise((resolve, reject) => {
-    const isTls = address.startsWith('tls://')
-    const { host, port } = parseAddress(isTls ? address.slice('tls://'.length) : address)
-    let transport: Transport | undefined
-    const onread = {
-      buffer: readBuffer,
-      callback: (sizeBytes: number): boolean => {
-        const owner = transport?.owner
-        if (owner?.receivedLent) owner.receivedLent(readBuffer, sizeBytes)
-        else owner?.received(platformBytes.copyOf(readBuffer, 0, sizeBytes))
-        return true
-      }
+  const isTls = address.startsWith('tls://')
+  const { host, port } = parseAddress(isTls ? address.slice('tls://'.length) : address)
+  let transport: Transport | undefined
+  const onread = {
+    buffer: readBuffer,
+    callback: (sizeBytes: number): boolean => {
+      const owner = transport?.owner
+      if (owner?.receivedLent) owner.receivedLent(readBuffer, sizeBytes)
+      else owner?.received(platformBytes.copyOf(readBuffer, 0, sizeBytes))
+      return true
     }
-    const endpoint = { host, port, onread, ...(localAddress && { localAddress }) }
-    const socket: Socket = isTls
-      ? connectTls({
-          ...endpoint,
-          secureContext,
-          servername: isIP(host) ? '' : host
-        }).setNoDelay()
-      : connectTcp({ ...endpoint, noDelay: true })
-    const fail = (cause?: NodeJS.ErrnoException) => {
-      clearTimeout(timer)
-      socket.destroy()
-      // For a name with several addresses, the error of Node.js has a code but no message.
-      const reason = cause ? cause.message || cause.code : 'timeout'
-      const hint = untrusted.has(cause?.code ?? '') ? authorityHint : ''
-      const message = `cannot connect to ${address}: ${reason}${hint}`
-      reject(new RingsetError('UNREACHABLE', message, { address }, cause))
-    }
-    const timer = setTimeout(fail, connectTimeoutMs)
-    socket.once('error', fail)
-    socket.once(isTls ? 'secureConnect' : 'connect', () => {
-      clearTimeout(timer)
-      socket.removeListener('error', fail)
-      transport = new SocketTransport(socket)
-      resolve(transport)
-    })
-  })
+  }
+  try {
+    const tcp = { onread, ...(localAddress && { localAddress }) }
+    const socket = await dialServer({ host, port }, isTls ? { secureContext } : undefined, tcp)
+    transport = new SocketTransport(socket)
+    return transport
+  } catch (thrown) {
+    const cause = thrown as NodeJS.ErrnoException
+    const hint = untrusted.has(cause.code ?? '') ? authorityHint : ''
+    const message = `cannot connect to ${address}: ${cause.message}${hint}`
+    throw new RingsetError('UNREACHABLE', message, { address }, cause)
+  }
 }

@@ -1,4 +1,4 @@
-import type { PacketStream } from '../packet-stream.ts'
+import type { TransportOwner } from '../transports/transport.ts'
 import { type FaultPorts, freeLine, type LinePlan } from './delay-line.ts'
 import { FaultyTransport } from './faulty-transport.ts'
 
@@ -19,6 +19,9 @@ export interface LinkFault extends LinePlan {
   readonly flapMs: number
 }
 
+/** A `PacketStream`, or one end of a forwarded detour. */
+type Stream = TransportOwner & { flush?(): void }
+
 interface Watched {
   /** Empty until the peer is authenticated. */
   peer: string
@@ -35,7 +38,7 @@ interface Watched {
  */
 export class LinkFaults {
   readonly #ports: FaultPorts
-  readonly #watched = new Map<PacketStream, Watched>()
+  readonly #watched = new Map<Stream, Watched>()
   #faults: readonly LinkFault[] = []
   /** Faults with `flapMs` that are in their working period. */
   readonly #resting = new Set<LinkFault>()
@@ -74,22 +77,31 @@ export class LinkFaults {
    * @param address the destination, if this process connects.
    * @param peer the peer id, if known.
    */
-  watch(stream: PacketStream, address = '', peer = ''): void {
+  watch(stream: Stream, address = '', peer = ''): void {
     const watched = { peer, address, greeting: peer === '' }
     this.#watched.set(stream, watched)
     this.#applyTo(stream, watched)
   }
 
-  /** The peer is authenticated. */
-  named(stream: PacketStream, peer: string): void {
+  /** Whether a cut hides that an address has refused a connection. */
+  hides(address: string): boolean {
+    const watched = { peer: '', address, greeting: true }
+    return this.#plan(watched, 'out').cut || this.#plan(watched, 'in').cut
+  }
+
+  /**
+   * The next hop of the connection is known.
+   * @param greeting whether the handshake continues.
+   */
+  named(stream: Stream, peer: string, greeting = false): void {
     const watched = this.#watched.get(stream)
     if (watched === undefined) return
     watched.peer = peer
-    watched.greeting = false
+    watched.greeting = greeting
     this.#applyTo(stream, watched)
   }
 
-  forget(stream: PacketStream): void {
+  forget(stream: Stream): void {
     this.#watched.delete(stream)
   }
 
@@ -101,7 +113,7 @@ export class LinkFaults {
     for (const [stream, watched] of this.#watched) this.#applyTo(stream, watched)
   }
 
-  #applyTo(stream: PacketStream, watched: Watched): void {
+  #applyTo(stream: Stream, watched: Watched): void {
     let out = this.#plan(watched, 'out')
     let into = this.#plan(watched, 'in')
     if (watched.greeting && (out.cut || into.cut)) {
@@ -114,7 +126,7 @@ export class LinkFaults {
       faulty?.heal()
       return
     }
-    if (out.cut) stream.flush()
+    if (out.cut) stream.flush?.()
     const disturbed = faulty ?? new FaultyTransport(stream, this.#ports)
     disturbed.disturb(out, into)
   }

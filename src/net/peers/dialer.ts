@@ -1,4 +1,4 @@
-import type { TcpNetConnectOpts } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 import { ByteWriter } from '@ringset/core/base/bytes.ts'
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import type { Random } from '@ringset/core/base/ports.ts'
@@ -6,8 +6,7 @@ import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
 import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
 import { encodeFrame } from '@ringset/core/protocol/packets/frame.ts'
 import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
-import { type DialedAddress, parseAddress } from '../address.ts'
-import { HostNames } from './host-names.ts'
+import type { DialedAddress } from '../address.ts'
 import type { PeerLink } from './peer-link.ts'
 import type { PeerProcess } from './peer-process.ts'
 
@@ -23,8 +22,6 @@ const lastDelayMs = 1_000
  * not reconnect in a fast loop.
  */
 const provenMs = 1_000
-
-const hostNames = new HostNames()
 
 /**
  * `unknown`: never connected · `up` · `lost`: the connection has closed, and the state of the
@@ -60,8 +57,13 @@ export interface Waiting {
   readonly sent: Packet
 }
 
-/** Begins to connect. */
-type OpenLink = (to: TcpNetConnectOpts, dialer: Dialer) => PeerLink
+/** The network of a dialer. It calls `Dialer.closed` at the end of each attempt or connection. */
+interface DialerHost {
+  readonly random: Random
+  connect(dialer: Dialer, signal: AbortSignal): Promise<TLSSocket>
+  onConnected(dialer: Dialer, socket: TLSSocket): PeerLink
+  onUnreachable(dialer: Dialer, error: Error): void
+}
 
 /** Connects to one address, and reconnects while an endpoint at this address is needed. */
 export class Dialer {
@@ -70,20 +72,22 @@ export class Dialer {
   nodeId = ''
   /** Endpoints at this address. */
   readonly endpoints = new Set<Endpoint>()
+  /** The last attempt found that nothing listens at the address. */
+  wasRefused = false
   /** Set from the start of an attempt until the connection is closed. */
-  link: PeerLink | undefined
-  readonly #random: Random
-  readonly #open: OpenLink
+  #attempt: AbortController | undefined
+  /** Set after the TCP handshake. */
+  #link: PeerLink | undefined
+  readonly #host: DialerHost
   #waiting: Waiting[] = []
   #waitingBytes = 0
   #failures = 0
   #timer: NodeJS.Timeout | undefined
   #stopped = false
 
-  constructor(address: string, random: Random, open: OpenLink) {
+  constructor(address: string, host: DialerHost) {
     this.address = address
-    this.#random = random
-    this.#open = open
+    this.#host = host
   }
 
   /** Whether an endpoint at this address is needed but not connected. */
@@ -99,7 +103,7 @@ export class Dialer {
    * the queue is full.
    */
   wait(waiting: Waiting, limitPackets: number, limitBytes: number): boolean {
-    if (this.link === undefined || this.link.open || this.#waiting.length >= limitPackets) {
+    if (this.#attempt === undefined || this.#link?.open || this.#waiting.length >= limitPackets) {
       return false
     }
     const sizeBytes = encodeFrame(new ByteWriter(512), waiting.sent, 0, 0, 0, 0)
@@ -126,33 +130,38 @@ export class Dialer {
 
   /** Like `dial`, but without the delay. For new information about the address. */
   dialNow(): void {
-    if (this.link !== undefined || this.#stopped) return
+    if (this.#attempt !== undefined || this.#stopped) return
     clearTimeout(this.#timer)
     this.#timer = undefined
-    const { host, port } = parseAddress(this.address)
-    const lookup = hostNames.lookup(() => {
-      link.oldAddress = true
-    })
-    const link = this.#open({ host, port, lookup }, this)
-    this.link = link
+    this.#attempt = new AbortController()
+    this.#host.connect(this, this.#attempt.signal).then(
+      socket => {
+        this.#link = this.#host.onConnected(this, socket)
+      },
+      error => {
+        if (!this.#stopped) this.#host.onUnreachable(this, error)
+      }
+    )
   }
 
   /** The connection or the attempt has ended. */
-  closed(nowMs: number): void {
-    const link = this.link
-    this.link = undefined
+  closed(nowMs: number, isRefused = false): void {
+    const link = this.#link
+    this.#link = undefined
+    this.#attempt = undefined
+    this.wasRefused = isRefused
     this.takeWaiting()
     const proven = link !== undefined && link.openedAtMs > 0 && nowMs - link.openedAtMs >= provenMs
     this.#failures = proven ? 0 : this.#failures + 1
     if (this.#stopped || !this.wanted) return
     if (this.#failures === 0) this.dialNow()
-    else this.#dialLater(link?.refused ? refusedDelayMs : firstDelayMs)
+    else this.#dialLater(isRefused ? refusedDelayMs : firstDelayMs)
   }
 
   #dialLater(firstMs: number): void {
     clearTimeout(this.#timer)
     const fullMs = backoffMs(this.#failures - 1, firstMs, lastDelayMs)
-    const delayMs = withJitter(fullMs, this.#random.float())
+    const delayMs = withJitter(fullMs, this.#host.random.float())
     this.#timer = setTimeout(() => {
       this.#timer = undefined
       if (this.wanted) this.dialNow()
@@ -163,28 +172,27 @@ export class Dialer {
     this.#stopped = true
     clearTimeout(this.#timer)
     this.#timer = undefined
-    if (this.link?.open === false) this.link.finish()
+    this.#attempt?.abort()
+    if (this.#link?.open === false) this.#link.finish()
   }
 }
 
 /** The dialers of a network by address. All endpoints of an address share one. */
 export class DialerBook {
-  readonly #random: Random
-  readonly #open: OpenLink
+  readonly #host: DialerHost
   readonly #byAddress = new Map<string, Dialer>()
 
-  constructor(random: Random, open: OpenLink) {
-    this.#random = random
-    this.#open = open
+  constructor(host: DialerHost) {
+    this.#host = host
+  }
+
+  at(address: string): Dialer | undefined {
+    return this.#byAddress.get(address)
   }
 
   /** @param nodeId the newest non-empty one applies to all endpoints at the address. */
   assign(endpoint: Endpoint, { address, nodeId }: DialedAddress): void {
-    const dialer = getOrInsert(
-      this.#byAddress,
-      address,
-      () => new Dialer(address, this.#random, this.#open)
-    )
+    const dialer = getOrInsert(this.#byAddress, address, () => new Dialer(address, this.#host))
     if (nodeId !== '') dialer.nodeId = nodeId
     if (endpoint.dialer === dialer) return
     this.release(endpoint)

@@ -16,7 +16,9 @@ export interface PeerLimits {
   /** Limits of accepted connections and of unauthenticated ones. */
   readonly acceptedLinks: number
   readonly handshakes: number
-  /** Timeout of the TLS handshake and of HELLO. The side that connects has it once for both. */
+  /** Limit of the detours that this process forwards for others. */
+  readonly forwardedDetours: number
+  /** Timeout of each step of a connection: the TCP handshake, the TLS handshake and HELLO. */
   readonly handshakeTimeoutMs: number
   /** Interval of LINK_PONG on an idle link. */
   readonly pingMs: number
@@ -42,6 +44,7 @@ export const defaultPeerLimits: PeerLimits = {
   localPackets: 200_000,
   acceptedLinks: 4_096,
   handshakes: 256,
+  forwardedDetours: 1_024,
   handshakeTimeoutMs: 2_000,
   pingMs: 500,
   linkTimeoutMs: 1_500,

@@ -43,11 +43,14 @@ async function openLink(nowMs: number): Promise<PeerLink> {
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
   const dialing = connect({ host: '127.0.0.1', port, ...dialOptions(first, 'peer', 'n2') })
-  const link = new PeerLink(hostOf(1), dialing, new WriteTurn(turnEnd), '127.0.0.1:1')
+  const link = new PeerLink(hostOf(1), dialing, new WriteTurn(turnEnd), { address: '127.0.0.1:1' })
   const [accepted] = (await once(server, 'secureConnection')) as [TLSSocket]
   server.close()
   sockets.push(dialing, accepted)
-  const other = new PeerLink(hostOf(2), accepted, new WriteTurn(turnEnd), first)
+  const other = new PeerLink(hostOf(2), accepted, new WriteTurn(turnEnd), {
+    peer: first,
+    handshakeMs: 0
+  })
   await until('open', () => link.open && other.open)
   return link
 }

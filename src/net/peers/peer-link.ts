@@ -12,10 +12,14 @@ import { type Frame, linkIndex } from '@ringset/core/protocol/packets/frame.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import type { LeaderHint } from '@ringset/core/protocol/packets/layouts.ts'
 import { errorPayload, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { allowsDetours } from '@ringset/core/protocol/paths/machines.ts'
+import type { TrialEvents } from '@ringset/core/protocol/paths/path-selector.ts'
 import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
 import { refusalError } from '@ringset/core/protocol/table/access/credentials.ts'
 import { LinkUse } from '@ringset/core/protocol/table/link-use.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { DialedAddress } from '../address.ts'
+import { LinkProgress, progressPing } from '../detours/link-progress.ts'
 import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'
 import { PacketStream, type StreamOwner, type WriteTurn } from '../packet-stream.ts'
 import { identityOf, type Principal } from '../tls/credential.ts'
@@ -62,6 +66,26 @@ export interface LinkHost {
   onLinkClosed(link: PeerLink): void
 }
 
+/** This side has opened the connection. */
+export interface DialedOrigin {
+  /** Of the peer. */
+  readonly address: string
+  /** The node that forwards the connection. */
+  readonly via?: DialedAddress | undefined
+  /** The connection only probes its path until `greet` is called. */
+  readonly trial?: TrialEvents
+}
+
+/** The listener has accepted the connection. */
+interface AcceptedOrigin {
+  readonly peer: Principal
+  readonly handshakeMs: number
+}
+
+export type LinkOrigin = DialedOrigin | AcceptedOrigin
+
+/** Several full IP packets. */
+const probePadding = Buffer.alloc(4_096)
 /** Fits a HELLO of 255 endpoints of 128 bytes, and a WELCOME with 1,000 hints. */
 const helloLimitBytes = 48 * 1024
 const welcomeLimitBytes = 256 * 1024
@@ -77,7 +101,7 @@ const closingMs = 1_000
  */
 const slackBytes = 256 * 1024
 
-/** One TLS connection to another process: HELLO and WELCOME, then other frames. */
+/** One TLS connection to another process: any probes, HELLO and WELCOME, then other frames. */
 export class PeerLink implements StreamOwner, ProcessLink {
   readonly dialed: boolean
   readonly socket: TLSSocket
@@ -100,8 +124,12 @@ export class PeerLink implements StreamOwner, ProcessLink {
   /** Table epoch of the peer in the handshake. */
   shownEpoch = 0
   openedAtMs = 0
-  /** The connection uses the last known address of the host, because no name server responded. */
-  oldAddress = false
+  via = ''
+  /** The connection began as a trial of a `PathSelector`, at either end. */
+  isProbed = false
+  isStalled = false
+  /** This side has closed the link because it received nothing. */
+  hasTimedOut = false
   /** The reason why this side closed the link, or the ERROR of the peer. */
   failure: ErrorCode | undefined
   failureText = ''
@@ -111,7 +139,9 @@ export class PeerLink implements StreamOwner, ProcessLink {
   /** Undefined unless both ends are nodes. */
   #use: LinkUse | undefined
   readonly #host: LinkHost
-  #state: 'connecting' | 'greeting' | 'open' | 'closing'
+  readonly #progress = new LinkProgress()
+  readonly #trial: TrialEvents | undefined
+  #state: 'connecting' | 'probing' | 'greeting' | 'open' | 'closing'
   #sinceMs: number
   #bytesRead = 0
   #heardAtMs: number
@@ -121,14 +151,15 @@ export class PeerLink implements StreamOwner, ProcessLink {
   #statedDelaysMs = 0
   #suspectedAtMs = 0
 
-  /** @param origin the address that this side connects to, or the client of an accepted link. */
-  constructor(host: LinkHost, socket: TLSSocket, turn: WriteTurn, origin: string | Principal) {
-    const dialed = typeof origin === 'string'
+  constructor(host: LinkHost, socket: TLSSocket, turn: WriteTurn, origin: LinkOrigin) {
+    const dialed = 'address' in origin
     this.#host = host
     this.dialed = dialed
     this.socket = socket
-    this.peer = dialed ? undefined : origin
-    this.remote = dialed ? origin : hostPort(socket.remoteAddress ?? '', socket.remotePort ?? 0)
+    this.peer = dialed ? undefined : origin.peer
+    this.remote = dialed
+      ? origin.address
+      : hostPort(socket.remoteAddress ?? '', socket.remotePort ?? 0)
     this.#state = dialed ? 'connecting' : 'greeting'
     this.#sinceMs = host.nowMs()
     this.#heardAtMs = this.#sinceMs
@@ -136,18 +167,17 @@ export class PeerLink implements StreamOwner, ProcessLink {
     const limitBytes = dialed ? welcomeLimitBytes : helloLimitBytes
     this.stream = new PacketStream(new SocketTransport(socket, slackBytes), this, turn, limitBytes)
     this.stream.isFlushedRegularly = true
-    host.faults?.watch(this.stream, dialed ? origin : undefined)
-    if (dialed) socket.once('secureConnect', () => this.#sendHello())
+    host.faults?.watch(this.stream, dialed ? (origin.via ?? origin).address : undefined)
+    if (dialed) {
+      this.via = origin.via?.nodeId ?? ''
+      this.#trial = origin.trial
+      this.isProbed = origin.trial !== undefined
+      socket.once('secureConnect', () => this.#onSecure())
+    } else this.#progress.measured(origin.handshakeMs)
   }
 
   get open(): boolean {
     return this.#state === 'open'
-  }
-
-  /** The process has certainly ended: its port refuses connections. */
-  get refused(): boolean {
-    const error = this.stream.transport.error as NodeJS.ErrnoException | null
-    return error?.code === 'ECONNREFUSED' && !this.oldAddress
   }
 
   /**
@@ -187,9 +217,36 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.stream.destroy()
   }
 
+  /** Sends a LINK_PROBE on a trial. */
+  probe(): void {
+    if (this.#state !== 'probing') return
+    this.#sinceMs = this.#host.nowMs()
+    this.sendBare(packet('LINK_PROBE', { via: this.via, padding: probePadding }))
+  }
+
+  /** Sends HELLO, which turns a trial into a link. */
+  greet(): void {
+    if (this.#state !== 'probing') return
+    const host = this.#host
+    const { nodeId, bootId, purpose } = host
+    this.#state = 'greeting'
+    this.#sinceMs = host.nowMs()
+    const endpoints = host.announced()
+    this.announced = endpoints.length
+    const secretIds = host.secretIds()
+    this.sendBare(packet('HELLO', { nodeId, bootId, purpose, endpoints, secretIds }))
+  }
+
+  /** Makes a resting link exchange keepalives again, so that its failure is detected. */
+  wake(): void {
+    if (this.open && this.#use?.expects(this.#host.view(), this.#host.nowMs()) === false) {
+      this.process?.sendOwn(packet('LINK_PING', {}), this)
+    }
+  }
+
   /** The same process has opened another link. This one must receive data within half a second. */
   suspect(): void {
-    this.#suspectedAtMs = this.#host.nowMs()
+    this.#suspectedAtMs = this.#host.nowMs() + this.#progress.roundTripMs
     // Only data from now on shows that the link works.
     this.#bytesRead = this.stream.transport.bytesRead
     this.isUsed = true
@@ -203,16 +260,19 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.#sinceMs += graceMs
     this.#heardAtMs += graceMs
     if (this.#suspectedAtMs > 0) this.#suspectedAtMs += graceMs
-    if (this.isUsed) this.#use?.used(nowMs)
+    if (this.isUsed) {
+      this.#use?.used(nowMs)
+      this.#progress.used()
+    }
     this.isUsed = false
     if (this.open && this.#use?.expects(this.#host.view(), nowMs) === false) {
-      this.#heardAtMs = nowMs
+      this.#heardAtMs = nowMs + this.#progress.roundTripMs
       if (!this.#use.sends(this.#host.view(), nowMs)) return
     }
     const { bytesRead } = this.stream.transport
     if (bytesRead !== this.#bytesRead) {
       this.#bytesRead = bytesRead
-      this.#heardAtMs = nowMs
+      this.#heardAtMs = Math.max(this.#heardAtMs, nowMs)
       this.#suspectedAtMs = 0
     }
     if (this.#state === 'closing') {
@@ -221,8 +281,12 @@ export class PeerLink implements StreamOwner, ProcessLink {
       const timeoutMs = stretchedMs(limits.handshakeTimeoutMs, 2 * this.#host.lagMs())
       if (nowMs - this.#sinceMs > timeoutMs) this.fail('HANDSHAKE_TIMEOUT')
     } else if (this.#isSilent(nowMs, limits)) {
+      this.hasTimedOut = true
       this.destroy()
     } else {
+      const lagMs = Math.max(this.#host.lagMs(), this.process?.lagMs ?? 0)
+      // After a stall of this process, the answer may be waiting in the socket.
+      this.isStalled = graceMs === 0 && this.#progress.isStalled(nowMs, lagMs)
       this.stream.flush()
       this.#keepAlive(nowMs, limits)
     }
@@ -252,6 +316,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
       this.#sentAtMs = nowMs
     }
     if (!due) return
+    this.#confirmProgress(nowMs)
     const delaysMs = this.#host.lagMs() + (this.process?.ownQueueMs ?? 0)
     const isQuiet = nowMs - this.#sentAtMs >= limits.pingMs / 2
     if (!isQuiet && delaysMs === this.#statedDelaysMs) return
@@ -262,8 +327,19 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.process?.sendPong(this)
   }
 
+  #confirmProgress(nowMs: number): void {
+    if (!this.#progress.needsPing(nowMs) || !this.trusted || this.via !== '') return
+    if (!allowsDetours(this.#host.view().table)) return
+    this.#progress.pinged(nowMs)
+    this.sendBare(packet('LINK_PING', {}, { sequence: progressPing }))
+  }
+
   onFrame(frame: Frame): void {
     if (this.#state === 'open') {
+      if (frame.packet.kind === 'LINK_PONG' && frame.packet.sequence === progressPing) {
+        this.#progress.answered(this.#host.nowMs())
+        this.isStalled = false
+      }
       this.isUsed ||= isUse(frame.packet)
       this.#host.onLinkFrame(this, frame)
       return
@@ -276,6 +352,10 @@ export class PeerLink implements StreamOwner, ProcessLink {
       this.destroy()
     } else if (this.#otherCluster(received.clusterTag)) {
       this.fail('WRONG_CLUSTER')
+    } else if (received.kind === 'LINK_PROBE' && this.#state === 'probing') {
+      this.#trial?.onEcho()
+    } else if (received.kind === 'LINK_PROBE' && !this.dialed && this.peer?.role !== 'instance') {
+      this.#echo(received.payload)
     } else if (received.kind === 'HELLO' && !this.dialed) {
       this.#onHello(received.payload)
     } else if (received.kind === 'WELCOME' && this.dialed && this.#state === 'greeting') {
@@ -290,18 +370,27 @@ export class PeerLink implements StreamOwner, ProcessLink {
     return own !== 0 && clusterTag !== 0 && own !== clusterTag
   }
 
-  #sendHello(): void {
+  #onSecure(): void {
     if (this.#state !== 'connecting') return
-    const host = this.#host
-    const { nodeId, bootId, purpose } = host
     this.socket.setNoDelay(true)
     this.certificate = this.socket.getPeerX509Certificate()
     this.peer = this.certificate && identityOf(this.certificate)
-    this.#state = 'greeting'
-    const endpoints = host.announced()
-    this.announced = endpoints.length
-    const secretIds = host.secretIds()
-    this.sendBare(packet('HELLO', { nodeId, bootId, purpose, endpoints, secretIds }))
+    this.#state = 'probing'
+    if (this.isProbed) this.probe()
+    else this.greet()
+  }
+
+  #echo(probe: PayloadOf<'LINK_PROBE'>): void {
+    if (this.stream.backlogBytes > helloLimitBytes) {
+      this.fail('OVERLOADED', 'the client sends probes without reading their echoes')
+      return
+    }
+    this.isProbed = true
+    this.via = probe.via
+    this.#sinceMs = this.#host.nowMs()
+    const client = this.peer?.role === 'node' ? this.peer.name : clientPeer
+    this.#host.faults?.named(this.stream, this.via || client, true)
+    this.sendBare(packet('LINK_PROBE', probe))
   }
 
   /** A restored cluster admits no back end until its operator opens it. */
@@ -327,7 +416,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
       return
     }
     if (this.#failIfClosed()) return
-    host.faults?.named(this.stream, purpose === 'node' ? hello.nodeId : clientPeer)
+    host.faults?.named(this.stream, this.via || (purpose === 'node' ? hello.nodeId : clientPeer))
     const endpoints = host.announced()
     this.announced = endpoints.length
     const secretIds = host.secretIds()
@@ -338,7 +427,8 @@ export class PeerLink implements StreamOwner, ProcessLink {
 
   #onWelcome(welcome: PayloadOf<'WELCOME'>): void {
     if (!this.#verifyNode(welcome.nodeId)) return
-    this.#host.faults?.named(this.stream, welcome.nodeId)
+    this.#host.faults?.named(this.stream, this.via || welcome.nodeId)
+    this.#progress.measured(this.#host.nowMs() - this.#sinceMs)
     this.#opened(welcome, welcome.hints)
   }
 
@@ -360,6 +450,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.secretIds = secretIds
     this.#state = 'open'
     this.openedAtMs = this.#host.nowMs()
+    this.#heardAtMs = this.openedAtMs + this.#progress.roundTripMs
     if (this.purpose === 'node' && this.#host.purpose === 'node') {
       this.#use = new LinkUse(this.#host.nodeId, nodeId, this.openedAtMs)
       this.socket.setKeepAlive(true, keepAliveMs)
@@ -388,6 +479,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     }
     this.#state = 'closing'
     this.#host.faults?.forget(this.stream)
+    this.#trial?.onClosed()
     this.#host.onLinkClosed(this)
   }
 }

@@ -1,6 +1,5 @@
-import type { TcpNetConnectOpts } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { connect } from 'node:tls'
+import type { TLSSocket } from 'node:tls'
 import { ByteWriter } from '@ringset/core/base/bytes.ts'
 import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
 import { assert, type RingsetError } from '@ringset/core/base/errors.ts'
@@ -16,14 +15,17 @@ import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { stallMs } from '@ringset/core/protocol/tick-plan.ts'
 import { type HostPort, parseDialed } from '../address.ts'
-import { type DialFailure, dialFailure } from '../dial-failure.ts'
+import { DetourForwarder } from '../detours/detour-forwarder.ts'
+import { PeerPaths } from '../detours/peer-paths.ts'
+import { DialError } from '../dial/dial.ts'
+import { dialPeer, type PeerDial } from '../dial/dial-peer.ts'
+import { type DialFailure, dialFailure, unreachable } from '../dial-failure.ts'
 import { FailureLog } from '../failure-log.ts'
 import type { LinkFaults } from '../faults/link-faults.ts'
 import { type TurnEnd, WriteTurn } from '../packet-stream.ts'
 import { Periodic } from '../periodic.ts'
 import type { Current } from '../reloaded.ts'
 import { type Credential, issuerOf, type KeyCredential } from '../tls/credential.ts'
-import { dialOptions } from '../tls/tls-dial.ts'
 import { TlsListener } from '../tls/tls-listener.ts'
 import { turnEnd } from '../turn-end.ts'
 import { type Dialer, DialerBook, type Endpoint } from './dialer.ts'
@@ -32,8 +34,8 @@ import type { HopTrace, TableArrival } from './hop-trace.ts'
 import { KeyLinks } from './key-links.ts'
 import { LocalQueue } from './local-queue.ts'
 import { defaultPeerLimits, type PeerLimits } from './peer-limits.ts'
-import { type LinkHost, type LinkPurpose, PeerLink } from './peer-link.ts'
-import { type AnnouncedEndpoint, PeerProcess } from './peer-process.ts'
+import { type LinkHost, type LinkOrigin, type LinkPurpose, PeerLink } from './peer-link.ts'
+import { type AnnouncedEndpoint, PeerProcess, type ProcessLink } from './peer-process.ts'
 import { PeerReceiver } from './peer-receiver.ts'
 
 export interface PeerNetworkOptions extends Instruments {
@@ -93,6 +95,8 @@ export class PeerNetwork implements LinkHost {
   readonly metrics: Metrics
   readonly carry: CarryMode
   readonly faults: LinkFaults | undefined
+  readonly paths: PeerPaths
+  readonly #forwarder: DetourForwarder
   readonly #options: PeerNetworkOptions
   readonly #log: Log
   readonly #failures: FailureLog
@@ -102,7 +106,7 @@ export class PeerNetwork implements LinkHost {
   readonly #local: LocalQueue
   readonly #dialers: DialerBook
   readonly #processes = new Map<string, PeerProcess>()
-  /** All connections in any state. Outgoing ones have a dialer. */
+  /** All connections in any state. Outgoing ones have a dialer, unless they were trials. */
   readonly #links = new Map<PeerLink, Dialer | undefined>()
   readonly #receiver: PeerReceiver
   #keyLinks: KeyLinks | undefined
@@ -128,7 +132,24 @@ export class PeerNetwork implements LinkHost {
     const schedule = options.turnEnd ?? turnEnd
     this.#turn = new WriteTurn(schedule)
     this.#local = new LocalQueue(this.limits.localPackets, schedule, options.onPacket.bind(options))
-    this.#dialers = new DialerBook(options.random, (to, dialer) => this.#dial(to, dialer))
+    this.#dialers = new DialerBook({
+      random: options.random,
+      connect: (to, signal) => this.#dial({ to, signal }),
+      onConnected: (dialer, socket) => this.#link(socket, { address: dialer.address }, dialer),
+      onUnreachable: (dialer, error) => this.#onUnreachable(dialer, error)
+    })
+    this.paths = new PeerPaths({
+      nodeId: this.purpose === 'node' ? this.nodeId : '',
+      dialers: this.#dialers,
+      processes: this.#processes,
+      nowMs: () => this.nowMs(),
+      lagMs: () => this.lagMs(),
+      // A node forwards only for clients with a certificate.
+      table: () => ('apiKey' in options.credential.value ? undefined : this.view().table),
+      dial: request => this.#dial(request),
+      link: (socket, origin) => this.#link(socket, origin)
+    })
+    this.#forwarder = new DetourForwarder(this, nodeId => this.paths.addressOf(nodeId))
     options.credential.onChange(() => this.#closeDistrusted())
     this.#receiver = new PeerReceiver({
       keeper: options.keeper,
@@ -265,13 +286,12 @@ export class PeerNetwork implements LinkHost {
       },
       log: this.#log,
       nowMs: () => this.nowMs(),
-      onAuthenticated: (socket, peer) => {
-        this.#links.set(new PeerLink(this, socket, this.#turn, peer), undefined)
+      onAuthenticated: (socket, peer, handshakeMs) =>
+        void this.#link(socket, { peer, handshakeMs }),
+      onKey: (socket, key, handshakeMs) => {
+        keyLinks.open(key, peer => this.#link(socket, { peer, handshakeMs }))
       },
-      onKey: (socket, key) => {
-        const link = keyLinks.open(key, peer => new PeerLink(this, socket, this.#turn, peer))
-        this.#links.set(link, undefined)
-      },
+      onDetour: (socket, peer, nodeId) => this.#forwarder.accept(socket, peer, nodeId),
       onForwarded: socket => this.onForwarded(socket),
       refusal: errorFrame,
       onFull: () => this.metrics.count('link_accepts_refused_total')
@@ -320,6 +340,15 @@ export class PeerNetwork implements LinkHost {
     return found
   }
 
+  /** The nodes whose links take a detour: node id → the id of the forwarding node. */
+  detours(): Map<string, string> {
+    const found = new Map<string, string>()
+    for (const [key, { sending }] of this.#processes) {
+      if (sending.via !== '' && !key.startsWith(guestKey)) found.set(key, sending.via)
+    }
+    return found
+  }
+
   /** Checks the timeouts of the links. Without calls, a timer does it. */
   tick(): void {
     this.#sweeper.tick()
@@ -337,6 +366,8 @@ export class PeerNetwork implements LinkHost {
   async #close(): Promise<void> {
     this.#local.stop()
     this.#dialers.stop()
+    this.paths.stop()
+    this.#forwarder.close()
     const closed = [...this.#links.keys()].map(
       link => new Promise<void>(resolve => link.socket.once('close', () => resolve()))
     )
@@ -388,9 +419,10 @@ export class PeerNetwork implements LinkHost {
     hints: readonly LeaderHint[]
   ): void {
     if (this.#closing !== undefined) return
-    const { nodeId, bootId, dialed, peer } = link
+    const { nodeId, bootId, dialed, peer, via } = link
     const who = peer?.role === 'instance' ? peer.role : `${peer?.role} ${peer?.name}`
-    this.#log.info('link_open', { nodeId, bootId, dialed, peer: who })
+    this.#log.info('link_open', { nodeId, bootId, dialed, peer: who, ...(via !== '' && { via }) })
+    if (via !== '') this.metrics.count('link_detours_total')
     this.#compareSecrets(link)
     if (link.dialed) this.#options.onDial?.(link.remote, undefined)
     link.process = this.#join(link)
@@ -417,11 +449,9 @@ export class PeerNetwork implements LinkHost {
     const key = link.trusted ? link.nodeId : `${guestKey}${++this.#guests}`
     const known = this.#processes.get(key)
     if (known !== undefined && known.bootId === link.bootId) {
-      // The peer connects again only when its old link is dead. This process may have connected to
-      // two addresses of one node.
       for (const other of [...known.links]) {
-        if (link.dialed || other.dialed) other.suspect()
-        else other.destroy()
+        if (replaces(link, other)) other.destroy()
+        else other.suspect()
       }
       known.links.push(link)
       return known
@@ -473,6 +503,9 @@ export class PeerNetwork implements LinkHost {
     this.#links.delete(link)
     this.#keyLinks?.closed(link)
     if (this.#closing !== undefined) return
+    // The cause may have broken the resting links too.
+    if (link.hasTimedOut && link.trusted) for (const other of this.#links.keys()) other.wake()
+    if (link.isProbed && link.openedAtMs === 0) return
     if (link.failure !== undefined) {
       const { nodeId, failure: code, failureText: reason, remote: address } = link
       this.metrics.count('link_failures_total')
@@ -481,10 +514,22 @@ export class PeerNetwork implements LinkHost {
     if (process !== undefined) this.#leave(process, link)
     if (dialer === undefined) return
     if (link.openedAtMs === 0) this.#options.onDial?.(dialer.address, dialFailure(link))
-    for (const endpoint of link.refused ? [...dialer.endpoints] : []) {
+    dialer.closed(this.nowMs())
+  }
+
+  #onUnreachable(dialer: Dialer, error: NodeJS.ErrnoException): void {
+    const { address, nodeId } = dialer
+    const isRefused = error instanceof DialError && error.isRefused && !this.faults?.hides(address)
+    if (error.code === 'ETIMEDOUT') {
+      const facts = { nodeId, code: 'HANDSHAKE_TIMEOUT', reason: error.message, address }
+      this.metrics.count('link_failures_total')
+      this.#failures.warn(address, facts)
+    }
+    this.#options.onDial?.(address, unreachable(address, error))
+    for (const endpoint of isRefused ? [...dialer.endpoints] : []) {
       if (endpoint.process === undefined) this.#endpoints.down(endpoint, true)
     }
-    dialer.closed(this.nowMs())
+    dialer.closed(this.nowMs(), isRefused)
   }
 
   #leave(process: PeerProcess, link: PeerLink): void {
@@ -528,14 +573,19 @@ export class PeerNetwork implements LinkHost {
     }
   }
 
-  #dial(to: TcpNetConnectOpts, dialer: Dialer): PeerLink {
+  async #dial(request: Omit<PeerDial, 'credential' | 'timeoutMs'>): Promise<TLSSocket> {
     const credential = this.#options.credential.value
-    const socket = connect({ ...to, ...dialOptions(credential, 'peer', dialer.nodeId) })
+    const timeoutMs = this.limits.handshakeTimeoutMs
+    const socket = await dialPeer({ ...request, credential, timeoutMs })
     // The key is sent when the certificate of the node has been verified, and before HELLO.
     if ('apiKey' in credential) {
       socket.once('secureConnect', () => socket.write(`${credential.apiKey}\n`))
     }
-    const link = new PeerLink(this, socket, this.#turn, dialer.address)
+    return socket
+  }
+
+  #link(socket: TLSSocket, origin: LinkOrigin, dialer?: Dialer): PeerLink {
+    const link = new PeerLink(this, socket, this.#turn, origin)
     this.#links.set(link, dialer)
     return link
   }
@@ -561,7 +611,17 @@ export class PeerNetwork implements LinkHost {
     }
     this.#endpoints.sweep(nowMs, this.limits.lostMs)
     this.#keyLinks?.sweep()
+    this.paths.tick()
   }
+}
+
+/** Whether a new link ends an older one to the same process. Otherwise both may stay. */
+function replaces(link: PeerLink, older: ProcessLink): boolean {
+  // Only a `PathSelector` switches between the direct path and a detour.
+  if ((link.via === '') !== (older.via === '')) return link.isProbed
+  // The peer connects again only when its old link is dead. This process may have connected to two
+  // addresses of one node.
+  return !link.dialed && !older.dialed
 }
 
 function errorFrame({ code, message }: RingsetError): Buffer {

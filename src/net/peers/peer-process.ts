@@ -39,12 +39,17 @@ export interface ProcessLink {
   /** Whether this side opened the connection. */
   readonly dialed: boolean
   readonly open: boolean
+  /** The node that forwards the connection; empty for a direct one. */
+  readonly via: string
+  /** Packets that were sent have not arrived in time: see `LinkProgress`. */
+  readonly isStalled: boolean
   readonly stream: PacketStream
   /** Number of endpoints of this process that were announced on the connection. */
   announced: number
   /** It has carried a packet since its last check: see `isUse`. */
   isUsed: boolean
   process: PeerProcess | undefined
+  wake(): void
   suspect(): void
   destroy(): void
 }

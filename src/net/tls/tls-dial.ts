@@ -8,6 +8,12 @@ export const protocols = { peer: 'ringset', control: 'h2', relay: 'ringset-relay
 export type PortKind = keyof typeof protocols
 /** With this protocol, a connection to a peer port carries one client that a node forwards. */
 export const forwardProtocol = 'ringset-forward'
+/**
+ * With this protocol, a peer port forwards the connection to that of another node. The server name
+ * (SNI) is the id of that node, followed by `detourSuffix`.
+ */
+export const detourProtocol = 'ringset-detour'
+export const detourSuffix = '.detour.ringset.internal'
 /** With this protocol, a client of a peer port first sends an API key and a line feed. */
 export const keyProtocol = 'ringset-key'
 

@@ -10,7 +10,15 @@ import type { Current } from '../reloaded.ts'
 import { closeOnError } from '../transports/socket-transport.ts'
 import { AcceptedConnections } from './accepted-connections.ts'
 import { type Credential, type Identity, identityOf, issuerOf } from './credential.ts'
-import { distrustOf, forwardProtocol, keyProtocol, type PortKind, protocols } from './tls-dial.ts'
+import {
+  detourProtocol,
+  detourSuffix,
+  distrustOf,
+  forwardProtocol,
+  keyProtocol,
+  type PortKind,
+  protocols
+} from './tls-dial.ts'
 
 export interface TlsListenerOptions {
   readonly port: PortKind
@@ -22,12 +30,17 @@ export interface TlsListenerOptions {
   readonly handshakeMs: number
   readonly log: Log
   nowMs(): number
-  /** A client is authenticated. Throws a RingsetError to refuse it. */
-  onAuthenticated(socket: TLSSocket, peer: Identity): void
+  /**
+   * A client is authenticated. Throws a RingsetError to refuse it.
+   * @param handshakeMs the duration of the handshake, at least one round trip.
+   */
+  onAuthenticated(socket: TLSSocket, peer: Identity, handshakeMs: number): void
+  /** A client asks for a detour to a node. Throws a RingsetError to refuse it. */
+  onDetour?(socket: TLSSocket, peer: Identity, nodeId: string): void
   /** A node has connected with `forwardProtocol`. Throws a RingsetError to refuse it. */
   onForwarded?(socket: TLSSocket): void
   /** A client has sent an API key with `keyProtocol`. Throws a RingsetError to refuse it. */
-  onKey?(socket: TLSSocket, key: string): void
+  onKey?(socket: TLSSocket, key: string, handshakeMs: number): void
   /** The reason of a refusal in the protocol of the port. */
   refusal(error: RingsetError): Buffer
   /** A connection was closed at once because of a limit. */
@@ -46,6 +59,7 @@ const refusalEvents = {
 
 interface Connection {
   readonly tcp: Socket
+  readonly acceptedAtMs: number
   readonly timer: NodeJS.Timeout
   /** Set when the client is authenticated. */
   certificate?: X509Certificate
@@ -79,6 +93,7 @@ export class TlsListener {
       ALPNProtocols: [
         protocols[options.port],
         ...(options.onForwarded ? [forwardProtocol] : []),
+        ...(options.onDetour ? [detourProtocol] : []),
         ...(options.onKey ? [keyProtocol] : [])
       ],
       requestCert: true,
@@ -138,6 +153,7 @@ export class TlsListener {
     const ends = endsOf(tcp)
     const connection: Connection = {
       tcp,
+      acceptedAtMs: nowMs,
       timer: setTimeout(() => tcp.destroy(), this.#options.handshakeMs)
     }
     this.#connections.set(ends, connection)
@@ -182,7 +198,9 @@ export class TlsListener {
       const { certificate, peer } = this.#identify(socket)
       const isForwarded = socket.alpnProtocol === forwardProtocol
       if (isForwarded) this.#options.onForwarded!(socket)
-      else this.#options.onAuthenticated(socket, peer)
+      else if (socket.alpnProtocol === detourProtocol) {
+        this.#options.onDetour!(socket, peer, detourTarget(socket))
+      } else this.#options.onAuthenticated(socket, peer, this.#ageMs(connection))
       connection.certificate = certificate
       connection.isForwarded = isForwarded
       clearTimeout(connection.timer)
@@ -193,6 +211,10 @@ export class TlsListener {
       if (!(error instanceof RingsetError)) throw error
       this.#refuse(socket, error)
     }
+  }
+
+  #ageMs({ acceptedAtMs }: Connection): number {
+    return this.#options.nowMs() - acceptedAtMs
   }
 
   /** The connection counts as unauthenticated until its key is accepted. */
@@ -206,7 +228,7 @@ export class TlsListener {
       try {
         if (end < 0) throw new RingsetError('API_KEY_INVALID')
         socket.unshift(head.subarray(end + 1))
-        this.#options.onKey!(socket, head.toString('latin1', 0, end))
+        this.#options.onKey!(socket, head.toString('latin1', 0, end), this.#ageMs(connection))
         connection.hasKey = true
         clearTimeout(connection.timer)
         this.#accepted.authenticated(connection.tcp)
@@ -235,7 +257,7 @@ export class TlsListener {
     }
     if (socket.alpnProtocol === forwardProtocol) {
       if (peer.role !== 'node') throw refused('is not that of a node')
-    } else if (socket.alpnProtocol !== protocols[port]) {
+    } else if (socket.alpnProtocol !== protocols[port] && socket.alpnProtocol !== detourProtocol) {
       throw new RingsetError('WRONG_PORT', `this ${port} port requires ALPN ${protocols[port]}`)
     }
     return { certificate, peer }
@@ -245,6 +267,12 @@ export class TlsListener {
     // A line for each reason, so that a port scan does not hide the expired certificate of a node.
     this.#failures.warn(reason, { code, reason, address: hostPort(remoteAddress, remotePort) })
   }
+}
+
+/** The node id in the server name; empty if there is none. */
+function detourTarget({ servername }: TLSSocket): string {
+  const name = servername || ''
+  return name.endsWith(detourSuffix) ? name.slice(0, -detourSuffix.length) : ''
 }
 
 /** Identifies a TCP connection, and the TLS connection over it, within one listener. */

@@ -160,6 +160,23 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   SlowDisk: shortageRule('disk'),
   ProcessStarved: shortageRule('processor'),
   SlowLink: shortageRule('link'),
+  BrokenLink: shortageRule('detour'),
+  DeliveryDelayed: rule(
+    'critical',
+    1,
+    'Check the other set, and the network between the two leaders.',
+    ({ sample }) =>
+      sample.nodes
+        .flatMap(({ status }) => status?.routers ?? [])
+        .flatMap(({ set, channels }) =>
+          channels
+            .filter(({ ageMs }) => ageMs > 30_000)
+            .map(({ targetSet }) => {
+              const channel = `${set} to ${targetSet}`
+              return [channel, `Messages from set ${channel} have waited for over 30 s.`] as const
+            })
+        )
+  ),
   DiskAboveWatermark: rule('warning', 5, 'Enlarge it, or add a set.', watermark('disk', 'disk')),
   DiskFillsUp: rule('warning', 60, sentence(forecastRemedy), ({ sample }) =>
     diskOutlooks(sample)

@@ -60,12 +60,11 @@ export function proxyFiles(config: ClusterConfig, options: ProxyOptions) {
       ? { ...node, host: '127.0.0.1' }
       : node
   )
-  const own = config.nodes.find(({ host }) => host === options.host)
-  const site = hasSites(config) ? own?.zone : undefined
-  const monitors = monitorUrls(config.nodes.filter(({ host }) => host === options.host))
+  const own = config.nodes.filter(({ host }) => host === options.host)
+  const site = hasSites(config) ? own[0]?.zone : undefined
   const names = hostsOf(config, options).filter(host => isIP(host) === 0)
   return {
-    'proxy/nginx.conf': nginxFile({ ...config, nodes }, options, site, monitors),
+    'proxy/nginx.conf': nginxFile({ ...config, nodes }, options, site, own),
     'proxy/proxy.sh': render('proxy.sh', { names: names.join(' ') }),
     'proxy/drains.sh': render('../helm/ringset/files/drains.sh')
   }
@@ -82,7 +81,7 @@ function serverLine({ id, host }: NodeConfig, port: number, flags = ''): string 
 
 /**
  * nginx avoids a server for 10 s after a failure. If that has hit all, it uses the second lines.
- * A server in another site has only that line.
+ * A server that is not preferred has only that line.
  */
 function serverLines(node: NodeConfig, port: number, isFar: boolean): string {
   const second = serverLine(node, port, ' backup max_fails=0')
@@ -98,17 +97,33 @@ export function monitorUrl({ monitorHost, monitorPort }: NodeConfig): string | u
   return monitorPort === undefined ? undefined : `http://${hostPort(host, monitorPort)}`
 }
 
-/** The URLs at which drains.sh asks for the drained nodes. */
+/** The URLs at which drains.sh asks for the nodes to avoid. */
 function monitorUrls(nodes: readonly NodeConfig[]): string[] {
   const urls = nodes.flatMap(node => monitorUrl(node) ?? [])
-  return urls.slice(0, monitorsMax).map(url => `${url}/drained`)
+  return urls.slice(0, monitorsMax).map(url => `${url}/drained?detours`)
+}
+
+/**
+ * The nodes with a role that a proxy tries first: those of its machine, or else of its site. nginx
+ * cannot take a detour, so a request to another machine would hang while their link is broken.
+ */
+function preferredNodes(
+  nodes: readonly NodeConfig[],
+  wanted: string,
+  own: readonly NodeConfig[],
+  site: string | undefined
+): NodeConfig[] {
+  const all = nodes.filter(({ roles }) => roles.some(({ role }) => role === wanted))
+  const onMachine = all.filter(node => own.some(({ id }) => id === node.id))
+  const inSite = all.filter(({ zone }) => zone === site)
+  return [onMachine, inSite].find(({ length }) => length > 0) ?? all
 }
 
 function nginxFile(
   { cluster, entry, nodes, limits, presence }: ClusterConfig,
   options: ProxyOptions,
   site: string | undefined,
-  monitors: readonly string[]
+  own: readonly NodeConfig[]
 ): string {
   const { thumbprint } = options
   const url = new URL(entry.publicUrl!)
@@ -117,13 +132,10 @@ function nginxFile(
   const syncs: string[] = []
   const gateways: string[] = []
   const gatewayUpstreams: string[] = []
-  const near = nodes.flatMap(({ zone, roles }) =>
-    zone === site ? roles.map(({ role }) => role) : []
-  )
   for (const node of nodes) {
-    const { host, zone, roles } = node
+    const { host, roles } = node
     for (const role of roles) {
-      const isFar = zone !== site && near.includes(role.role)
+      const isFar = !preferredNodes(nodes, role.role, own, site).includes(node)
       if (role.role === 'entry') entries.push(serverLines(node, role.httpPort, isFar))
       if (role.role === 'api') {
         apis.push(serverLines(node, role.httpPort, isFar))
@@ -156,7 +168,7 @@ function nginxFile(
     servers: (thumbprint ? render('nginx-acme.conf', acme) : '') + nginxStore(nodes, options, site),
     downloads: options.seaweedfs ? render('store/nginx-location.conf', { bucket }) : '',
     mqtt: nginxMqtt(nodes, url.hostname, common),
-    monitors: monitors.join(' '),
+    monitors: monitorUrls(own).join(' '),
     entries: entries.join('\n'),
     apis: apis.join('\n') || noServer,
     syncs: syncs.join('\n') || noServer,

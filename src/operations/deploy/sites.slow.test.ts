@@ -108,11 +108,11 @@ it('a third and a fourth site get replicas, and then the home of a new set', asy
   expect(checkConfigText(edited(once, { removeSet: 's4' })).config).toEqual(config)
 })
 
-it('two sites get a warning, and a proxy prefers the servers of its site', async () => {
+it('two sites get a warning, and a proxy prefers the servers of its machine', async () => {
   const { directory, read } = await testDeployment(3, { zones: ['a', 'b', 'a'] })
   expect((await updateDeployment(directory)).warnings.join()).toContain('A third vote needs')
   const nginx = read('machines/10.0.0.1/proxy/nginx.conf')
-  expect(nginx.match(/[\d.]+(?=:7080;)/g)).toEqual(['10.0.0.1', '10.0.0.3'])
+  expect(nginx.match(/[\d.]+(?=:7080;)/g)).toEqual(['10.0.0.1'])
   expect(nginx).toContain('10.0.0.2:7080 backup')
   // While its own site is drained, the proxy prefers the other ones.
   const proxy = join(directory, 'machines/10.0.0.1/proxy')

@@ -367,7 +367,9 @@ describe('findings do not contradict each other', () => {
         .filter(({ check }) => check === 'resources' || check === 'event-loops')
         .map(({ check, level }) => `${level} ${check}`)
     const text = 'stalls repeatedly, and reacts up to 242 ms late'
-    const shortages = [{ resource: 'processor', peer: '', figure: 242, text, isHung: false }]
+    const shortages = [
+      { resource: 'processor', peer: '', via: '', figure: 242, text, isHung: false }
+    ]
     const { process } = statusWith({ process: { eventLoopDelayMs: { p99: 300 } } })
     expect(levels({})).toEqual(['ok resources', 'ok event-loops'])
     expect(levels({ shortages })).toEqual(['warn resources'])

@@ -10,7 +10,9 @@ export const shortageRemedies = {
   disk: 'check the disk with `iostat -x` and the kernel log, and move other programs off it, or use a faster one',
   processor:
     'give the node more CPU time: raise its quota, move other programs away, or use a larger machine',
-  link: 'transfers continue at this rate; if it is unexpected, check the network between the two machines'
+  link: 'transfers continue at this rate; if it is unexpected, check the network between the two machines',
+  detour:
+    'check the firewall, routes and MTU between the two machines; traffic returns to the direct link once it is stable'
 } as const
 
 const hungRemedy =

@@ -9,6 +9,7 @@ import type { RequestLog } from '#services/adapters/events/request-log.ts'
 import type { NodeFaults } from './faults/node-faults.ts'
 import type { DiskForecast } from './guards/disk-forecast.ts'
 import type { DiskGuard } from './guards/disk-guard.ts'
+import type { IsolationGuard } from './guards/isolation-guard.ts'
 import type { ShortageGuard } from './guards/shortage-guard.ts'
 import type { LiveSettings } from './live-settings.ts'
 import type { NodeSecrets } from './node-secrets.ts'
@@ -37,6 +38,7 @@ export interface NodeParts {
   readonly disk: DiskGuard
   readonly forecast: DiskForecast
   readonly shortages: ShortageGuard
+  readonly isolation: IsolationGuard
   readonly promises: PromiseWatch
   readonly requestLog: RequestLog
   /** The limit that all ports of the node apply to tenants and API keys. */

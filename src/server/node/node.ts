@@ -3,6 +3,7 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { performance } from 'node:perf_hooks'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
 import type { Clock, Log, Metrics } from '@ringset/core/base/ports.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { RecurringLag } from '@ringset/core/base/retry/recurring-lag.ts'
@@ -44,6 +45,7 @@ import { createNodeFaults } from './faults/node-faults.ts'
 import { crash } from './faults/process-faults.ts'
 import { DiskForecast } from './guards/disk-forecast.ts'
 import { DiskGuard } from './guards/disk-guard.ts'
+import { IsolationGuard } from './guards/isolation-guard.ts'
 import { LagGuard, lagGuardOptions, type ProcessLoad } from './guards/lag-guard.ts'
 import { RepairGuard } from './guards/repair-guard.ts'
 import { retainedBytes } from './guards/retained-bytes.ts'
@@ -228,6 +230,7 @@ export class Node implements RunningNode {
       disk: this.#guardDisk(config, clock),
       forecast: this.#forecastDisk(config, clock),
       shortages: this.#guardShortages(),
+      isolation: new IsolationGuard(this.#network, hostPort(node.host, node.peerPort), log),
       promises: this.#watchPromises(settings, node, clock),
       requestLog: this.#openRequestLog(config, node, bootId, clock),
       tenantWork: this.#limitTenants(config, clock),
@@ -358,6 +361,7 @@ export class Node implements RunningNode {
         lagMs: this.#lag.lagMs(nowMs),
         processor: processor.shares(nowMs),
         congestions: this.#network.congestions(),
+        detours: this.#network.detours(),
         uptimeMs: nowMs
       }
     }
@@ -484,6 +488,7 @@ export class Node implements RunningNode {
       history.check()
       void upgradeTimer.check(this.#keeper.view().table?.level, clock.wallMs())
       this.#parts.shortages.check()
+      this.#parts.isolation.check()
       for (const observe of this.#routerObservers) observe()
       void this.#parts.forecast.check(() => retainedBytes(this.#parts, roles))
       if (++checks % idleDiskChecks !== 0 && this.#runner.isIdle && !this.#parts.disk.low) return
@@ -500,6 +505,7 @@ export class Node implements RunningNode {
     const unreadiness = (gateway?: string): string[] => {
       if (this.#stopping !== undefined) return ['the node is stopping']
       if (this.#control === undefined) return ['the node is starting']
+      if (this.#parts.isolation.check()) return ['the node reaches no other machine']
       const shortages = this.#parts.shortages.check()
       return readiness.reasons(this.#keeper.view(), this.#roles!, shortages, gateway)
     }
@@ -510,6 +516,7 @@ export class Node implements RunningNode {
       metrics: () =>
         nodeMetrics(this.#parts, this.#roles, this.#exports, unreadiness().length === 0),
       unreadiness,
+      detoured: () => [...this.#network.detours().keys()].sort(),
       table: () => (this.#control === undefined ? undefined : this.#keeper.view().table)
     })
   }

@@ -194,7 +194,7 @@ class RoleBuilder implements NodeRoles {
     this.directory = new NodeDirectory(this.#env(directoryEndpoint(parts.node.id)), parts)
     this.forwarder = new Forwarder({
       nodeId: parts.node.id,
-      credential: parts.secrets.credential,
+      network: parts.network,
       table: () => parts.keeper.view(),
       standbys: standbyGateways(parts.config),
       adopt: (...connection) => this.#adopt(...connection)

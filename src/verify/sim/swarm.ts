@@ -103,6 +103,8 @@ export interface Swarm extends ClusterShape {
   readonly lasting: boolean
   /** After the recovery, random faults begin and never end: see `checkLiveness`. */
   readonly frozen: boolean
+  /** Without detours, as before finalization, the roles themselves meet partial partitions. */
+  readonly detours: boolean
   /** Back ends look up users all the time, for the check `presence`. */
   readonly lookups: boolean
   /**
@@ -333,6 +335,7 @@ function drawFeatures(seed: number) {
   return {
     pushLoss: 0,
     frozen: new Prng(seed, 'frozen').below(2) === 0,
+    detours: new Prng(seed, 'detours').below(2) === 0,
     lookups: new Prng(seed, 'lookups').below(2) === 0,
     rollback: 'none' as const,
     rooms: new Prng(seed, 'rooms').below(3) === 0,

@@ -52,8 +52,14 @@ function startProxy(folder: string, config: string): () => string {
 /**
  * Drains and undrains the nodes behind a generated proxy. Each of the three machines is a plain
  * HTTP server that responds with the id of its node.
+ * @param own the node on the machine of the proxy, which gets all calls that need no hashing.
  */
-export async function checkDrains(folder: string, ids: string[], hosts: string[]): Promise<void> {
+export async function checkDrains(
+  folder: string,
+  ids: string[],
+  hosts: string[],
+  own = ''
+): Promise<void> {
   const [first, second, third] = ids as [string, string, string]
   const [https, mqtt] = await freePorts(2)
   const held = new Set<ServerResponse>()
@@ -101,7 +107,10 @@ export async function checkDrains(folder: string, ids: string[], hosts: string[]
         return [...new Set(await Promise.all(answers))].sort()
       })
     )
-  const expectUsed = (...nodes: string[]) => expect.poll(used, soon).toEqual(Array(4).fill(nodes))
+  const expectUsed = (...nodes: string[]) => {
+    const preferred = nodes.includes(own) ? [own] : nodes
+    return expect.poll(used, soon).toEqual([preferred, preferred, nodes, nodes])
+  }
 
   await expectUsed(...ids)
   const open = post(https!, '/gateway/s1-t3')

@@ -131,6 +131,11 @@ export const kinds = {
   TABLE: kind(6, empty),
   LINK_PING: kind(7, empty),
   LINK_PONG: kind(8, empty),
+  /**
+   * Tests a path to a peer port before HELLO; the node echoes it. `via`: the node that forwards the
+   * connection, or empty. The padding fills IP packets, because some paths lose only large ones.
+   */
+  LINK_PROBE: kind(9, struct({ via: text(hardLimits.nameBytes), padding: blob(8_192) })),
 
   // Client and transfer
   CONNECT: kind(
@@ -460,8 +465,11 @@ export const kinds = {
 
   // Entry point and gateway
   LOAD: kind(120, empty),
-  /** Open client connections, and their limit. */
-  LOAD_OK: kind(121, struct({ connections: uint(), capacity: uint() }))
+  /** Open client connections, their limit, and whether the gateway's lease is being renewed. */
+  LOAD_OK: kind(
+    121,
+    struct({ connections: uint(), capacity: uint(), hasLease: added(optional(bool()), undefined) })
+  )
 } as const satisfies Record<string, Kind<never> | Kind<unknown>>
 
 export type KindName = keyof typeof kinds

@@ -19,6 +19,8 @@ export const featureLevels = {
   // Version 4.0.0.
   /** Sets drop the copies that conflict with the chosen history of a resumed set. */
   chosenHistory: 9,
+  /** Nodes forward detours and echo LINK_PROBE. */
+  detours: 9,
   /** The log marks background writes of records, and a second arbiter skips epochs. */
   housekeeping: 9,
   /** Routers keep the idempotency keys of messages for a time, not only the last 255. */

@@ -170,7 +170,7 @@ describe('channels between sets', () => {
     }
     world.settle()
     Object.assign(replica, { status: () => ({ commit: 0, applied: 0, quarantined: false }) })
-    expect(router.status().outboxes).toEqual([{ targetSet: 's2', items: 5_000 }])
+    expect(router.status().outboxes).toEqual([{ targetSet: 's2', items: 5_000, ageMs: 0 }])
     let sent = 0
     const send = env.send.bind(env)
     env.send = (to, packet) => {
@@ -178,6 +178,7 @@ describe('channels between sets', () => {
       return send(to, packet)
     }
     world.pass(60_000)
+    expect(router.status().outboxes[0]!.ageMs).toBe(60_000)
     expect(sent).toBeGreaterThan(0)
     expect(sent).toBeLessThan(30 * 64)
     sent = 0
@@ -190,7 +191,7 @@ describe('channels between sets', () => {
     world.cut.clear()
     world.pass(10_000)
     expect(copyOf(world, bob, p2pSession(ann, bob))).toEqual(upTo(1_000))
-    expect(router.status().outboxes).toEqual([{ targetSet: 's2', items: 0 }])
+    expect(router.status().outboxes).toEqual([{ targetSet: 's2', items: 0, ageMs: 0 }])
   })
 
   it('follows the leader of the other set by its hint', () => {

@@ -85,5 +85,9 @@ export interface RouterStatus {
   readonly lastEntryCommands: number
   /** Defined if the set has gone back in time, and refuses all requests. */
   readonly fence: FenceFacts | undefined
-  readonly outboxes: readonly { readonly targetSet: string; readonly items: number }[]
+  readonly outboxes: readonly {
+    readonly targetSet: string
+    readonly items: number
+    readonly ageMs: number
+  }[]
 }

@@ -28,9 +28,10 @@ export function announcementOf(
 export function loadOf(
   { limits }: TransferOptions,
   request: Packet,
-  connections: number
+  connections: number,
+  hasLease: boolean
 ): Packet<'LOAD_OK'> {
-  return answer(request, 'LOAD_OK', { connections, capacity: limits.connections })
+  return answer(request, 'LOAD_OK', { connections, capacity: limits.connections, hasLease })
 }
 
 /** The first answer to an accepted client. */

@@ -197,10 +197,10 @@ export class Transfer implements TransferRole {
       watch: (connection, atMs) => this.#watch(connection, atMs),
       announce: () => this.#announcer.announceNow(),
       // Without the arbiters, the table cannot show that a gateway has failed.
-      isDoubted: other =>
-        !this.#announcer.heard && this.#cutOff.missesOnly(other, this.#instance.silentMs)
+      isDoubted: other => !this.#announcer.heard && this.#cutOff.missesOnly(other),
+      isCutOffToo: other => this.#cutOff.includes(other)
     })
-    this.#cutOff = new CutOff(env, this.departure, { setId, nodeId, renewMs: times.renewMs })
+    this.#cutOff = new CutOff(env, this.departure, this.#instance, { ...options, ...who })
     const upkeep = { tick: () => this.#maintain() }
     this.#ticks = new TickList([...this.#requests.ticking(), this.#rooms, this.handlers, upkeep])
   }
@@ -236,7 +236,7 @@ export class Transfer implements TransferRole {
 
   /** Work that needs no exact time. */
   #maintain(): number {
-    this.#cutOff.tick(this.#instance.silentMs)
+    this.#cutOff.tick()
     this.traces.tick()
     this.#env.metrics.gauge('transfer_connections', this.#connections.size)
     this.#env.metrics.gauge('transfer_waiting_sign_ins', this.#signIns.size)
@@ -246,7 +246,9 @@ export class Transfer implements TransferRole {
 
   onPacket(from: EndpointId, received: Packet): void {
     const { kind } = received
-    if (kind === 'LOAD') this.#env.send(from, loadOf(this.#options, received, this.connections))
+    if (kind === 'LOAD') {
+      this.#env.send(from, loadOf(this.#options, received, this.connections, this.#cutOff.hasLease))
+    } else if (kind === 'LOAD_OK') this.#cutOff.onReport(from, received.payload.hasLease === true)
     else if (isForConnections(received)) this.#onRouterPacket(from, received)
     else if (kind === 'ROOM_BROADCAST') this.#rooms.onBroadcast(from, received)
     else if (isFrom(from, 'logic')) this.#caller.onPacket(from, received)
@@ -255,8 +257,8 @@ export class Transfer implements TransferRole {
     else if (!this.#announcer.onPacket(received)) this.#route.onPacket(from, received)
   }
 
-  onPeer(peer: EndpointId, up: boolean): void {
-    this.#cutOff.onPeer(peer, up)
+  onPeer(peer: EndpointId, up: boolean, refused = false): void {
+    this.#cutOff.onPeer(peer, up, refused)
     this.#route.onPeer(peer, up)
     this.#caller.onPeer(peer, up)
     if (!up) this.handlers.instances.remove(peer)

@@ -39,6 +39,8 @@ type Fields = Readonly<Record<string, unknown>>
 const signInTimeoutMs = 5_000
 /** A password can wait in two queues of the entry point. */
 export const passwordTimeoutMs = 20_000
+/** An isolated server has done nothing, and a retry may reach another server of its hostname. */
+const isolatedRetries = 2
 const logoutTimeoutMs = 2_000
 const pingTimeoutMs = 2_000
 /** The refusals of a proxy that concern the request. Its other answers mean NO_ENTRY_POINT. */
@@ -172,9 +174,12 @@ export class EntryApi {
       }
     }
     return await pRetry(attempt, {
-      retries: this.#urls.length - 1,
+      retries: this.#urls.length - 1 + isolatedRetries,
       minTimeout: 0,
-      shouldRetry: ({ error }) => isOfEntry(error as RingsetError)
+      shouldRetry: ({ error, attemptNumber }) =>
+        attemptNumber < this.#urls.length
+          ? isOfEntry(error as RingsetError)
+          : (error as RingsetError).facts?.reason === 'isolated' && !options.send
     })
   }
 

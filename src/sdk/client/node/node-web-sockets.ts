@@ -1,6 +1,7 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
 import { contextTrusting } from '@ringset/net/clients/gateway-sockets.ts'
+import { avoid } from '@ringset/net/dial/dial.ts'
 import { WriteTurn } from '@ringset/net/packet-stream.ts'
 import { turnEnd } from '@ringset/net/turn-end.ts'
 import { WebSocket } from 'ws'
@@ -20,8 +21,13 @@ export function webSockets(
 ): ClientTransports {
   const trust = { secureContext: contextTrusting(outbound.ca), agent: outbound.agent }
   const open: ClientTransports['open'] = async address => {
-    const tunnel = await outbound.tunnelTo(address)
-    const route = tunnel && { createConnection: () => tunnel }
+    const connection = await outbound.connectTo(address)
+    // The proxy at this IP address may not reach the gateway. Until it has, others are preferred.
+    const restore = avoid({
+      host: connection?.remoteAddress ?? '',
+      port: connection?.remotePort ?? 0
+    })
+    const route = connection && { createConnection: () => connection }
     let cause: Error | undefined
     const create: CreateWebSocket = url => {
       const options = {
@@ -35,12 +41,12 @@ export function webSockets(
         cause = refusedDial(address, statusCode!, headers['retry-after'])
         socket.terminate()
       })
-      return socket.on('error', error => {
+      return socket.once('open', restore).on('error', error => {
         cause ??= error
       })
     }
     return await openWebSocket(create, address).catch((error: RingsetError) => {
-      tunnel?.destroy()
+      connection?.destroy()
       if (cause === undefined || cause instanceof RingsetError) throw cause ?? error
       throw new RingsetError(error.code, `${error.message}: ${cause.message}`, error.facts, cause)
     })

@@ -4,10 +4,13 @@ import { type RequestOptions, request as secureRequest } from 'node:https'
 import { isIP, type Socket } from 'node:net'
 import { pipeline, Readable } from 'node:stream'
 import { connect as connectTls } from 'node:tls'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import { isWebSocket, preferringTcp } from '@ringset/core/base/host-port.ts'
 import { invalid } from '@ringset/core/protocol/arguments.ts'
 import { contextTrusting } from '@ringset/net/clients/gateway-sockets.ts'
+import { dialServer } from '@ringset/net/dial/dial-server.ts'
+import { DialingAgent } from '@ringset/net/dial/dialing-agent.ts'
 import { HttpConnections, openTunnel, proxyFor } from '@ringset/net/http-proxy.ts'
 import type { Fetch } from '../api.ts'
 
@@ -23,6 +26,8 @@ const redirectsMax = 5
 const redirectStatuses = [301, 302, 303, 307, 308]
 /** `Response` refuses a body with these statuses. */
 const emptyStatuses = [204, 205, 304]
+/** After these, another server of the same hostname may do better. */
+const unavailableStatuses = [502, 503, 504]
 
 /**
  * The way from a client in Node to its cluster: through the agent of the application, through the
@@ -32,6 +37,8 @@ export class Outbound {
   readonly ca: string | undefined
   readonly agent: Agent | undefined
   readonly #readsEnvironment: boolean
+  /** The direct connections, by protocol and by the authorities that they trust. */
+  readonly #pools = new Map<string, DialingAgent>()
   #forPolling: HttpConnections | undefined
   #forCalls: HttpConnections | undefined
 
@@ -58,18 +65,31 @@ export class Outbound {
    * Connects to a gateway through the proxy of the environment, with TLS if its scheme has it.
    * Resolves with undefined if no proxy applies. Rejects with UNREACHABLE.
    */
-  async tunnelTo(address: string): Promise<Socket | undefined> {
+  tunnelTo(address: string): Promise<Socket | undefined> {
+    return this.#connect(address, false)
+  }
+
+  /**
+   * Like `tunnelTo`, but without a proxy it connects directly, unless the application has an agent.
+   */
+  connectTo(address: string): Promise<Socket | undefined> {
+    return this.#connect(address, this.agent === undefined)
+  }
+
+  async #connect(address: string, mayDial: boolean): Promise<Socket | undefined> {
     let socket: Socket | undefined
     try {
       const proxy = this.#proxyOf(address)
-      if (proxy === undefined) return undefined
+      if (proxy === undefined && !mayDial) return undefined
       const url = httpUrlOf(address)
       const isSecure = url.protocol === 'https:'
-      const host = url.hostname.replace(/^\[|\]$/g, '')
+      const host = hostOf(url)
       const port = Number(url.port || (isSecure ? 443 : 80))
+      const secureContext = contextTrusting(this.ca)
+      if (proxy === undefined)
+        return await dialServer({ host, port }, isSecure ? { secureContext } : undefined)
       socket = (await openTunnel(proxy, host, port, connectTimeoutMs)).setNoDelay()
       if (!isSecure) return socket
-      const secureContext = contextTrusting(this.ca)
       socket = connectTls({ socket, host, secureContext, servername: isIP(host) ? '' : host })
       await once(socket, 'secureConnect', { signal: AbortSignal.timeout(connectTimeoutMs) })
       return socket
@@ -83,21 +103,26 @@ export class Outbound {
   /** Begins a request of long polling, which the caller may retry. */
   requestGateway(url: URL, options: RequestOptions): ClientRequest {
     const trusting = { ...options, secureContext: contextTrusting(this.ca) }
-    if (!this.#readsEnvironment) return this.#requestByAgent(url, trusting)
+    if (this.agent !== undefined) return send(url, { ...trusting, agent: this.agent })
+    if (!this.#isIndirect(url.href)) return this.#requestDirectly(url, trusting, 'gateways')
     this.#forPolling ??= new HttpConnections(true)
     return this.#forPolling.request(url, trusting)
   }
 
   /**
    * Sends requests for entry points and files. The `fetch` of Node uses neither the environment nor
-   * an agent.
+   * an agent, and cannot choose among the addresses of a hostname.
    */
   readonly fetch: Fetch = async (address, init = {}) => {
     let url = address
-    for (let redirects = 0; this.#isIndirect(url); redirects++) {
+    for (let redirects = 0; this.#isIndirect(url) || hasHostname(url); redirects++) {
       const response = await this.#fetchOnce(new URL(url), init)
       const location = response.headers.get('location')
       const isRedirect = location !== null && redirectStatuses.includes(response.status)
+      if (isRedirect && !this.#isIndirect(url) && init.headers !== undefined) {
+        await response.body?.cancel()
+        break
+      }
       // Only downloads are followed: they have no secret that another server could learn.
       if (!isRedirect || init.headers !== undefined || redirects === redirectsMax) return response
       await response.body?.cancel()
@@ -115,10 +140,7 @@ export class Outbound {
       if (body.type !== '') headers['content-type'] ??= body.type
     } else if (typeof body === 'string') headers['content-length'] = `${Buffer.byteLength(body)}`
     const options = { method, headers, ...(signal && { signal }) }
-    this.#forCalls ??= new HttpConnections()
-    const sent = this.agent
-      ? this.#requestByAgent(url, options)
-      : this.#forCalls.request(url, options)
+    const sent = this.#requestEntry(url, options)
     sent.on('error', () => {})
     const stream = body instanceof Blob ? body.stream() : body
     if (stream instanceof ReadableStream) pipeline(Readable.fromWeb(stream), sent, () => {})
@@ -132,9 +154,24 @@ export class Outbound {
     return new Response(content, { status, headers: Object.fromEntries(fields) })
   }
 
-  #requestByAgent(url: URL, options: RequestOptions): ClientRequest {
-    const send = url.protocol === 'https:' ? secureRequest : request
-    return send(url, { ...options, agent: this.agent })
+  #requestEntry(url: URL, options: RequestOptions): ClientRequest {
+    if (this.agent !== undefined) return send(url, { ...options, agent: this.agent })
+    if (!this.#isIndirect(url.href)) return this.#requestDirectly(url, options, 'entry')
+    this.#forCalls ??= new HttpConnections()
+    return this.#forCalls.request(url, options)
+  }
+
+  /** If the server is unavailable or does not respond, the next request tries another address. */
+  #requestDirectly(url: URL, options: RequestOptions, trust: 'entry' | 'gateways'): ClientRequest {
+    const { protocol } = url
+    const agent = getOrInsert(this.#pools, protocol + trust, () => new DialingAgent(protocol))
+    const sent = send(url, { ...options, agent })
+    return sent.once('socket', ({ remoteAddress = '', remotePort = 0 }) => {
+      sent.once('error', () => agent.leave(remoteAddress, remotePort))
+      sent.prependOnceListener('response', ({ statusCode }) => {
+        if (unavailableStatuses.includes(statusCode!)) agent.leave(remoteAddress, remotePort)
+      })
+    })
   }
 
   #isIndirect(address: string): boolean {
@@ -146,6 +183,16 @@ export class Outbound {
     const isUrl = /^\w+:\/\//.test(address) && URL.canParse(address.replace(/^\w+/, 'http'))
     return this.#readsEnvironment && isUrl ? proxyFor(httpUrlOf(address)) : undefined
   }
+}
+
+function send(url: URL, options: RequestOptions): ClientRequest {
+  return (url.protocol === 'https:' ? secureRequest : request)(url, options)
+}
+
+const hostOf = ({ hostname }: URL): string => hostname.replace(/^\[|\]$/g, '')
+
+function hasHostname(address: string): boolean {
+  return /^https?:/.test(address) && URL.canParse(address) && !isIP(hostOf(new URL(address)))
 }
 
 /** `HTTPS_PROXY` applies to all schemes with TLS, and `HTTP_PROXY` to the others. */

@@ -115,7 +115,11 @@ export class NodeReport {
           behind: status.lagMs >= lagWarningMs
         })),
         archive: role.archive(),
-        channels: outboxes.map(({ targetSet, items }) => ({ targetSet, waiting: items }))
+        channels: outboxes.map(({ targetSet, items, ageMs }) => ({
+          targetSet,
+          waiting: items,
+          ageMs
+        }))
       }
     })
   }

@@ -7,6 +7,7 @@ const healthy: ResourceReading = {
   writes: { pendingMs: 3, recentMs: 4 },
   lagMs: 0,
   processor: { running: 0.9, waiting: 0.1, stolen: 0, throttled: 0 },
+  detours: new Map(),
   congestions: new Map([['n3', { bytesPerSecond: 1e7, delayMs: 120 }]]),
   uptimeMs: 60_000
 }

@@ -12,6 +12,8 @@ export interface ResourceReading {
   readonly processor: ProcessorShares
   /** The congestion of the links to other nodes, by node id. */
   readonly congestions: ReadonlyMap<string, Congestion>
+  /** The links that take a detour: node id → the id of the forwarding node. */
+  readonly detours: ReadonlyMap<string, string>
   readonly uptimeMs: number
 }
 
@@ -31,7 +33,9 @@ const slowBytesPerSecond = 2_500_000
 
 /** The resources that are short, each with its figure. */
 export function shortagesOf(reading: ResourceReading): Shortage[] {
-  return [...diskShortage(reading), ...processorShortage(reading), ...linkShortages(reading)]
+  return [diskShortage, processorShortage, linkShortages, brokenLinks].flatMap(find =>
+    find(reading)
+  )
 }
 
 function diskShortage({ writes, lagMs }: ResourceReading): Shortage[] {
@@ -42,7 +46,7 @@ function diskShortage({ writes, lagMs }: ResourceReading): Shortage[] {
   const text = isHung
     ? `has a disk that hangs: a write has not finished after ${duration(figure)}`
     : `has a slow disk: a synced write takes ${duration(figure)}`
-  return [{ resource: 'disk', peer: '', figure, text, isHung }]
+  return [{ resource: 'disk', peer: '', via: '', figure, text, isHung }]
 }
 
 function processorShortage({ processor, lagMs, uptimeMs }: ResourceReading): Shortage[] {
@@ -58,7 +62,7 @@ function processorShortage({ processor, lagMs, uptimeMs }: ResourceReading): Sho
     running >= starvedShare && `is busy: it runs ${percent(running)} of the time`
   ].filter(text => text !== false)
   const text = `${cause ?? 'stalls repeatedly'}, and reacts up to ${duration(lagMs)} late`
-  return [{ resource: 'processor', peer: '', figure: lagMs, text, isHung: false }]
+  return [{ resource: 'processor', peer: '', via: '', figure: lagMs, text, isHung: false }]
 }
 
 function linkShortages({ congestions }: ResourceReading): Shortage[] {
@@ -66,7 +70,14 @@ function linkShortages({ congestions }: ResourceReading): Shortage[] {
     if (bytesPerSecond >= slowBytesPerSecond) return []
     const rate = `${((8 * bytesPerSecond) / 1e6).toPrecision(2)} Mbit/s`
     const text = `has a slow link to ${peer}: it carries ${rate}, and packets wait ${duration(delayMs)}`
-    return [{ resource: 'link', peer, figure: bytesPerSecond, text, isHung: false }]
+    return [{ resource: 'link', peer, via: '', figure: bytesPerSecond, text, isHung: false }]
+  })
+}
+
+function brokenLinks({ detours }: ResourceReading): Shortage[] {
+  return [...detours].map(([peer, via]) => {
+    const text = `has a broken link to ${peer}: traffic takes a detour through ${via}`
+    return { resource: 'detour', peer, via, figure: 1, text, isHung: false }
   })
 }
 

@@ -49,6 +49,8 @@ const coreHelp: Readonly<Record<string, string>> = {
   set_users: 'Users of the set who have a conversation.',
   set_sessions: 'Conversations that the set stores.',
   set_messages_total: 'Messages that the replica has stored, including copies from other sets.',
+  set_outbox_age_ms:
+    'On a leader: how long the oldest item for another set has waited at this leader.',
   set_outbox_items: 'On a leader: items that wait for delivery to other sets.',
 
   users_online: 'Users who are connected to the gateway.',
@@ -132,6 +134,10 @@ const coreHelp: Readonly<Record<string, string>> = {
   slow_disk_write_ms: 'While the disk is slow: the duration of a synced write.',
   hung_disk_write_ms: 'While the disk hangs: the age of the write in progress.',
   starved_process_lag_ms: 'While the process lacks CPU time: its recurring delay.',
+  link_detour:
+    '1 while the direct link to `peer` is broken, and the node `via` forwards its traffic.',
+  link_detours_total: 'Links that were opened through a detour.',
+  link_forwarded_detours: 'Detours of other processes that this node forwards.',
   slow_link_bytes_per_second: 'While packets wait for a slow link to `peer`: what it carries.',
 
   storage_batch_ms: 'Duration of a write to the database, including fsync.',

@@ -17,6 +17,8 @@ export interface MonitorPortOptions {
   unreadiness(gateway?: string): readonly string[]
   /** The newest routing table, for `/drained`. A relay has none. */
   table?(): RoutingTable | undefined
+  /** The nodes that this machine cannot reach directly, so that its proxy must avoid them. */
+  detoured?(): readonly string[]
 }
 
 export interface MonitorPort extends HostPort {
@@ -47,7 +49,7 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
     else if (path === '/readyz') {
       const reasons = options.unreadiness(new URLSearchParams(query).get('gateway') ?? undefined)
       send(response, reasons.length === 0 ? 200 : 503, `${reasons.join('\n') || 'ok'}\n`)
-    } else if (path === '/drained') sendDrained(response, options.table?.(), query === 'features')
+    } else if (path === '/drained') sendDrained(response, options, query)
     else send(response, 404, 'the paths are /metrics, /healthz, /readyz and /drained\n')
   }
 
@@ -72,15 +74,18 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
 
 /**
  * Sends one line of words, for the shell script of a proxy: the epoch, and the drained nodes.
- * @param withFeatures adds the word without which a proxy of version 3.0.0 sends no PROXY header.
+ * @param query `detours` adds the nodes behind broken links, for a proxy on this machine.
+ * `features` adds the word without which a proxy of version 3.0.0 sends no PROXY header.
  */
 function sendDrained(
   response: ServerResponse,
-  table: RoutingTable | undefined,
-  withFeatures: boolean
+  options: MonitorPortOptions,
+  query: string | undefined
 ): void {
-  const features = withFeatures ? ['+proxy-protocol'] : []
-  const nodes = table?.drainedZones?.flatMap(zone => zone.nodes) ?? []
+  const features = query === 'features' ? ['+proxy-protocol'] : []
+  const table = options.table?.()
+  const drained = table?.drainedZones?.flatMap(zone => zone.nodes) ?? []
+  const nodes = query === 'detours' ? [...drained, ...(options.detoured?.() ?? [])] : drained
   if (table === undefined) send(response, 503, 'there is no routing table\n')
   else send(response, 200, `${[table.epoch, ...nodes, ...features].join(' ')}\n`)
 }

@@ -82,8 +82,9 @@ function addHost(out: Exposition, { config: { watermarks } }: NodeParts): void {
 
 /** Adds the series of shortages, which exist only during a shortage. */
 function addShortages(out: Exposition, { shortages }: NodeParts): void {
-  for (const { resource, peer, figure, isHung } of shortages.check()) {
+  for (const { resource, peer, via, figure, isHung } of shortages.check()) {
     if (resource === 'link') out.gauge('slow_link_bytes_per_second', figure, { peer })
+    else if (resource === 'detour') out.gauge('link_detour', figure, { peer, via })
     else if (resource === 'processor') out.gauge('starved_process_lag_ms', figure)
     else out.gauge(isHung ? 'hung_disk_write_ms' : 'slow_disk_write_ms', figure)
   }
@@ -130,6 +131,8 @@ function addRoles(out: Exposition, roles: NodeRoles, table: RoutingTable | undef
       out.gauge('archive_last_behind_timestamp_ms', archive.behindAtMs, { set })
     }
     if (leading) out.gauge('set_outbox_items', waiting, labels)
+    if (leading)
+      out.gauge('set_outbox_age_ms', Math.max(0, ...outboxes.map(it => it.ageMs)), labels)
     for (const { sink, waiting, lagMs, missed, setAside } of role.sinks()) {
       out.gauge('sink_waiting_events', waiting, { set, sink })
       out.gauge('sink_set_aside_events', setAside, { set, sink })

@@ -150,6 +150,7 @@ export class EntryPoints {
           await routes.call(uid, 'END_SIGN_INS', { uid, ids: [...ids] })
         },
         ensureDemoGroup: () => ensureDemoGroup(routes),
+        refuseIfIsolated: parts.isolation.refuse,
         isDrained: () => context.isDrained(),
         table: () => keeper.view()
       })

@@ -35,5 +35,12 @@ export function openDispatcher(
   }
   const confirmKeys = () => routes.confirmTable()
   const recordRequest = parts.requestLog.record
-  return new Dispatcher(ports, { nodeId: node.id, methods, audit, confirmKeys, recordRequest })
+  return new Dispatcher(ports, {
+    nodeId: node.id,
+    methods,
+    audit,
+    confirmKeys,
+    recordRequest,
+    refuseIfIsolated: parts.isolation.refuse
+  })
 }

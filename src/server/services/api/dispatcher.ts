@@ -94,6 +94,8 @@ export interface DispatcherOptions {
   readonly audit: AuditLog
   /** Resolves when the table has no key that was revoked before the start of this process. */
   confirmKeys(): Promise<void>
+  /** Throws while this node cannot reach the rest of the cluster. */
+  refuseIfIsolated?(): void
   /** Gets each finished call. */
   readonly recordRequest?: RecordRequest
 }
@@ -208,6 +210,7 @@ export class Dispatcher {
 
   /** Rejects with API_KEY_INVALID, API_KEY_EXPIRED, NO_TABLE, and as `UserCallers` does. */
   async authenticate(authorization: string | undefined, method?: DescMethod): Promise<KeyCaller> {
+    this.#options.refuseIfIsolated?.()
     const secret = secretOf(authorization)
     if (secret && isToken(secret)) {
       const isConnected =

@@ -36,6 +36,8 @@ export interface EntryServerOptions extends ApiOptions {
   readonly fileStoreUrl?: string | undefined
   readonly services: readonly EntryService[]
   readonly addConsole?: EntryExtension | undefined
+  /** Throws while this node cannot reach the rest of the cluster. */
+  refuseIfIsolated?(): void
 }
 
 /** Adds routes with their own hooks and error handler. */
@@ -145,7 +147,9 @@ async function addServices(
   })
   api.addHook('onRequest', async ({ routeOptions: { url } }) => {
     // These two only describe the entry point.
-    if (url !== '/v1/sign-in' && url !== '/v1/openapi.json') requireOpen(options.table().table)
+    if (url === '/v1/sign-in' || url === '/v1/openapi.json') return
+    options.refuseIfIsolated?.()
+    requireOpen(options.table().table)
   })
   const extendDeadline = ({ raw }: FastifyRequest): void => http.extend(raw.socket)
   const shared = { ...users, records: options.records, verifier: new SignIn(options) }

@@ -26,7 +26,7 @@ it.each<[string, Faults, string, string]>([
   ['one unreachable gateway', cut(['a'], [clients]), 'prompt', 'prompt'],
   ['only unreachable gateways', cut(['a', 'b'], [clients]), 'none', 'none'],
   ['pressure in the other set', { degraded: ['z'] }, 'prompt', 'progress'],
-  ['one broken link', cut(['a'], ['b']), 'partial', 'partial']
+  ['one broken link', cut(['a'], ['b']), 'prompt', 'prompt']
 ])('the duty within a set and across sets, with %s', (_, faults, within, across) => {
   expect(dutyOf(layout, faults, { sets: ['s1'] })).toBe(within)
   expect(dutyOf(layout, faults, { sets: ['s1', 's2'] })).toBe(across)

@@ -10,6 +10,8 @@ export interface SetLayout {
 export interface Layout {
   readonly nodes: readonly string[]
   readonly sets: ReadonlyMap<string, SetLayout>
+  /** The nodes that can forward a detour. Default: all. */
+  readonly forwarders?: readonly string[]
 }
 
 /** Stands for all devices at one end of a cut. */
@@ -59,9 +61,15 @@ function hasLink(faults: Faults, a: string, b: string): boolean {
   return isUp(faults, a) && isUp(faults, b) && !isCut(faults, a, b) && !isCut(faults, b, a)
 }
 
-/** Whether two nodes, or a back end and a node, can exchange packets under the faults. */
-function canTalk(_layout: Layout, faults: Faults, a: string, b: string): boolean {
-  return hasLink(faults, a, b)
+/** Whether two nodes, or a back end and a node, can exchange packets, directly or by a detour. */
+function canTalk(
+  { nodes, forwarders = nodes }: Layout,
+  faults: Faults,
+  a: string,
+  b: string
+): boolean {
+  const connects = (via: string): boolean => hasLink(faults, a, via) && hasLink(faults, via, b)
+  return hasLink(faults, a, b) || forwarders.some(connects)
 }
 
 /** The nodes with any role of these sets. */
@@ -112,11 +120,10 @@ function isPartial(layout: Layout, faults: Faults, needs: Needs, side: string[])
   if (backend !== undefined && side.some(node => !talks(backend, node))) return true
   const rest = nodesOfSets(layout, sets).filter(node => isUp(faults, node) && !side.includes(node))
   const isUneven = side.some(a => side.some(b => !talks(a, b)) || rest.some(b => talks(a, b)))
-  const isOneWay = side.some(a => rest.some(b => isCut(faults, a, b) !== isCut(faults, b, a)))
-  // A gateway sheds its clients only if it has lost contact with all other processes of its set.
+  // A minority that has the arbiters marks the other gateways as down, and keeps its clients.
   const { gateways } = layout.sets.get(sets[0]!)!
   const keepsClients =
     backend === undefined &&
     rest.some(a => gateways.includes(a) && rest.some(b => a !== b && talks(a, b)))
-  return isUneven || isOneWay || keepsClients
+  return isUneven || keepsClients
 }

@@ -2,6 +2,7 @@ import type { LinkWindow } from '@ringset/core/limits'
 import { type CarryMode, TableCarrier } from '@ringset/core/protocol/carrier.ts'
 import { type EndpointId, observerEndpoint } from '@ringset/core/protocol/endpoint.ts'
 import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { PathSelector } from '@ringset/core/protocol/paths/path-selector.ts'
 import { LinkUse } from '@ringset/core/protocol/table/link-use.ts'
 import type { SimProcess } from './sim-process.ts'
 
@@ -22,8 +23,11 @@ export class Side {
   other!: Side
   /** This process considers the connection open. */
   open = false
-  /** Whether packets from here are held back. */
+  /** Whether packets from here are held back, on the path of the connection. */
   cut = false
+  /** Whether the direct path from here is cut. */
+  isDirectCut = false
+  selector: PathSelector | undefined
   /** Factor by which packets from here take longer than usual. */
   slowFactor = 1
   /** The bandwidth from this side; 0 means unlimited. */
@@ -65,6 +69,7 @@ export class Side {
     this.open = false
     this.held = []
     this.waiting = []
+    this.selector = undefined
     this.state = 'unknown'
     this.peerBootId = 0
     this.silentSince = 0
@@ -76,6 +81,7 @@ export class Side {
     const isOfNodes = [own, peer].every(one => one.endpoints.includes(observerEndpoint(one.nodeId)))
     this.use = isOfNodes ? new LinkUse(own.nodeId, peer.nodeId, own.nowMs()) : undefined
     this.open = true
+    this.cut = false
     this.held = []
     this.window = undefined
     this.freeAtMs = 0
@@ -98,6 +104,10 @@ export class Link {
   dialing = false
   failures = 0
   silences = 0
+  /** The node that forwards the connection. */
+  via: SimProcess | undefined
+  /** When the path of the connection was last cut. */
+  cutAtMs = 0
 
   constructor(a: SimProcess, b: SimProcess) {
     this.number = a.index * 64 + b.index

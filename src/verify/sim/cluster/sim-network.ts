@@ -2,12 +2,13 @@ import { ByteWriter } from '@ringset/core/base/bytes.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
 import { LinkWindow } from '@ringset/core/limits'
-import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import { type EndpointId, observerEndpoint } from '@ringset/core/protocol/endpoint.ts'
 import { decodeFrame, encodeFrame } from '@ringset/core/protocol/packets/frame.ts'
 import { answer, isUrgent, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { type Envelope, Link, type Side } from './sim-link.ts'
+import { SimPaths } from './sim-paths.ts'
 import type { SimProcess } from './sim-process.ts'
 
 interface NetworkContext extends SimContext {
@@ -36,6 +37,7 @@ const probeHeader = { sequence: 1 }
 export class SimNetwork {
   readonly #world: NetworkContext
   readonly #random: Prng
+  readonly #paths: SimPaths
   readonly links: Link[] = []
   readonly #homes = new Map<EndpointId, SimProcess>()
   readonly #sides: (Side | undefined)[][] = []
@@ -44,6 +46,11 @@ export class SimNetwork {
   constructor(world: NetworkContext) {
     this.#world = world
     this.#random = new Prng(world.seed, 'network')
+    this.#paths = new SimPaths(world, {
+      node: nodeId => this.#homes.get(observerEndpoint(nodeId)),
+      side: (from, to) => this.#side(from, to),
+      open: (link, via) => this.#open(link, via)
+    })
   }
 
   /** Sets the processes. Call it once. */
@@ -72,7 +79,24 @@ export class SimNetwork {
   /** Cuts or restores the direction from one process to another. */
   setCut(from: SimProcess, to: SimProcess, cut: boolean): void {
     const side = this.#side(from, to)
-    if (side === undefined || side.cut === cut) return
+    if (side === undefined) return
+    side.isDirectCut = cut
+    if (cut) this.#paths.watch(side.link)
+    this.#followPath(side)
+    for (const process of [from, to]) this.#followDetoursVia(process)
+  }
+
+  #followDetoursVia(process: SimProcess): void {
+    for (const { a, b } of this.links.filter(({ via }) => via === process)) {
+      this.#followPath(a)
+      this.#followPath(b)
+    }
+  }
+
+  #followPath(side: Side): void {
+    const cut = !this.#paths.passes(side, side.link.via)
+    if (side.cut === cut) return
+    if (cut && !side.other.cut) side.link.cutAtMs = this.#world.kernel.nowMs()
     side.cut = cut
     this.#refresh(side.link)
     if (!cut) this.#releaseHeld(side)
@@ -104,7 +128,12 @@ export class SimNetwork {
     this.#close(link.b)
   }
 
+  #resetDetoursVia(process: SimProcess): void {
+    for (const { a, b, via } of this.links) if (via === process) this.reset(a.process, b.process)
+  }
+
   started(process: SimProcess): void {
+    this.#resetDetoursVia(process)
     for (const link of this.#linksOf(process)) {
       const own = link.a.process === process ? link.a : link.b
       own.forget()
@@ -115,6 +144,8 @@ export class SimNetwork {
   }
 
   stopped(process: SimProcess, kind: 'killed' | 'powerLoss'): void {
+    if (kind === 'killed') this.#resetDetoursVia(process)
+    else this.#followDetoursVia(process)
     for (const link of this.#linksOf(process)) {
       const own = link.a.process === process ? link.a : link.b
       const wasOpen = own.open
@@ -138,6 +169,7 @@ export class SimNetwork {
 
   /** Called when a process was paused, resumed, or lost power. */
   refresh(process: SimProcess): void {
+    this.#followDetoursVia(process)
     for (const link of this.#linksOf(process)) this.#refresh(link)
   }
 
@@ -252,7 +284,8 @@ export class SimNetwork {
     const nowMs = kernel.nowMs()
     const { latencyMinMs, latencyMeanMs } = swarm
     const drawnMs = latencyMinMs - latencyMeanMs * Math.log(1 - this.#random.float())
-    const travelMs = drawnMs * side.slowFactor + Math.max(side.freeAtMs - nowMs, 0)
+    const hops = side.link.via === undefined ? 1 : 2
+    const travelMs = hops * drawnMs * side.slowFactor + Math.max(side.freeAtMs - nowMs, 0)
     if (overtakes) {
       side.urgentAtMs = Math.max(nowMs + travelMs, side.urgentAtMs + 1e-6)
       kernel.schedule(side.urgentAtMs - nowMs, event)
@@ -369,7 +402,7 @@ export class SimNetwork {
     const attempt = ++link.attempt
     link.dialing = true
     const roundTripMs = 2 * (swarm.latencyMinMs + swarm.latencyMeanMs)
-    const reachable = !a.cut && !b.cut && other.process.powered
+    const reachable = !a.isDirectCut && !b.isDirectCut && other.process.powered
     const silent = !reachable || (other.process.alive && other.process.paused)
     kernel.schedule(silent ? handshakeMs : roundTripMs, () => {
       if (link.attempt !== attempt || link.whole) return
@@ -383,14 +416,15 @@ export class SimNetwork {
 
   #mayOpen({ a, b }: Link): boolean {
     const ready = (process: SimProcess): boolean => process.alive && !process.paused
-    return !a.cut && !b.cut && ready(a.process) && ready(b.process)
+    return !a.isDirectCut && !b.isDirectCut && ready(a.process) && ready(b.process)
   }
 
-  #open(link: Link): void {
+  #open(link: Link, via?: SimProcess): void {
     this.#world.trace.event(this.#world.kernel.nowMs(), 'open', link.number)
     link.connection++
     link.failures = 0
     link.dialing = false
+    link.via = via
     const sides = [link.a, link.b]
     for (const side of sides) {
       side.begin(side.process.carry)

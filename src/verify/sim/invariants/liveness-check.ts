@@ -1,4 +1,5 @@
 import { Prng } from '@ringset/core/base/prng.ts'
+import { allowsDetours, peerAddresses } from '@ringset/core/protocol/paths/machines.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import {
@@ -74,7 +75,10 @@ function layoutOf(world: World, view: TableView): Layout {
     const roles = { gateways: hosts('transfer'), logics: hosts('logic') }
     return [id, { voters: places.map(({ nodeId }) => nodeId), ...roles }] as const
   })
-  return { nodes: topology.nodes.map(({ id }) => id), sets: new Map(sets) }
+  const { table } = view
+  const forwarders =
+    world.swarm.detours && allowsDetours(table) ? [...peerAddresses(table).keys()] : []
+  return { nodes: topology.nodes.map(({ id }) => id), sets: new Map(sets), forwarders }
 }
 
 /** The timeouts of the simulated replicas, links and devices. */

@@ -1,8 +1,20 @@
 import { otherAddress, PairHarness } from '@ringset/test/support/transfer-harness.ts'
 import { describe, expect, it } from 'vitest'
+import { packet } from '#protocol/packets/packet.ts'
 
 /** A gateway whose lease is not renewed. */
 class LonelyHarness extends PairHarness {
+  /** Advances the time while only the other gateway answers. */
+  hearing(hasLease: boolean, ms: number): void {
+    for (let left = ms; left > 0; left -= 500) {
+      this.alone(500)
+      this.transfer.onPacket(
+        'transfer/t9',
+        packet('LOAD_OK', { connections: 0, capacity: 9, hasLease })
+      )
+    }
+  }
+
   /** Advances the time without answers. */
   alone(ms: number): void {
     for (const end = this.env.now + ms; this.env.now < end; ) {
@@ -32,14 +44,36 @@ describe('a gateway without contact with its set', () => {
     ['a router', 'router/s1/2'],
     ['a gateway', 'transfer/t9'],
     ['a logic', 'logic/l2']
-  ])('stays as long as %s elsewhere is connected', (_, peer) => {
+  ])('stays as long as %s elsewhere is connected, and the others have exited', (_, peer) => {
     const harness = new LonelyHarness()
     const connId = harness.online()
+    for (const id of [1, 2, 3]) harness.transfer.onPeer(`router/s1/${id}`, false, true)
     harness.transfer.onPeer(peer, true)
     harness.alone(10_000)
     expect(harness.asked([connId])).toEqual([])
     harness.transfer.onPeer(peer, false)
     harness.alone(600)
+    expect(harness.asked([connId])).toEqual([connId])
+  })
+
+  it('sheds its clients only when another gateway keeps reporting a lease', () => {
+    const harness = new LonelyHarness()
+    const connId = harness.online()
+    harness.transfer.onPeer('transfer/t9', true)
+    harness.hearing(false, 10_000)
+    harness.hearing(true, 2_000)
+    harness.hearing(false, 500)
+    harness.hearing(true, 2_500)
+    expect(harness.asked([connId])).toEqual([])
+    harness.hearing(true, 2_000)
+    expect(harness.asked([connId])).toEqual([connId])
+  })
+
+  it('sheds its clients on the minority side of a partition', () => {
+    const harness = new LonelyHarness()
+    const connId = harness.online()
+    harness.transfer.onPeer('logic/l2', true)
+    harness.alone(4_000)
     expect(harness.asked([connId])).toEqual([connId])
   })
 

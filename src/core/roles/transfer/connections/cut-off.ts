@@ -1,70 +1,141 @@
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { logicEndpoint, routerEndpoint, transferEndpoint } from '#protocol/endpoint.ts'
+import { packet } from '#protocol/packets/packet.ts'
+import { onOtherMachines } from '#protocol/paths/machines.ts'
 import type { RoleEnv } from '#protocol/role.ts'
+import type { Instance } from '../instance.ts'
 import type { Departure } from './departure.ts'
 
-/** After this many renewal intervals without a renewed lease, a gateway may be cut off. */
+/** After this many renewal intervals without a renewal, a gateway counts as without a lease. */
 const silentRenewals = 1.5
+/**
+ * Another gateway must report its lease for this many renewal intervals. After an election, the
+ * gateways find the new leader at different times, and the slower ones must keep their clients.
+ */
+const reportedRenewals = 2.5
 
 export interface CutOffOptions {
+  readonly id: string
   readonly setId: string
   readonly nodeId: string
+  /** Of the peer port of the node. */
+  readonly address: string
   /** Interval at which the gateway renews its lease. */
   readonly renewMs: number
 }
 
 /**
- * Detects that this gateway has lost contact with its whole set while its clients can still reach
- * it. It cannot serve them then, but another gateway may. A set that has only lost its leader or
- * its majority does not count: its other processes are still reachable.
+ * Makes a gateway without a lease shed its clients if another gateway may serve them: when another
+ * one reports a lease, when its machine is isolated, or when it is on the minority side of a
+ * partition. A set that only lacks a leader keeps its clients, and causes no reconnect storm.
  */
 export class CutOff {
   readonly #env: RoleEnv
   readonly #departure: Departure
+  readonly #instance: Instance
   readonly #options: CutOffOptions
   readonly #up = new Set<EndpointId>()
+  /** The peers whose processes have exited. */
+  readonly #exited = new Set<EndpointId>()
+  /** The gateways that report a lease while this one has none: their first and last report. */
+  readonly #reports = new Map<
+    EndpointId,
+    { readonly firstAtMs: number; readonly lastAtMs: number }
+  >()
+  #nextPollAtMs = 0
 
-  constructor(env: RoleEnv, departure: Departure, options: CutOffOptions) {
+  constructor(env: RoleEnv, departure: Departure, instance: Instance, options: CutOffOptions) {
     this.#env = env
     this.#departure = departure
+    this.#instance = instance
     this.#options = options
   }
 
-  onPeer(peer: EndpointId, up: boolean): void {
-    if (up) this.#up.add(peer)
-    else this.#up.delete(peer)
+  get hasLease(): boolean {
+    return this.#instance.silentMs < silentRenewals * this.#options.renewMs
   }
 
-  /**
-   * @param silentMs time since the last renewal of the lease, or since the first request for it.
-   */
-  tick(silentMs: number): void {
-    const cutOff = silentMs >= silentRenewals * this.#options.renewMs && !this.#reachesOthers()
+  onPeer(peer: EndpointId, up: boolean, hasExited: boolean): void {
+    if (hasExited) this.#exited.add(peer)
+    else this.#exited.delete(peer)
+    if (up) this.#up.add(peer)
+    else this.#up.delete(peer)
+    this.#reports.delete(peer)
+  }
+
+  /** Another gateway has answered the poll. */
+  onReport(gateway: EndpointId, hasLease: boolean): void {
+    const lastAtMs = this.#env.nowMs()
+    const firstAtMs = this.#reports.get(gateway)?.firstAtMs ?? lastAtMs
+    if (hasLease) this.#reports.set(gateway, { firstAtMs, lastAtMs })
+    else this.#reports.delete(gateway)
+  }
+
+  tick(): void {
+    const { hasLease } = this
+    if (hasLease) this.#reports.clear()
+    else this.#poll()
+    const cutOff =
+      !hasLease && (this.#isServedElsewhere() || this.#isIsolated() || this.#isInMinority())
     if (cutOff === this.#departure.cutOff) return
     if (cutOff && this.#departure.leaving) return
     const { log, metrics } = this.#env
+    const silentMs = this.#instance.silentMs
     log.warn(cutOff ? 'transfer_cut_off' : 'transfer_heard_again', { silentMs })
     if (cutOff) metrics.count('transfer_cut_offs_total')
     this.#departure.setCutOff(cutOff)
   }
 
   /** Whether the lease is renewed in time, but the other gateway is not connected. */
-  missesOnly(gatewayId: string, silentMs: number): boolean {
-    const isRenewed = silentMs < silentRenewals * this.#options.renewMs
-    return isRenewed && !this.#up.has(transferEndpoint(gatewayId))
+  missesOnly(gatewayId: string): boolean {
+    return this.hasLease && !this.#up.has(transferEndpoint(gatewayId))
   }
 
-  /** Whether any process of the set on another node is connected. */
-  #reachesOthers(): boolean {
-    const { setId, nodeId } = this.#options
-    const set = this.#env.table().set(setId)
-    if (set === undefined) return true
-    const elsewhere = (place: { readonly nodeId: string }): boolean => place.nodeId !== nodeId
-    const { routers, transfers, logics } = set
+  /** Whether another gateway is cut off together with this one, and would send clients back. */
+  includes(gatewayId: string): boolean {
+    const gateway = transferEndpoint(gatewayId)
+    return this.#departure.cutOff && this.#up.has(gateway) && !this.#reports.has(gateway)
+  }
+
+  #poll(): void {
+    const { id, setId, renewMs } = this.#options
+    const nowMs = this.#env.nowMs()
+    if (nowMs < this.#nextPollAtMs) return
+    this.#nextPollAtMs = nowMs + renewMs / 2
+    for (const other of this.#env.table().set(setId)?.transfers ?? []) {
+      if (other.id === id || other.state !== 'up') continue
+      this.#env.send(transferEndpoint(other.id), packet('LOAD', {}))
+    }
+  }
+
+  #isServedElsewhere(): boolean {
+    const leastMs = reportedRenewals * this.#options.renewMs
+    return [...this.#reports.values()].some(it => it.lastAtMs - it.firstAtMs >= leastMs)
+  }
+
+  /** Whether a majority of the routers and a gateway are silent, and so may work elsewhere. */
+  #isInMinority(): boolean {
+    const { setId, nodeId: own } = this.#options
+    const { routers = [], transfers = [] } = this.#env.table().set(setId) ?? {}
+    const isSilent = (entry: { nodeId: string; state: string }, peer: EndpointId): boolean =>
+      entry.nodeId !== own && entry.state === 'up' && !this.#up.has(peer) && !this.#exited.has(peer)
+    const voters = routers.filter(({ role }) => role === 'voter')
+    const silent = voters.filter(it => isSilent(it, routerEndpoint(setId, it.replicaId)))
     return (
-      routers.some(it => elsewhere(it) && this.#up.has(routerEndpoint(setId, it.replicaId))) ||
-      transfers.some(it => elsewhere(it) && this.#up.has(transferEndpoint(it.id))) ||
-      logics.some(it => elsewhere(it) && this.#up.has(logicEndpoint(it.id)))
+      2 * silent.length > voters.length &&
+      transfers.some(it => isSilent(it, transferEndpoint(it.id)))
     )
+  }
+
+  #isIsolated(): boolean {
+    const { setId } = this.#options
+    const set = this.#env.table().set(setId)
+    if (set === undefined) return false
+    const processes = [
+      ...set.routers.map(it => ({ ...it, endpoint: routerEndpoint(setId, it.replicaId) })),
+      ...set.transfers.map(it => ({ ...it, endpoint: transferEndpoint(it.id) })),
+      ...set.logics.map(it => ({ ...it, endpoint: logicEndpoint(it.id) }))
+    ]
+    return !onOtherMachines(this.#options, processes).some(it => this.#up.has(it.endpoint))
   }
 }

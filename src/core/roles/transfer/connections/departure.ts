@@ -35,6 +35,8 @@ export interface DepartureOptions {
   announce(): void
   /** Whether this gateway could serve, and another one seems dead although the table says `up`. */
   isDoubted(gatewayId: string): boolean
+  /** See `CutOff.includes`. */
+  isCutOffToo(gatewayId: string): boolean
 }
 
 /**
@@ -273,12 +275,13 @@ export class Departure {
   }
 
   #otherGateways(scheme: ClientScheme): string[] {
-    const { id, setId, standbys, isDoubted } = this.#options
+    const { id, setId, standbys, isDoubted, isCutOffToo } = this.#options
     const view = this.#env.table()
     // Gateways of drained zones must not send their clients to each other.
     const isForZone = this.#isZoneDrained && !this.leaving
     const isWanted = (other: TransferEntry): boolean =>
       other.id !== id &&
+      !isCutOffToo(other.id) &&
       !(isForZone && (isDrained(view.table, other.nodeId) || isDoubted(other.id)))
     return addressesOf(view, setId, scheme, standbys, isWanted)
   }

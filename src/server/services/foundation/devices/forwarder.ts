@@ -1,15 +1,13 @@
 import { type Duplex, duplexPair } from 'node:stream'
-import { connect } from 'node:tls'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { isTranslated, schemeOf } from '@ringset/core/base/host-port.ts'
 import { gatewayRank } from '@ringset/core/limits'
+import { transferEndpoint } from '@ringset/core/protocol/endpoint.ts'
 import type { TransferEntry } from '@ringset/core/protocol/table/table.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import { parseAddress } from '@ringset/net/address.ts'
 import { gatewayTag, type PollingPeers } from '@ringset/net/clients/polling-links.ts'
-import type { Current } from '@ringset/net/reloaded.ts'
-import type { Credential } from '@ringset/net/tls/credential.ts'
-import { dialOptions, forwardProtocol } from '@ringset/net/tls/tls-dial.ts'
+import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import { forwardProtocol } from '@ringset/net/tls/tls-dial.ts'
 import { ignoreError } from '@ringset/net/transports/socket-transport.ts'
 
 /** Limit of simultaneous handshakes: the links between nodes need the same ports. */
@@ -34,7 +32,7 @@ const namedProtocols = ['client', 'polling'] as const
 
 export interface ForwarderOptions {
   readonly nodeId: string
-  readonly credential: Current<Credential>
+  readonly network: Pick<PeerNetwork, 'paths' | 'interest'>
   table(): TableView
   /** Ids of the gateways that get clients only when the others have failed. */
   readonly standbys: readonly string[]
@@ -123,10 +121,10 @@ export class Forwarder {
 
   /**
    * The gateways of a user's set that serve a protocol, in the order of preference. Among equals,
-   * those on this node come first, and the others in random order.
+   * those on this node come first, then those with a direct link, each in random order.
    */
   #gatewaysOf(uid: string, protocol: ForwardedProtocol): TransferEntry[] {
-    const { table, nodeId, standbys } = this.#options
+    const { table, nodeId, standbys, network } = this.#options
     const view = table()
     const gateways = view.set(view.owner(view.slotOf(uid))?.setId ?? '')?.transfers ?? []
     return gateways
@@ -136,34 +134,22 @@ export class Forwarder {
       )
       .map(gateway => {
         const rank = gatewayRank(view.table, gateway, { isStandby: standbys.includes(gateway.id) })
-        return { gateway, rank: 2 * rank + Number(gateway.nodeId !== nodeId) + Math.random() }
+        const hops =
+          Number(gateway.nodeId !== nodeId) + Number(network.paths.viaOf(gateway.nodeId) !== '')
+        return { gateway, rank: 3 * rank + hops + Math.random() }
       })
       .sort((a, b) => a.rank - b.rank)
       .map(({ gateway }) => gateway)
   }
 
-  #dial(
-    { id, nodeId, address }: TransferEntry,
-    protocol: ForwardedProtocol
-  ): Promise<Duplex | undefined> {
-    return new Promise(resolve => {
-      const socket = connect({
-        ...parseAddress(address),
-        ...dialOptions(this.#options.credential.value, 'peer', nodeId),
-        ALPNProtocols: [forwardProtocol]
-      })
-      const timer = setTimeout(() => socket.destroy(), dialTimeoutMs)
-      const done = (result?: Duplex): void => {
-        clearTimeout(timer)
-        resolve(result)
-      }
-      socket.on('error', () => socket.destroy()).once('close', () => done())
-      socket.once('secureConnect', () => {
-        const line = protocol === 'translated' ? id : `${protocol}\t${id}`
-        socket.setNoDelay().setKeepAlive(true, keepAliveMs).write(`${line}\n`)
-        done(socket)
-      })
-    })
+  async #dial(gateway: TransferEntry, protocol: ForwardedProtocol): Promise<Duplex | undefined> {
+    const { network } = this.#options
+    // The link to the node detects a broken path.
+    network.interest(transferEndpoint(gateway.id))
+    const socket = await network.paths.openStream(gateway, forwardProtocol).catch(() => undefined)
+    const line = protocol === 'translated' ? gateway.id : `${protocol}\t${gateway.id}`
+    socket?.setNoDelay().setKeepAlive(true, keepAliveMs).write(`${line}\n`)
+    return socket
   }
 
   async #takeTurn(): Promise<void> {

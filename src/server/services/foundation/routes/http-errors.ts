@@ -115,6 +115,6 @@ export function failureOf({ code, message, remedy, facts }: RingsetError): objec
     remedy,
     ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
     ...(ticket ? { ticket } : {}),
-    ...(reason === 'clock' ? { reason } : {})
+    ...(reason === 'clock' || reason === 'isolated' ? { reason } : {})
   }
 }

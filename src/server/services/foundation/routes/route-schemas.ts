@@ -23,9 +23,11 @@ const failure = z.object({
   remedy: z.string(),
   ticket: z.string().optional().describe('With SECOND_FACTOR_REQUIRED: continues the sign-in.'),
   reason: z
-    .literal('clock')
+    .enum(['clock', 'isolated'])
     .optional()
-    .describe('With SECOND_FACTOR_REFUSED: the code belongs to another time.'),
+    .describe(
+      '`clock`, with SECOND_FACTOR_REFUSED: the code belongs to another time. `isolated`, with SET_UNAVAILABLE: this server cannot reach the cluster, but another may.'
+    ),
   retryAfterMs: z.int().optional().describe('The same request may succeed after this time.')
 })
 

@@ -29,6 +29,7 @@ import type { Fence } from '../fence/fence.ts'
 import type { Witness } from '../fence/witness.ts'
 import type { CallResult, SetCall } from '../set-calls.ts'
 import type { SharedPorts } from '../shared-ports.ts'
+import { BacklogAge } from './backlog-age.ts'
 import { OutgoingChannel } from './outgoing-channel.ts'
 
 /** The outbox is trimmed after this many acknowledged items, or after this time. */
@@ -39,6 +40,7 @@ type Batch = Pick<PayloadOf<'CHANNEL'>, 'firstPosition' | 'items'>
 
 interface TargetSet {
   readonly channel: OutgoingChannel
+  readonly age: BacklogAge
   trimmedAtMs: number
   trimming: boolean
 }
@@ -77,25 +79,40 @@ export class ChannelSender {
   }
 
   tick(nowMs: number): number {
-    for (const target of this.#targets.values()) this.#trim(target, nowMs)
+    for (const target of this.#targets.values()) {
+      this.#trim(target, nowMs)
+      this.#ageMs(target)
+    }
     return restMs - (nowMs % restMs)
   }
 
-  /** Unacknowledged items per target set. */
-  depths(): { targetSet: string; items: number }[] {
+  /** Unacknowledged items per target set. Only the leader knows the age of the oldest one. */
+  depths(): { targetSet: string; items: number; ageMs: number }[] {
     const { machine, rows } = this.#ports.parts
     return machine.channels.targetSets(rows).map(targetSet => {
       const outbox = machine.channels.outbox(rows, targetSet)
-      const acked = this.#targets.get(targetSet)?.channel.acked ?? 0
-      return { targetSet, items: outbox.last - Math.max(acked, outbox.acked) }
+      const target = this.#targets.get(targetSet)
+      const items = outbox.last - Math.max(target?.channel.acked ?? 0, outbox.acked)
+      return { targetSet, items, ageMs: target ? this.#ageMs(target) : 0 }
     })
+  }
+
+  #ageMs({ channel, age }: TargetSet): number {
+    const { machine, rows, env } = this.#ports.parts
+    const { last } = machine.channels.outbox(rows, channel.targetSet)
+    return Math.round(age.sampleMs(channel.acked, last, env.nowMs()))
   }
 
   #target(targetSet: string): TargetSet {
     const known = this.#targets.get(targetSet)
     if (known !== undefined) return known
     const channel = new OutgoingChannel(this.#ports.parts, this.#ports.limits, targetSet)
-    const target = { channel, trimmedAtMs: this.#ports.parts.env.nowMs(), trimming: false }
+    const target = {
+      channel,
+      age: new BacklogAge(),
+      trimmedAtMs: this.#ports.parts.env.nowMs(),
+      trimming: false
+    }
     this.#targets.set(targetSet, target)
     this.hasWork = true
     return target

@@ -1,6 +1,4 @@
 import type { LookupAddress } from 'node:dns'
-import { once } from 'node:events'
-import { type AddressInfo, connect, createServer } from 'node:net'
 import { expect, it } from 'vitest'
 import { HostNames } from './host-names.ts'
 
@@ -13,13 +11,10 @@ class Questions {
     () => new Promise((answer, fail) => void this.open.push({ answer, fail }))
   )
 
-  lookup(): Promise<unknown> {
-    return new Promise((resolve, reject) => {
-      const lookup = this.names.lookup(() => void this.old++)
-      lookup('b.example', { all: true }, (error, found) =>
-        error === null ? resolve(found) : reject(error)
-      )
-    })
+  async lookup(): Promise<unknown> {
+    const { addresses, isStale } = await this.names.resolve('b.example')
+    this.old += Number(isStale)
+    return addresses
   }
 }
 
@@ -55,16 +50,4 @@ it('uses the last result after a timeout or an error', async () => {
   questions.open[2]!.fail(new Error('EAI_AGAIN'))
   expect(await failed).toEqual(first)
   expect(questions.old).toBe(3)
-})
-
-it.each([true, false])('serves connect, whether that tries all addresses: %s', async all => {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const names = new HostNames(async () => first)
-  const { port } = server.address() as AddressInfo
-  const to = { host: 'b.example', port, lookup: names.lookup(() => {}), autoSelectFamily: all }
-  const socket = connect(to)
-  await once(socket, 'connect')
-  socket.destroy()
-  server.close()
 })

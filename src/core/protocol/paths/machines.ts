@@ -1,0 +1,69 @@
+/* The machines of a cluster, as far as the routing table shows them: a machine is a host. */
+
+import { featureLevels, hasLevel } from '../table/feature-level.ts'
+import { nodesInUse, type RoutingTable } from '../table/table.ts'
+import type { PathState } from './path-selector.ts'
+
+/** A search tries no more forwarding nodes than this. */
+const candidatesMax = 8
+
+const addressesOfTables = new WeakMap<RoutingTable, ReadonlyMap<string, string>>()
+
+/** Node id → `host:port` of its peer port, for the nodes that are in use. */
+export function peerAddresses(table: RoutingTable): ReadonlyMap<string, string> {
+  if (!addressesOfTables.has(table)) addressesOfTables.set(table, nodesInUse(table))
+  return addressesOfTables.get(table)!
+}
+
+const hostOf = (address = ''): string => address.replace(/:\d+$/, '')
+
+interface Place {
+  readonly nodeId: string
+  /** `host:port`; empty while it is unknown. */
+  readonly address: string
+}
+
+/**
+ * Those of `places` that are on other machines than `own`. If all are on one machine, as in a
+ * development cluster, each node counts as a machine.
+ */
+export function onOtherMachines<T extends Place>(own: Place, places: readonly T[]): T[] {
+  const others = places.filter(({ nodeId }) => nodeId !== own.nodeId)
+  const far = others.filter(({ address }) => address && hostOf(address) !== hostOf(own.address))
+  return far.length > 0 ? far : others
+}
+
+/** Whether all nodes can forward detours, and there may be a node to do it. */
+export function allowsDetours(table: RoutingTable | undefined): table is RoutingTable {
+  if (table === undefined || !hasLevel(table, featureLevels.detours)) return false
+  return peerAddresses(table).size > 1
+}
+
+/**
+ * The nodes through which `ownId` may reach `peerId`, best first. Links break between machines, so
+ * the list starts with one node of each third machine. Nodes with a working link precede others.
+ * @param stateOf the state of the path to a node; undefined if this process may not connect to it.
+ */
+export function detourCandidates(
+  table: RoutingTable,
+  ownId: string,
+  peerId: string,
+  stateOf: (nodeId: string) => PathState | undefined
+): string[] {
+  const addresses = peerAddresses(table)
+  const ids = [...addresses.keys()]
+  const start = ids.indexOf(peerId)
+  if (start < 0) return []
+  // The detours to different peers start at different nodes, which spreads their load.
+  const others = [...ids.slice(start + 1), ...ids.slice(0, start)].filter(id => id !== ownId)
+  const usable = ['direct', 'unused'].flatMap(state => others.filter(id => stateOf(id) === state))
+  const nextRanks = new Map([ownId, peerId].map(id => [hostOf(addresses.get(id)), ids.length]))
+  const ranked = usable.map(id => {
+    const host = hostOf(addresses.get(id))
+    const rank = nextRanks.get(host) ?? 0
+    nextRanks.set(host, rank + 1)
+    return { id, rank }
+  })
+  ranked.sort((a, b) => a.rank - b.rank)
+  return ranked.slice(0, candidatesMax).map(({ id }) => id)
+}

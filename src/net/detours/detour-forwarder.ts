@@ -1,0 +1,119 @@
+import { connect, type Socket } from 'node:net'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Metrics } from '@ringset/core/base/ports.ts'
+import { parseAddress } from '../address.ts'
+import { dial } from '../dial/dial.ts'
+import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'
+import type { PeerLimits } from '../peers/peer-limits.ts'
+import type { Identity } from '../tls/credential.ts'
+import { SocketTransport } from '../transports/socket-transport.ts'
+import type { Transport, TransportOwner } from '../transports/transport.ts'
+
+/** Detects a detour of which both ends have vanished. */
+const keepAliveMs = 30_000
+/** After one end has closed, the other has this time to read the remaining data. */
+const closingMs = 1_000
+/** The bytes that a direction buffers before it stops reading. */
+const slackBytes = 64 * 1024
+
+export interface ForwarderHost {
+  readonly limits: PeerLimits
+  readonly metrics: Metrics
+  readonly faults: LinkFaults | undefined
+}
+
+/**
+ * Forwards the detours of other processes. It copies their encrypted bytes to the peer port of a
+ * node in the routing table. It always connects directly, so a detour cannot loop.
+ */
+export class DetourForwarder {
+  readonly #host: ForwarderHost
+  readonly #addressOf: (nodeId: string) => string | undefined
+  readonly #clients = new Map<Socket, Identity>()
+
+  /** @param addressOf the peer port of another node in the routing table. */
+  constructor(host: ForwarderHost, addressOf: (nodeId: string) => string | undefined) {
+    this.#host = host
+    this.#addressOf = addressOf
+  }
+
+  /** Takes an authenticated connection. Throws UNREACHABLE for an unknown node, and OVERLOADED. */
+  accept(socket: Socket, client: Identity, nodeId: string): void {
+    const { limits, metrics, faults } = this.#host
+    const address = this.#addressOf(nodeId)
+    if (address === undefined) {
+      throw new RingsetError('UNREACHABLE', 'a detour must lead to another node of the cluster')
+    }
+    if (!this.#hasRoom(client)) throw new RingsetError('OVERLOADED', 'too many detours')
+    const closed = new AbortController()
+    this.#clients.set(socket, client)
+    metrics.gauge('link_forwarded_detours', this.#clients.size)
+    socket.once('close', () => {
+      closed.abort()
+      this.#clients.delete(socket)
+      metrics.gauge('link_forwarded_detours', this.#clients.size)
+    })
+    const timeoutMs = limits.handshakeTimeoutMs
+    dial(parseAddress(address), {
+      connect: at => connect(at),
+      timeoutMs,
+      signal: closed.signal
+    }).then(
+      target => {
+        const near = new PipeEnd(socket, client.role === 'node' ? client.name : clientPeer, faults)
+        const far = new PipeEnd(target, nodeId, faults)
+        near.other = far
+        far.other = near
+      },
+      () => socket.destroy()
+    )
+  }
+
+  close(): void {
+    for (const socket of this.#clients.keys()) socket.destroy()
+  }
+
+  /** One certificate gets a quarter of the places. Half of them are reserved for nodes. */
+  #hasRoom({ role, name }: Identity): boolean {
+    const limit = this.#host.limits.forwardedDetours
+    const clients = [...this.#clients.values()]
+    const same = clients.filter(other => other.role === role && other.name === name)
+    return same.length < limit / 4 && clients.length < (role === 'node' ? limit : limit / 2)
+  }
+}
+
+/** One of the two connections of a forwarded detour. */
+class PipeEnd implements TransportOwner {
+  transport: Transport
+  other!: PipeEnd
+  readonly #faults: LinkFaults | undefined
+
+  constructor(socket: Socket, peer: string, faults: LinkFaults | undefined) {
+    socket.setNoDelay().setKeepAlive(true, keepAliveMs)
+    this.transport = new SocketTransport(socket, slackBytes)
+    this.transport.owner = this
+    this.#faults = faults
+    faults?.watch(this, '', peer)
+  }
+
+  received(chunk: Buffer): void {
+    const { transport } = this.other
+    if (!transport.writable) return
+    transport.write(chunk)
+    if (transport.full) this.transport.reading = false
+  }
+
+  drained(): void {
+    this.other.transport.reading = true
+  }
+
+  failed(): void {
+    this.transport.destroy()
+  }
+
+  closed(): void {
+    this.#faults?.forget(this)
+    if (this.other.transport.writable) this.other.transport.end()
+    setTimeout(() => this.other.transport.destroy(), closingMs).unref()
+  }
+}

@@ -1,0 +1,50 @@
+import { stretchedMs } from '@ringset/core/base/retry/recurring-lag.ts'
+import { overdueMs } from '@ringset/core/protocol/paths/path-selector.ts'
+
+/** The `sequence` of these pings. `RoundTrips` and `LinkWindow` use lower numbers. */
+export const progressPing = 2 ** 31 + 1
+/** A ping is repeated after this time, because a peer with a full queue drops its answer. */
+const pingLostMs = 10_000
+/** A longer handshake shows a slow process, not a long distance. */
+const roundTripMaxMs = 1_000
+
+/**
+ * Measures whether the packets of a link arrive. Incoming data does not prove that: only one
+ * direction may work, or a few bytes may trickle through. So a ping follows the packets on the same
+ * connection, and its answer confirms them all. An idle link sends none.
+ */
+export class LinkProgress {
+  /** The shortest round trip, at first that of the handshake. */
+  roundTripMs = roundTripMaxMs
+  #hasTraffic = false
+  #pingedAtMs: number | undefined
+
+  measured(roundTripMs: number): void {
+    this.roundTripMs = Math.min(this.roundTripMs, roundTripMs)
+  }
+
+  /** The link has carried a packet. */
+  used(): void {
+    this.#hasTraffic = true
+  }
+
+  /** Whether there are packets to confirm, and no ping is in flight. */
+  needsPing(nowMs: number): boolean {
+    return this.#pingedAtMs === undefined ? this.#hasTraffic : nowMs - this.#pingedAtMs > pingLostMs
+  }
+
+  pinged(nowMs: number): void {
+    this.#hasTraffic = false
+    this.#pingedAtMs = nowMs
+  }
+
+  answered(nowMs: number): void {
+    if (this.#pingedAtMs !== undefined) this.measured(Math.max(nowMs - this.#pingedAtMs, 0))
+    this.#pingedAtMs = undefined
+  }
+
+  /** @param lagMs the longer `RecurringLag` of the two processes. */
+  isStalled(nowMs: number, lagMs: number): boolean {
+    return nowMs - (this.#pingedAtMs ?? nowMs) > this.roundTripMs + stretchedMs(overdueMs, lagMs)
+  }
+}

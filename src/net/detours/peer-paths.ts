@@ -1,0 +1,167 @@
+import { once } from 'node:events'
+import type { TLSSocket } from 'node:tls'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  allowsDetours,
+  detourCandidates,
+  peerAddresses
+} from '@ringset/core/protocol/paths/machines.ts'
+import {
+  PathSelector,
+  type PathState,
+  type Trial,
+  type TrialEvents
+} from '@ringset/core/protocol/paths/path-selector.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { DialedAddress } from '../address.ts'
+import type { PeerDial } from '../dial/dial-peer.ts'
+import type { Dialer, DialerBook } from '../peers/dialer.ts'
+import type { DialedOrigin, PeerLink } from '../peers/peer-link.ts'
+import type { PeerProcess } from '../peers/peer-process.ts'
+import { closeOnError } from '../transports/socket-transport.ts'
+
+/** The timeout of the handshakes of a stream, for each hop. */
+const streamTimeoutMs = 2_000
+/** Streams must leave room for links at the forwarding node. */
+const detouredStreamsMax = 128
+
+export interface PathsHost {
+  readonly nodeId: string
+  readonly dialers: DialerBook
+  /** The linked nodes by id. */
+  readonly processes: ReadonlyMap<string, PeerProcess>
+  nowMs(): number
+  lagMs(): number
+  table(): RoutingTable | undefined
+  dial(request: Omit<PeerDial, 'credential' | 'timeoutMs'>): Promise<TLSSocket>
+  link(socket: TLSSocket, origin: DialedOrigin): PeerLink
+}
+
+/** Runs a `PathSelector` for each node of the routing table, with sockets as its trials. */
+export class PeerPaths {
+  readonly #host: PathsHost
+  /** By node id; only for nodes whose link has had a problem. */
+  readonly #selectors = new Map<string, PathSelector>()
+  /** By node id. */
+  readonly #directStreams = new Map<string, Set<TLSSocket>>()
+  #detouredStreams = 0
+
+  constructor(host: PathsHost) {
+    this.#host = host
+  }
+
+  tick(): void {
+    const table = this.#host.table()
+    if (!allowsDetours(table)) return
+    const addresses = peerAddresses(table)
+    for (const nodeId of addresses.keys()) {
+      const state = this.#stateOf(nodeId) ?? 'unused'
+      if (state === 'direct' || state === 'unused') this.#selectors.get(nodeId)?.tick(state)
+      else getOrInsert(this.#selectors, nodeId, () => this.#select(nodeId)).tick(state)
+      this.#watchStreams(nodeId, state)
+    }
+    for (const [nodeId, selector] of this.#selectors) {
+      if (addresses.has(nodeId)) continue
+      selector.stop()
+      this.#selectors.delete(nodeId)
+    }
+  }
+
+  stop(): void {
+    for (const selector of this.#selectors.values()) selector.stop()
+  }
+
+  /** The peer port of another node in the routing table, if this process may connect to it. */
+  addressOf(nodeId: string): string | undefined {
+    return this.#dialerOf(nodeId)?.address
+  }
+
+  /** The node that forwards the link to `nodeId`; empty if there is no detour. */
+  viaOf(nodeId: string): string {
+    return this.#host.processes.get(nodeId)?.sending.via ?? ''
+  }
+
+  /**
+   * Opens a separate connection to a peer port, on the path of the link. A direct one is closed
+   * when the link takes a detour. Rejects if the node is unreachable.
+   * @param protocol for ALPN.
+   */
+  async openStream(to: DialedAddress, protocol: string): Promise<TLSSocket> {
+    const via = this.#dialerOf(this.viaOf(to.nodeId))
+    if (via && this.#detouredStreams >= detouredStreamsMax) throw new RingsetError('OVERLOADED')
+    const signal = AbortSignal.timeout((via ? 2 : 1) * streamTimeoutMs)
+    const socket = (await this.#host.dial({ to, via, protocol, signal })).on('error', closeOnError)
+    if (via === undefined) {
+      const streams = getOrInsert(this.#directStreams, to.nodeId, () => new Set<TLSSocket>())
+      streams.add(socket.once('close', () => streams.delete(socket)))
+    } else {
+      this.#detouredStreams++
+      socket.once('close', () => this.#detouredStreams--)
+    }
+    try {
+      await once(socket, 'secureConnect', { signal })
+      return socket
+    } catch (error) {
+      socket.destroy()
+      throw error
+    }
+  }
+
+  /** Streams have no pings, so the link to their node must not rest. */
+  #watchStreams(nodeId: string, state: PathState): void {
+    const streams = this.#directStreams.get(nodeId)
+    if (streams === undefined || streams.size === 0) return
+    if (state === 'detour') for (const socket of streams) socket.destroy()
+    else this.#host.processes.get(nodeId)?.sending.wake()
+  }
+
+  #dialerOf(nodeId: string): Dialer | undefined {
+    const table = this.#host.table()
+    const address = table && peerAddresses(table).get(nodeId)
+    const dialer = address === undefined ? undefined : this.#host.dialers.at(address)
+    return dialer?.nodeId === nodeId && nodeId !== this.#host.nodeId ? dialer : undefined
+  }
+
+  #stateOf(nodeId: string): PathState | undefined {
+    const dialer = this.#dialerOf(nodeId)
+    if (dialer === undefined) return undefined
+    const link = this.#host.processes.get(nodeId)?.sending
+    if (link !== undefined)
+      return link.via !== '' ? 'detour' : link.isStalled ? 'stalled' : 'direct'
+    if (!dialer.wanted) return 'unused'
+    return dialer.wasRefused ? 'refused' : 'missing'
+  }
+
+  #select(nodeId: string): PathSelector {
+    const host = this.#host
+    return new PathSelector({
+      nowMs: () => host.nowMs(),
+      lagMs: () => Math.max(host.lagMs(), host.processes.get(nodeId)?.lagMs ?? 0),
+      candidates: () =>
+        detourCandidates(host.table()!, host.nodeId, nodeId, id => this.#stateOf(id)),
+      open: (via, events) => this.#openTrial(nodeId, via, events)
+    })
+  }
+
+  #openTrial(nodeId: string, viaId: string, trial: TrialEvents): Trial {
+    const closed = new AbortController()
+    let link: PeerLink | undefined
+    const open = async (): Promise<void> => {
+      const to = this.#dialerOf(nodeId)
+      if (to === undefined) throw new RingsetError('UNREACHABLE')
+      const via = this.#dialerOf(viaId)
+      const socket = await this.#host.dial({ to, via, signal: closed.signal })
+      link = this.#host.link(socket, { address: to.address, via, trial })
+    }
+    open().catch(() => trial.onClosed())
+    return {
+      probe: () => link?.probe(),
+      adopt: () => link?.greet(),
+      close: () => {
+        closed.abort()
+        link?.destroy()
+      }
+    }
+  }
+}

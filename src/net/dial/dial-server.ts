@@ -1,0 +1,31 @@
+import { once } from 'node:events'
+import { connect as connectTcp, isIP, type Socket, type TcpNetConnectOpts } from 'node:net'
+import { type ConnectionOptions, checkServerIdentity, connect as connectTls } from 'node:tls'
+import type { HostPort } from '../address.ts'
+import { dial } from './dial.ts'
+
+/** The timeout of the TCP handshake, and then of the TLS handshake. */
+const connectTimeoutMs = 5_000
+
+/**
+ * Connects a client to a public port. Resolves when data can be sent. Rejects like `dial`, or with
+ * the error of the TLS handshake.
+ * @param tls undefined for plain TCP. The certificate must be valid for the host.
+ */
+export async function dialServer(
+  to: HostPort,
+  tls: Pick<ConnectionOptions, 'secureContext'> | undefined,
+  tcp: Pick<TcpNetConnectOpts, 'onread' | 'localAddress'> = {}
+): Promise<Socket> {
+  const identity: ConnectionOptions = {
+    servername: isIP(to.host) ? '' : to.host,
+    checkServerIdentity: (_, certificate) => checkServerIdentity(to.host, certificate)
+  }
+  const connect = (at: HostPort): Socket =>
+    tls ? connectTls({ ...at, ...tcp, ...tls, ...identity }) : connectTcp({ ...at, ...tcp })
+  const socket = (await dial(to, { connect, timeoutMs: connectTimeoutMs })).setNoDelay()
+  if (tls === undefined) return socket
+  const timer = setTimeout(() => socket.destroy(new Error('timeout')), connectTimeoutMs)
+  await once(socket, 'secureConnect').finally(() => clearTimeout(timer))
+  return socket
+}

@@ -1,0 +1,44 @@
+import { Agent, type ClientRequestArgs } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
+import type { ConnectionOptions } from 'node:tls'
+import { avoid } from './dial.ts'
+import { dialServer } from './dial-server.ts'
+
+/** Below the 5 s after which many servers close an unused connection. */
+const idleMs = 4_000
+
+/** A pool of HTTP connections that `dial` opens. */
+export class DialingAgent extends Agent {
+  protocol: string
+  defaultPort: number
+
+  /** @param protocol `http:` or `https:`. All requests must trust the same authorities. */
+  constructor(protocol: string) {
+    super({ keepAlive: true, timeout: idleMs })
+    this.protocol = protocol
+    this.defaultPort = protocol === 'https:' ? 443 : 80
+  }
+
+  override createConnection(
+    { host, port, secureContext }: ClientRequestArgs & Pick<ConnectionOptions, 'secureContext'>,
+    done?: (error: Error | null, socket: Duplex) => void
+  ): undefined {
+    const tls = this.protocol === 'https:' ? { secureContext } : undefined
+    dialServer({ host: host!, port: Number(port) }, tls).then(
+      socket => done!(null, socket),
+      error => done!(error, undefined as never)
+    )
+  }
+
+  /** Sends later requests to the host's other addresses, if it has any. */
+  leave(host: string, port: number): void {
+    avoid({ host, port })
+    const isThere = (it: Socket): boolean => it.remoteAddress === host && it.remotePort === port
+    const idle = Object.values(this.freeSockets).flatMap(sockets => sockets ?? [])
+    for (const socket of idle.filter(isThere)) socket.destroy().emit('agentRemove')
+    const busy = Object.values(this.sockets).flatMap(sockets => sockets ?? [])
+    for (const socket of busy.filter(isThere))
+      socket.prependOnceListener('free', () => socket.destroy())
+  }
+}

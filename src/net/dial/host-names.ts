@@ -1,0 +1,57 @@
+import { ADDRCONFIG, type LookupAddress } from 'node:dns'
+import { lookup } from 'node:dns/promises'
+import { within } from '@ringset/core/base/wait.ts'
+
+type Query = (name: string) => Promise<LookupAddress[]>
+
+/** Timeout of a query when an older result is known. */
+const queryTimeoutMs = 300
+const namesMax = 1_000
+
+export interface Resolved {
+  readonly addresses: readonly LookupAddress[]
+  /** No name server has responded in time, so this is the last result. The host may have moved. */
+  readonly isStale: boolean
+}
+
+/**
+ * Resolves hostnames. While a name server is unreachable, each query takes many seconds, the
+ * operating system runs only a few at once, and a query cannot be cancelled. Therefore each name
+ * has at most one query at a time, and after a timeout the last result is used.
+ */
+export class HostNames {
+  readonly #query: Query
+  readonly #pending = new Map<string, Promise<LookupAddress[]>>()
+  readonly #known = new Map<string, LookupAddress[]>()
+
+  constructor(query: Query = name => lookup(name, { hints: ADDRCONFIG, all: true })) {
+    this.#query = query
+  }
+
+  /** The first query for a name has only the resolver's timeout, and rejects with its error. */
+  async resolve(name: string): Promise<Resolved> {
+    const answer = this.#answer(name)
+    const known = this.#known.get(name)
+    if (known === undefined) return { addresses: await answer, isStale: false }
+    const fresh = await within(
+      queryTimeoutMs,
+      answer.catch(() => undefined)
+    )
+    return { addresses: fresh ?? known, isStale: fresh === undefined }
+  }
+
+  #answer(name: string): Promise<LookupAddress[]> {
+    const pending = this.#pending.get(name)
+    if (pending !== undefined) return pending
+    const answer = this.#query(name)
+      .then(addresses => {
+        this.#known.delete(name)
+        if (this.#known.size >= namesMax) this.#known.delete(this.#known.keys().next().value!)
+        this.#known.set(name, addresses)
+        return addresses
+      })
+      .finally(() => this.#pending.delete(name))
+    this.#pending.set(name, answer)
+    return answer
+  }
+}

@@ -1,0 +1,76 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { stretchedMs } from '@ringset/core/base/retry/recurring-lag.ts'
+import { type EndpointId, observerEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import { onOtherMachines, peerAddresses } from '@ringset/core/protocol/paths/machines.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+
+/** The time for new connections after the last link has closed. */
+const graceMs = 500
+
+type Network = Pick<PeerNetwork, 'nodeId' | 'view' | 'reaches' | 'interest' | 'nowMs' | 'lagMs'>
+
+/**
+ * Detects that the machine of this node reaches no other machine and can serve no set by itself.
+ * Its HTTP servers then fail at once, so that clients and load balancers move to another machine.
+ */
+export class IsolationGuard {
+  readonly #network: Network
+  readonly #address: string
+  readonly #log: Log
+  #table: RoutingTable | undefined
+  /** One for each node on another machine; empty if this machine does not depend on them. */
+  #needed: readonly EndpointId[] = []
+  #aloneSinceMs: number | undefined
+  #wasIsolated = false
+
+  /** @param address of the peer port of this node. */
+  constructor(network: Network, address: string, log: Log) {
+    this.#network = network
+    this.#address = address
+    this.#log = log
+  }
+
+  /** Whether the node is isolated. The node also calls it once a second. */
+  check(): boolean {
+    const network = this.#network
+    const needed = this.#neededEndpoints()
+    const nowMs = network.nowMs()
+    if (needed.length === 0 || needed.some(endpoint => network.reaches(endpoint))) {
+      this.#aloneSinceMs = undefined
+    } else if (this.#aloneSinceMs === undefined) {
+      this.#aloneSinceMs = nowMs
+      // Links are opened on demand, so some of these nodes have never been tried.
+      for (const endpoint of needed) network.interest(endpoint)
+    }
+    const isIsolated = nowMs - (this.#aloneSinceMs ?? nowMs) > stretchedMs(graceMs, network.lagMs())
+    if (isIsolated && !this.#wasIsolated) this.#log.warn('isolation_began')
+    if (!isIsolated && this.#wasIsolated) this.#log.info('isolation_ended')
+    this.#wasIsolated = isIsolated
+    return isIsolated
+  }
+
+  /** Throws SET_UNAVAILABLE while the node is isolated. */
+  readonly refuse = (): void => {
+    if (!this.check()) return
+    const text = 'this server cannot reach the rest of the cluster; try another one'
+    throw new RingsetError('SET_UNAVAILABLE', text, { reason: 'isolated' })
+  }
+
+  #neededEndpoints(): readonly EndpointId[] {
+    const { table } = this.#network.view()
+    if (table === undefined || table === this.#table) return this.#needed
+    const own = { nodeId: this.#network.nodeId, address: this.#address }
+    const nodes = [...peerAddresses(table)].map(([nodeId, address]) => ({ nodeId, address }))
+    const far = new Set(onOtherMachines(own, nodes).map(({ nodeId }) => nodeId))
+    const servesAlone = table.sets.some(({ routers }) => {
+      const voters = routers.filter(({ role }) => role === 'voter')
+      return 2 * voters.filter(({ nodeId }) => !far.has(nodeId)).length > voters.length
+    })
+    this.#table = table
+    this.#needed = servesAlone ? [] : [...far].map(observerEndpoint)
+    this.#aloneSinceMs = undefined
+    return this.#needed
+  }
+}
