@@ -26,7 +26,7 @@ describe('the logic client for Python', () => {
     run(process.execPath, [builtProgram, ...words, '--data', test.directory])
 
   beforeAll(async () => {
-    test = await TestCluster.startOnThree()
+    test = await TestCluster.startOnThree({ cluster: { name: 'python', faultControl: true } })
     client = pythonConsole(dataFolder(test.directory).credentialFile, [test.peerAddress('m1')])
   })
   afterAll(async () => {
@@ -91,6 +91,27 @@ describe('the logic client for Python', () => {
     await expect(second.append(message)).rejects.toMatchObject({ code: 'DUPLICATE_EXPIRED' })
     expect(await second.append(message)).toMatchObject({ msgid: 2, duplicate: false })
     expect(await first.append(message)).toMatchObject({ msgid: 3, duplicate: false })
+  })
+
+  it('reaches a leader behind a broken link through another node', async () => {
+    const { leader } = await client.evaluate<{ leader: string }>('await logic.route("ann")')
+    const unchanged = {
+      address: '',
+      flapMs: 0,
+      delayMs: 0,
+      jitterMs: 0,
+      lossShare: 0,
+      bytesPerSecond: 0
+    }
+    const { calls } = test.cluster.control.node(leader)
+    const noOther = { isolatedGroups: [], disk: undefined, clockOffsetMs: 0, pressure: undefined }
+    const links = [{ ...unchanged, peer: 'clients', direction: 'both', cut: true }]
+    await calls.setFaults({ ...noOther, links, leaseMs: 60_000 })
+    const sent = await client.evaluate('await logic.append("ann", p2p_session("ann", "ann"), "a")')
+    await calls.setFaults({ ...noOther, links: [], leaseMs: 1 })
+    expect(sent).toMatchObject({ msgid: 1 })
+    const detours = () => client.evaluate('len(logic._thread().calls._routing._detours.tasks)')
+    await expect.poll(detours, { timeout: 30_000 }).toBe(0)
   })
 
   it('stores each message once and in order while its slot moves and a leader is killed', async () => {

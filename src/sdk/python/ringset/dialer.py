@@ -6,7 +6,7 @@ import os
 import socket
 import ssl
 from contextlib import suppress
-from typing import Any
+from typing import Any, NamedTuple
 from weakref import WeakSet
 
 from .errors import RingsetError
@@ -21,6 +21,14 @@ _CREDENTIAL_ADVICE = "give the file that `ringset pki issue backend NAME` has wr
 
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 _Address = tuple[socket.AddressFamily, Any]
+
+
+class Via(NamedTuple):
+    """A node that forwards a connection to the node `target`."""
+
+    node_id: str
+    address: str
+    target: str
 
 
 def split_address(address: str) -> tuple[str, int]:
@@ -43,25 +51,29 @@ class Credential:
             advice = _CREDENTIAL_ADVICE if key is None else "give the file pki/ca.pem"
             raise RingsetError("BAD_CREDENTIAL", f"{path}: {error}; {advice}") from error
 
-    def context(self) -> ssl.SSLContext:
+    def context(self, for_detour: bool = False) -> ssl.SSLContext:
         """Reads a changed file again. A worker that may not read it keeps the old content."""
         with suppress(OSError):
             if os.stat(self.path).st_mtime_ns != self._changed_ns:
                 self._read()
-        return self._context
+        return self._detour_context if for_detour else self._context
 
     def _read(self) -> None:
         changed_ns = os.stat(self.path).st_mtime_ns
+        self._context = self._create("ringset" if self.key is None else "ringset-key")
+        self._detour_context = self._create("ringset-detour")
+        self._changed_ns = changed_ns
+
+    def _create(self, protocol: str) -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.minimum_version = ssl.TLSVersion.TLSv1_3
         # `Link` compares the role and the name of the node instead.
         context.check_hostname = False
-        context.set_alpn_protocols(["ringset" if self.key is None else "ringset-key"])
+        context.set_alpn_protocols([protocol])
         if self.key is None:
             context.load_cert_chain(self.path)
         context.load_verify_locations(self.path)
-        self._context = context
-        self._changed_ns = changed_ns
+        return context
 
 
 class Dialer:
@@ -73,7 +85,29 @@ class Dialer:
         self._lookups: dict[str, asyncio.Future[None]] = {}
         self._failures: dict[str, Exception] = {}
 
-    async def connect(self, address: str) -> Streams:
+    async def connect(self, address: str, via: Via | None = None) -> Streams:
+        """A detour carries the TLS connection to the node inside one to the forwarding node."""
+        if via is None:
+            return await self._race(address, "")
+        _, tunnel = await self._race(via.address, f"{via.target}.detour.ringset.internal")
+        # A socket pair separates the two layers: Python 3.11 fails when it aborts nested TLS.
+        inner, outer = native("socket", "socketpair")()
+        self._sockets.update([inner, outer])
+        try:
+            loop = asyncio.get_running_loop()
+            bridge, _ = await loop.create_connection(lambda: _Pipe(tunnel.transport), sock=outer)
+            if tunnel.is_closing():
+                raise ConnectionResetError
+            tunnel.transport.set_protocol(_Pipe(bridge, tunnel))
+        except BaseException:
+            inner.close()
+            tunnel.transport.abort()
+            raise
+        async with asyncio.timeout(2 * HANDSHAKE_S):
+            tls = self._credential.context()
+            return await asyncio.open_connection(sock=inner, ssl=tls, server_hostname="")
+
+    async def _race(self, address: str, detour: str) -> Streams:
         """Returns the first connection to an address of the host whose handshake succeeds."""
         attempts: list[asyncio.Task[Streams]] = []
         winner = None
@@ -81,7 +115,7 @@ class Dialer:
             untried = list(await self._resolve(address))
             while winner is None:
                 if untried:
-                    attempts.append(asyncio.create_task(self._attempt(*untried.pop(0))))
+                    attempts.append(asyncio.create_task(self._attempt(*untried.pop(0), detour)))
                 running = [attempt for attempt in attempts if not attempt.done()]
                 if not running:
                     return attempts[-1].result()
@@ -101,7 +135,7 @@ class Dialer:
             with suppress(OSError):
                 each.close()
 
-    async def _attempt(self, family: socket.AddressFamily, address: Any) -> Streams:
+    async def _attempt(self, family: socket.AddressFamily, address: Any, detour: str) -> Streams:
         plain = native("socket", "socket")(family, socket.SOCK_STREAM, socket.IPPROTO_TCP)
         self._sockets.add(plain)
         async with asyncio.timeout(HANDSHAKE_S):
@@ -111,8 +145,9 @@ class Dialer:
             except BaseException:
                 plain.close()
                 raise
-            tls = self._credential.context()
-            return await asyncio.open_connection(sock=plain, ssl=tls, server_hostname="")
+        async with asyncio.timeout(HANDSHAKE_S):
+            tls = self._credential.context(for_detour=bool(detour))
+            return await asyncio.open_connection(sock=plain, ssl=tls, server_hostname=detour)
 
     async def _resolve(self, address: str) -> list[_Address]:
         """An address has one lookup at a time. If it is slow or fails, the last result is used."""
@@ -144,6 +179,30 @@ class Dialer:
         else:
             native("_thread", "start_new_thread")(look_up, (0,))
         return woken
+
+
+class _Pipe(asyncio.Protocol):
+    """Copies the data of a connection to another one, with backpressure."""
+
+    def __init__(self, other: Any, writer: asyncio.StreamWriter | None = None) -> None:
+        self._other = other
+        self._writer = writer
+        """It would close this connection if it were collected."""
+
+    def data_received(self, data: bytes) -> None:
+        if not self._other.is_closing():
+            self._other.write(data)
+
+    def pause_writing(self) -> None:
+        self._other.pause_reading()
+
+    def resume_writing(self) -> None:
+        if not self._other.is_closing():
+            self._other.resume_reading()
+
+    def connection_lost(self, _: Exception | None) -> None:
+        if not self._other.is_closing():
+            self._other.abort()
 
 
 def _is_numeric(host: str) -> bool:

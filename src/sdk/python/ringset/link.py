@@ -6,12 +6,13 @@ from dataclasses import replace
 from typing import Any, Protocol
 
 from . import packets
-from .dialer import HANDSHAKE_S, Dialer
+from .dialer import HANDSHAKE_S, Dialer, Streams, Via
 from .errors import RingsetError
 from .packets import Hint, Kind
 from .table import Table
-from .wire import FRAME_BYTES, Frame, Reader, decode_frame, encode_frame
+from .wire import FRAME_BYTES, Frame, Reader, decode_frame, encode_frame, sized, text
 
+_PROBE_BYTES = 4096
 _PING_S = 0.5
 _SILENT_PINGS = 3
 """A link is dead after this many pings in a row without a frame.
@@ -39,7 +40,10 @@ class LinkOwner(Protocol):
 class Link:
     """Begins to connect at once. It is not used again after its end."""
 
-    def __init__(self, owner: LinkOwner, address: str, dialer: Dialer, hello: bytes) -> None:
+    def __init__(
+        self, owner: LinkOwner, address: str, dialer: Dialer, hello: bytes, via: Via | None = None
+    ) -> None:
+        self.via = via
         self.address = address
         self.node_id = ""
         self.endpoints: dict[str, int] = {}
@@ -65,7 +69,9 @@ class Link:
 
     async def _run(self, dialer: Dialer, hello: bytes) -> None:
         try:
-            reader, self._writer = await dialer.connect(self.address)
+            reader, self._writer = await dialer.connect(self.address, self.via)
+            if self.via:
+                await asyncio.wait_for(probe((reader, self._writer), self.via), HANDSHAKE_S)
             async with asyncio.timeout(HANDSHAKE_S):
                 self.node_id = _node_of(self._writer.get_extra_info("peercert"))
                 if dialer.key is not None:
@@ -116,6 +122,14 @@ class Link:
         self._silent_pings += 1
         self.send(Frame(Kind.LINK_PING))
         self._ping = asyncio.get_running_loop().call_later(_PING_S, self._keep_alive)
+
+
+async def probe(streams: Streams, via: Via | None) -> None:
+    """Waits for the echo of a LINK_PROBE, which also names the path to the node."""
+    payload = text(via.node_id if via else "") + sized(bytes(_PROBE_BYTES))
+    streams[1].write(encode_frame(Frame(Kind.LINK_PROBE, payload)))
+    if (await _read_frame(streams[0])).kind != Kind.LINK_PROBE:
+        raise RingsetError("UNREACHABLE", "the node has refused a probe")
 
 
 async def _read_frame(reader: asyncio.StreamReader) -> Frame:

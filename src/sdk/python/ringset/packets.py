@@ -17,6 +17,7 @@ class Kind(IntEnum):
     TABLE = 6
     LINK_PING = 7
     LINK_PONG = 8
+    LINK_PROBE = 9
     HANDLE = 40
     HANDLE_OK = 41
     OFFER = 42

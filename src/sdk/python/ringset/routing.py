@@ -11,7 +11,8 @@ from dataclasses import dataclass, field, replace
 from typing import Protocol
 
 from . import packets
-from .dialer import Dialer
+from .detours import Detours
+from .dialer import Dialer, Via
 from .errors import RingsetError
 from .link import Link
 from .packets import Hint, Kind, Refusal
@@ -98,7 +99,8 @@ class Routing:
         self._boot_id = secrets.randbelow(2**48 - 1) + 1
         self._hello = packets.hello(name, self._boot_id)
         self._sequences = itertools.count(1)
-        self._links: dict[str, Link] = {}
+        self._links: dict[tuple[str, Via | None], Link] = {}
+        self._detours = Detours(dialer, self._link)
         self._leaders: dict[str, Hint] = {}
         self._pending: dict[int, Request] = {}
         self._windows = defaultdict[str, asyncio.Semaphore](lambda: asyncio.Semaphore(_WINDOW))
@@ -163,6 +165,7 @@ class Routing:
         self._is_closed = True
         self._decided.set()
         tasks = [link.task for link in self._links.values()]
+        tasks += self._detours.tasks.values()
         tasks += [self._search] if self._search else []
         for task in tasks:
             task.cancel()
@@ -209,7 +212,9 @@ class Routing:
             self.listener.on_open()
 
     def on_close(self, link: Link) -> None:
-        del self._links[link.address]
+        del self._links[link.address, link.via]
+        if link.node_id and not link.via:
+            self._examine(link.node_id, link)
         self._notify_of_links()
         if link.error and (self.table is None or link.address in self._seeds):
             self._failures[link.address] = link.error
@@ -303,20 +308,26 @@ class Routing:
         return self._leaders.get(set_id) or Hint(set_id, 0, 0)
 
     def open_link(self, node_id: str) -> Link | None:
-        """Its address may differ from that in the table, as with a forwarded port."""
-        links = self._links.values()
-        return next((link for link in links if link.is_open and link.node_id == node_id), None)
+        """Prefers a detour. The address may differ from the table's, as with a forwarded port."""
+        links = (link for link in self._links.values() if link.is_open and link.node_id == node_id)
+        ranked = sorted(links, key=lambda link: link.via is None)
+        return ranked[0] if ranked else None
 
     def link_to(self, node_id: str, address: str) -> Link:
         """An open link to the node, or else one that is being opened."""
-        return self.open_link(node_id) or self._link(address)
+        return self.open_link(node_id) or self._examine(node_id, self._link(address))
+
+    def _examine(self, node_id: str, direct: Link) -> Link:
+        if self.table and not self._is_closed:
+            self._detours.examine(self.table, node_id, direct)
+        return direct
 
     def is_flushed(self) -> bool:
         return all(link.is_flushed for link in self._links.values())
 
     async def _connect(self, router: Router, deadline: float) -> Link:
         """Returns an open link to the node of the router, or else the link to its address."""
-        dialed = self._link(router.address)
+        dialed = self.link_to(router.node_id, router.address)
         while not (dialed.is_open or dialed.error or self._is_closed) and _now() < deadline:
             await _wait(self._links_changed, deadline)
             if link := self.open_link(router.node_id):
@@ -327,10 +338,10 @@ class Routing:
         self._links_changed.set()
         self._links_changed = asyncio.Event()
 
-    def _link(self, address: str) -> Link:
-        if address not in self._links:
-            self._links[address] = Link(self, address, self._dialer, self._hello)
-        return self._links[address]
+    def _link(self, address: str, via: Via | None = None) -> Link:
+        if (address, via) not in self._links:
+            self._links[address, via] = Link(self, address, self._dialer, self._hello, via)
+        return self._links[address, via]
 
     def _adopt(self, data: bytes) -> None:
         old = self.table

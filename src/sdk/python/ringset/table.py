@@ -41,6 +41,7 @@ class Table:
     encoded: bytes
     cluster_id: int
     epoch: int
+    level: int
     routers: dict[str, list[Router]]
     """By set."""
     owners: list[Owner]
@@ -122,7 +123,7 @@ def decode_table(data: bytes) -> Table:
     _require(slot_count * (1 + len(splits)) <= 0xFFFF, "has too many slots")
     if splits:
         owners += reader.owners(slot_count * len(splits), routers)
-    return Table(data, cluster_id, epoch, routers, owners, tenants, splits, reader.gateways)
+    return Table(data, cluster_id, epoch, level, routers, owners, tenants, splits, reader.gateways)
 
 
 class _TableReader(Reader):
