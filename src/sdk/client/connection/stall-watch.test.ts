@@ -9,13 +9,20 @@ const never = 1e9
 const of = (kind: string, payload = {}) => ({ kind, payload }) as Packet
 
 /** Sends a message each second. Returns the first move. */
-function moveOf({ answerMs = never, pongMs = never, otherMs = 20, bytes = 100, more = false }) {
+function moveOf({
+  answerMs = never,
+  pongMs = never,
+  otherMs = 20,
+  bytes = 100,
+  more = false,
+  lost = 0
+}) {
   const startMs = performance.now()
   let move: { to: string; afterMs: number } | undefined
   const watch: StallWatch = new StallWatch('own', {
     send: () => setTimeout(() => watch.received(of('LINK_PONG')), pongMs),
     compare: ([first], onAnswer) => {
-      const timer = setTimeout(() => onAnswer(first!), otherMs)
+      const timer = setTimeout(() => onAnswer(first!), lost-- > 0 ? never : otherMs)
       return () => clearTimeout(timer)
     },
     move: to => {
@@ -37,6 +44,10 @@ it.each([20, 400])('leaves a frozen gateway if a connection takes %i ms', otherM
   const { to, afterMs } = moveOf({ otherMs })!
   expect(to).toBe('other')
   expect(afterMs + otherMs).toBeLessThan(3_000)
+})
+
+it('soon compares again if the other gateway was unreachable too', () => {
+  expect(moveOf({ lost: 1 })!.afterMs).toBeLessThan(3_000)
 })
 
 it.each([

@@ -1,3 +1,4 @@
+import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 
 /** Silence after a message before the gateway is asked for a sign of life. */
@@ -7,8 +8,11 @@ const signOfLifeMs = 400
 const slowBytesPerMs = 4
 /** If the comparison takes longer, the network is slow, and silence proves nothing. */
 const comparisonMs = 1_000
-/** Between two comparisons. Their handshakes must not add to an overload of all gateways. */
-const pauseMs = 10_000
+/**
+ * The interval between comparisons doubles up to this. One may fail because it tried another broken
+ * path, but their handshakes must not add to an overload of all gateways.
+ */
+const intervalMaxMs = 10_000
 /** A LINK_PING of the client ends the connection if no packet follows in this time. */
 export const linkAnswerMs = 5_000
 
@@ -37,6 +41,7 @@ export class StallWatch {
   /** Size of the largest recent message. */
   #bodyBytes = 0
   #comparesAtMs = 0
+  #comparisons = 0
   /** When the first message since the last received packet was sent; infinite: none. */
   #unansweredAtMs = Number.POSITIVE_INFINITY
   /** Is not cleared by an answer: a timer for each message would be a large part of its cost. */
@@ -108,16 +113,19 @@ export class StallWatch {
 
   #compare(): void {
     const startMs = performance.now()
+    this.#endComparison?.()
+    this.#endComparison = undefined
     if (startMs < this.#comparesAtMs) {
-      this.#reset()
+      this.#after(Math.ceil(this.#comparesAtMs - startMs), () => this.#compare())
       return
     }
-    this.#comparesAtMs = startMs + pauseMs
+    if (startMs > this.#comparesAtMs + intervalMaxMs) this.#comparisons = 0
+    this.#comparesAtMs = startMs + backoffMs(this.#comparisons++, comparisonMs, intervalMaxMs)
     // One address may stand for several gateways, or only this connection may be broken.
     const others = this.#gateways.filter(address => address !== this.#address)
     const gateways = others.length > 0 ? others : [this.#address]
     const first = Math.floor(Math.random() * gateways.length)
-    this.#after(comparisonMs, () => this.#reset())
+    this.#after(comparisonMs, () => this.#compare())
     this.#endComparison = this.#ports.compare(
       [...gateways.slice(first), ...gateways.slice(0, first)],
       address => {
