@@ -53,8 +53,8 @@ it.each(Array.from({ length: isLongRun ? 40 : 1 }, (_, i) => i + 1))(
   }
 )
 
-it('the gateways of a minority of two machines shed their clients', () => {
-  const isMinor = (id: string): boolean => id >= 'm4'
+it('the gateways of a minority shed their clients, even if it has the arbiters', () => {
+  const isMinor = (id: string): boolean => id <= 'm2'
   const cuts = directedLinks(5).filter(([from, to]) => isMinor(from) !== isMinor(to))
   expect(checkLiveness(ledBy([1, 4], 1, { routers: 5 }), { cuts }).unmasked).toEqual([])
 })

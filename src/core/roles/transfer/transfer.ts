@@ -198,7 +198,7 @@ export class Transfer implements TransferRole {
       announce: () => this.#announcer.announceNow(),
       // Without the arbiters, the table cannot show that a gateway has failed.
       isDoubted: other => !this.#announcer.heard && this.#cutOff.missesOnly(other),
-      isCutOffToo: other => this.#cutOff.includes(other)
+      partition: () => this.#cutOff
     })
     this.#cutOff = new CutOff(env, this.departure, this.#instance, { ...options, ...who })
     const upkeep = { tick: () => this.#maintain() }

@@ -119,11 +119,5 @@ function isPartial(layout: Layout, faults: Faults, needs: Needs, side: string[])
   const { sets, backend } = needs
   if (backend !== undefined && side.some(node => !talks(backend, node))) return true
   const rest = nodesOfSets(layout, sets).filter(node => isUp(faults, node) && !side.includes(node))
-  const isUneven = side.some(a => side.some(b => !talks(a, b)) || rest.some(b => talks(a, b)))
-  // A minority that has the arbiters marks the other gateways as down, and keeps its clients.
-  const { gateways } = layout.sets.get(sets[0]!)!
-  const keepsClients =
-    backend === undefined &&
-    rest.some(a => gateways.includes(a) && rest.some(b => a !== b && talks(a, b)))
-  return isUneven || keepsClients
+  return side.some(a => side.some(b => !talks(a, b)) || rest.some(b => talks(a, b)))
 }

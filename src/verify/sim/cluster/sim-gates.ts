@@ -286,12 +286,16 @@ export class Gate implements ClientLinks {
   /**
    * A device is redirected to the best gateways of its user's set, according to the table of the
    * redirecting gateway. A gateway that drains omits itself, even while its table lists it as the
-   * only one outside the drained zones.
+   * only one outside the drained zones. If the table lists none as up, it may be that of a
+   * minority, and all other gateways of the set count.
    */
   #judgeRedirect({ uid }: ClientEnd, addresses: readonly string[]): void {
     const view = this.process.keeper.view()
     const setId = view.owner(view.slotOf(uid))?.setId ?? ''
-    const right = addressesOf(view, setId, 'tcp', [], ({ id }) => id !== this.#transferId)
+    const isOther = ({ id }: { id: string }): boolean => id !== this.#transferId
+    const best = addressesOf(view, setId, 'tcp', [], isOther)
+    const others = view.set(setId)?.transfers.filter(isOther) ?? []
+    const right = best.length > 0 ? best : others.flatMap(({ clientAddresses }) => clientAddresses)
     const wrong = addresses.find(address => !right.includes(address))
     if (wrong === undefined) return
     throw new SimFailure(

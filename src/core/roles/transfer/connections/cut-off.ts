@@ -3,6 +3,7 @@ import { logicEndpoint, routerEndpoint, transferEndpoint } from '#protocol/endpo
 import { packet } from '#protocol/packets/packet.ts'
 import { onOtherMachines } from '#protocol/paths/machines.ts'
 import type { RoleEnv } from '#protocol/role.ts'
+import type { TableView } from '#protocol/table/table-view.ts'
 import type { Instance } from '../instance.ts'
 import type { Departure } from './departure.ts'
 
@@ -43,6 +44,7 @@ export class CutOff {
     { readonly firstAtMs: number; readonly lastAtMs: number }
   >()
   #nextPollAtMs = 0
+  #leasedTable: TableView | undefined
 
   constructor(env: RoleEnv, departure: Departure, instance: Instance, options: CutOffOptions) {
     this.#env = env
@@ -53,6 +55,19 @@ export class CutOff {
 
   get hasLease(): boolean {
     return this.#instance.silentMs < silentRenewals * this.#options.renewMs
+  }
+
+  /**
+   * The last table from while the lease was renewed. Arbiters that are cut off together with this
+   * gateway mark the working side as down in later ones.
+   */
+  get leasedTable(): TableView {
+    return this.#leasedTable ?? this.#env.table()
+  }
+
+  /** Whether another gateway is unreachable, but not known to have exited. */
+  isSilent(gatewayId: string): boolean {
+    return this.#isSilent(transferEndpoint(gatewayId))
   }
 
   onPeer(peer: EndpointId, up: boolean, hasExited: boolean): void {
@@ -73,8 +88,10 @@ export class CutOff {
 
   tick(): void {
     const { hasLease } = this
-    if (hasLease) this.#reports.clear()
-    else this.#poll()
+    if (hasLease) {
+      this.#reports.clear()
+      this.#leasedTable = this.#env.table()
+    } else this.#poll()
     const cutOff =
       !hasLease && (this.#isServedElsewhere() || this.#isIsolated() || this.#isInMinority())
     if (cutOff === this.#departure.cutOff) return
@@ -97,6 +114,10 @@ export class CutOff {
     return this.#departure.cutOff && this.#up.has(gateway) && !this.#reports.has(gateway)
   }
 
+  #isSilent(peer: EndpointId): boolean {
+    return !this.#up.has(peer) && !this.#exited.has(peer)
+  }
+
   #poll(): void {
     const { id, setId, renewMs } = this.#options
     const nowMs = this.#env.nowMs()
@@ -116,9 +137,9 @@ export class CutOff {
   /** Whether a majority of the routers and a gateway are silent, and so may work elsewhere. */
   #isInMinority(): boolean {
     const { setId, nodeId: own } = this.#options
-    const { routers = [], transfers = [] } = this.#env.table().set(setId) ?? {}
+    const { routers = [], transfers = [] } = this.leasedTable.set(setId) ?? {}
     const isSilent = (entry: { nodeId: string; state: string }, peer: EndpointId): boolean =>
-      entry.nodeId !== own && entry.state === 'up' && !this.#up.has(peer) && !this.#exited.has(peer)
+      entry.nodeId !== own && entry.state === 'up' && this.#isSilent(peer)
     const voters = routers.filter(({ role }) => role === 'voter')
     const silent = voters.filter(it => isSilent(it, routerEndpoint(setId, it.replicaId)))
     return (

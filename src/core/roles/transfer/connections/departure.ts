@@ -3,6 +3,7 @@ import type { ClientLinks } from '#protocol/client-links.ts'
 import { packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import type { TransferEntry } from '#protocol/table/table.ts'
+import type { TableView } from '#protocol/table/table-view.ts'
 import { isDrained } from '#protocol/table/zones.ts'
 import { addressesOf } from '../gateway-addresses.ts'
 import type { Connection } from './connection.ts'
@@ -35,8 +36,12 @@ export interface DepartureOptions {
   announce(): void
   /** Whether this gateway could serve, and another one seems dead although the table says `up`. */
   isDoubted(gatewayId: string): boolean
-  /** See `CutOff.includes`. */
-  isCutOffToo(gatewayId: string): boolean
+  /** What `CutOff` knows about the other gateways. */
+  partition(): {
+    readonly leasedTable: TableView
+    includes(gatewayId: string): boolean
+    isSilent(gatewayId: string): boolean
+  }
 }
 
 /**
@@ -275,14 +280,19 @@ export class Departure {
   }
 
   #otherGateways(scheme: ClientScheme): string[] {
-    const { id, setId, standbys, isDoubted, isCutOffToo } = this.#options
+    const { id, setId, standbys, isDoubted } = this.#options
+    const partition = this.#options.partition()
     const view = this.#env.table()
     // Gateways of drained zones must not send their clients to each other.
     const isForZone = this.#isZoneDrained && !this.leaving
     const isWanted = (other: TransferEntry): boolean =>
       other.id !== id &&
-      !isCutOffToo(other.id) &&
+      !partition.includes(other.id) &&
       !(isForZone && (isDrained(view.table, other.nodeId) || isDoubted(other.id)))
-    return addressesOf(view, setId, scheme, standbys, isWanted)
+    const addresses = addressesOf(view, setId, scheme, standbys, isWanted)
+    if (addresses.length > 0 || !this.cutOff) return addresses
+    const mayWork = (other: TransferEntry): boolean =>
+      other.id !== id && partition.isSilent(other.id)
+    return addressesOf(partition.leasedTable, setId, scheme, standbys, mayWork)
   }
 }
