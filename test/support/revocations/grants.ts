@@ -247,7 +247,17 @@ const userKinds: Record<string, GrantKind> = {
     await api.inviteGuest({ uid, groups: [uid] })
     return {
       use: site => useSignIn(site, uid, { token: site.test.token(uid) }),
-      end: ({ api }) => api.updateGuest({ uid, untilMs: Date.now() + 500, groups: [] }),
+      async end({ api }) {
+        // The expiry must still be in the future when a busy node reads the request.
+        for (let leftMs = 500; ; leftMs *= 2) {
+          const untilMs = Date.now() + leftMs
+          try {
+            return await api.updateGuest({ uid, untilMs, groups: [] })
+          } catch (error) {
+            if (Date.now() < untilMs) throw error
+          }
+        }
+      },
       reverse: ({ api }) => api.updateGuest({ uid, untilMs: 0, groups: [] })
     }
   }),
