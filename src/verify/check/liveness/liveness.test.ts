@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { judgeLiveness, type TimedFaults, type Wait } from './liveness.ts'
+import { judgeLiveness, sparesOthers, type TimedFaults, type Wait } from './liveness.ts'
 import { clients, dutyOf, type Faults, type Layout } from './reachability.ts'
 
 const setOn = (...voters: string[]) => {
@@ -82,4 +82,23 @@ describe('with a bound of 8 s and a heartbeat of 10 s', () => {
     expect(late([], ...errors, wait(5, 5))).toBe(0)
     expect(late([{ crashed: ['a'], ...period(9.5, 60) }], ...errors)).toBe(0)
   })
+})
+
+it.each([
+  ['are prompt', 20, 100, true],
+  ['are slow too', 20, 3_000, false],
+  ['stop too', 6, 100, false]
+])('compares a late request with others that %s', (_, count, tookMs, spares) => {
+  const waits = Array.from({ length: count }, (_, i) => {
+    const times = { fromMs: 1_000 * i, untilMs: 1_000 * i + tookMs }
+    return { kind: 'send', who: 'ann', sets: ['s1'], outcome: 'done', ...times } as const
+  })
+  const late = {
+    wait: waits[0]!,
+    duty: 'prompt',
+    fromMs: 0,
+    untilMs: 20_000,
+    limitMs: 8_000
+  } as const
+  expect(sparesOthers(late, waits)).toBe(spares)
 })

@@ -122,6 +122,24 @@ export function judgeLiveness(
   }
 }
 
+/**
+ * Whether other users were served promptly throughout a violation: each quarter of it has sends
+ * that completed, and nine in ten of those took at most a second. A lack of CPU time would have
+ * delayed them too.
+ */
+export function sparesOthers({ fromMs, untilMs }: Overdue, waits: readonly Wait[]): boolean {
+  const quartersMs: number[][] = [[], [], [], []]
+  for (const wait of waits) {
+    if (wait.kind !== 'send' || wait.outcome !== 'done') continue
+    // The backlog of the delayed users completes in the last moments.
+    const quarter = Math.floor((4 * (wait.untilMs - fromMs)) / (0.8 * (untilMs - fromMs)))
+    quartersMs[quarter]?.push(wait.untilMs - wait.fromMs)
+  }
+  return quartersMs.every(
+    timesMs => timesMs.filter(ms => ms <= 1_000).length >= Math.max(0.9 * timesMs.length, 1)
+  )
+}
+
 /** Describes a violation, with its time in seconds since `startMs`. */
 export function overdueText(overdue: Overdue, startMs = 0): string {
   const { wait, duty, fromMs, untilMs, limitMs } = overdue

@@ -5,6 +5,7 @@ import {
   judgeLiveness,
   type Overdue,
   overdueText,
+  sparesOthers,
   type Timeouts,
   type Wait
 } from '#check/liveness/liveness.ts'
@@ -24,6 +25,8 @@ import { examplesMax, type ReportCheck, type RunFacts } from '../report-checks.t
 const fixedMs = { link: 1_500, backoff: 5_000, firstHeartbeat: 30_000, heartbeatAnswer: 10_000 }
 /** Between sites, a failover, a reconnect and the request need up to this many round trips. */
 const roundTrips = 20
+/** This many late requests are compared with the other requests of their time. */
+const comparedMax = 500
 
 /** Where the roles of a configuration run. */
 export function layoutOf(config: ClusterConfig): Layout {
@@ -42,8 +45,10 @@ export function livenessCheck(facts: RunFacts): ReportCheck {
   const faults = facts.faults.map(fault => {
     return { ...effectOf(fault), fromMs: fault.atMs, untilMs: fault.repairedMs || Infinity }
   })
-  const { judged, overdue, unmasked } = judgeLiveness(layout, faults, waitsOf(facts), timeouts)
-  const machine = causeOf(overdue, facts)
+  const waits = [...waitsOf(facts)]
+  const { judged, overdue, unmasked } = judgeLiveness(layout, faults, waits, timeouts)
+  const isOfBuild = overdue.slice(0, comparedMax).some(late => sparesOthers(late, waits))
+  const machine = isOfBuild ? 'calm' : causeOf(overdue, facts)
   const texts = [
     `${overdue.length} of ${counted(judged, 'request')} that could be served were late`,
     `limit: ${duration(boundMs(timeouts))}, plus further failovers and heartbeats`,
