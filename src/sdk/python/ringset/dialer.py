@@ -13,6 +13,7 @@ from .errors import RingsetError
 from .waiting import native, task_wait
 
 HANDSHAKE_S = 2.0
+_CLOSING_S = 1.0
 _NEXT_ADDRESS_S = 0.25
 """The delay before a further address of a name is tried (RFC 8305, section 5)."""
 _LOOKUP_S = 0.3
@@ -128,6 +129,13 @@ class Dialer:
                 if attempt is not winner:
                     attempt.add_done_callback(_discard)
                     attempt.cancel()
+
+    async def closed(self) -> None:
+        """Waits until all sockets are closed. The layers of a detour close one after another."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_CLOSING_S):
+                while any(each.fileno() >= 0 for each in self._sockets):
+                    await asyncio.sleep(0.001)
 
     def close_inherited(self) -> None:
         """Closes a child's copies of the sockets. The connections of the parent stay open."""

@@ -186,6 +186,7 @@ class IoThread:
         await self.calls.close()
         while others := asyncio.all_tasks() - {asyncio.current_task()}:
             await asyncio.wait(others)
+        await self.calls.dialer.closed()
 
 
 def _before_fork() -> None:
