@@ -19,6 +19,7 @@ class Calm {
       lasting: false,
       frozen: false,
       lookups: false,
+      detours: false,
       repeats: 0,
       diskMeanMs: 1
     }

@@ -97,7 +97,9 @@ it('an update follows the configuration and keeps the secrets; a second init is 
   const secret = read('secret')
   await expect(initDeployment(options)).rejects.toMatchObject({ code: 'USAGE' })
 
-  const replaced = read('cluster.yaml').replaceAll('10.0.0.3', '10.0.0.4').replace(/\bm3\b/, 'm4')
+  const replaced = read('cluster.yaml')
+    .replaceAll('10.0.0.3', '10.0.0.4')
+    .replace(/\bm3\b/, 'm4')
   writeFileSync(join(directory, 'cluster.yaml'), `${replaced}files: { folder: /mnt/files }\n`)
   const { folder } = (await updateDeployment(directory)).machines[2]!
   expect(existsSync(join(directory, 'machines', '10.0.0.3'))).toBe(false)
@@ -131,7 +133,9 @@ it('the targets for Prometheus follow the configuration, and its certificate sta
       ({ targets, labels }) => ({ address: targets[0], ...labels })
     )
   const client = read('monitoring/client.pem')
-  const text = read('cluster.yaml').replaceAll('10.0.0.3', '10.0.0.4').replace(/\bm3\b/, 'm4')
+  const text = read('cluster.yaml')
+    .replaceAll('10.0.0.3', '10.0.0.4')
+    .replace(/\bm3\b/, 'm4')
   write(paths.config, text)
   await updateDeployment(directory)
   const address = '10.0.0.4:7050'
