@@ -36,7 +36,15 @@ export class CountReporter implements Reporter {
   }
 }
 
-function failureLine(where: string, error?: { message?: string }): string {
-  const reason = (error?.message ?? 'did not end').replaceAll(/\s+/g, ' ')
+interface Failure {
+  readonly message?: string
+  readonly cause?: Failure
+}
+
+const reasonOf = ({ message = 'did not end', cause }: Failure): string =>
+  cause?.message === undefined ? message : `${message}: ${reasonOf(cause)}`
+
+function failureLine(where: string, error: Failure = {}): string {
+  const reason = reasonOf(error).replaceAll(/\s+/g, ' ')
   return `FAILED ${where}: ${reason.slice(0, reasonCharactersMax)}\n`
 }

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { ignoring } from '@ringset/core/base/errors.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { SettingsOperator } from '@ringset/operations/operators/settings-operator.ts'
+import { TenantOperator } from '@ringset/operations/operators/tenant-operator.ts'
 import { TOTP } from 'otpauth'
 import { expect } from 'vitest'
 import { get } from '../entry-harness.ts'
@@ -84,7 +85,10 @@ async function asUser(
 
 export async function erase({ api }: Site, uid: string): Promise<void> {
   await api.eraseUser({ uid, exact: true })
-  await expect.poll(async () => (await api.getErasure({ uid })).state).toBe('finished')
+  // This background job visits every slot, and each tenant adds slots.
+  await expect
+    .poll(async () => (await api.getErasure({ uid })).state, { timeout: 120_000, interval: 250 })
+    .toBe('finished')
 }
 
 /** False for a retired uid, but not for one that is merely banned. */
@@ -233,8 +237,8 @@ const userKinds: Record<string, GrantKind> = {
       await site.cli.json('tenant', 'add', tenant, '--prefix', `${tenant}.`)
       return {
         use: site => site.call('profiles', { uids: [] }, site.test.token(uid)),
-        end: ({ cli }) => cli.json('tenant', 'suspend', tenant),
-        reverse: ({ cli }) => cli.json('tenant', 'resume', tenant)
+        end: ({ control }) => new TenantOperator(control).changeSuspension(tenant, 'suspend'),
+        reverse: ({ control }) => new TenantOperator(control).changeSuspension(tenant, 'resume')
       }
     }
   },

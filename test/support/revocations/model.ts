@@ -1,4 +1,5 @@
 import { Prng } from '@ringset/core/base/prng.ts'
+import pMap from 'p-map'
 import { expect } from 'vitest'
 import type { ReplayReport } from '../../../cmd/commands/backups/replay-text.ts'
 import { type Grant, type GrantKind, grantKinds } from './grants.ts'
@@ -31,6 +32,9 @@ interface Activity {
   readonly reversals?: number
 }
 
+/** The number of grants grows with each phase, and the load on the cluster must not. */
+const limited = { concurrency: 16 }
+
 /** Who should have access. It knows nothing of how the cluster stores or replays that. */
 export class AccessModel {
   now: Moment = new Map()
@@ -49,18 +53,18 @@ export class AccessModel {
       await expect.poll(works, { message: held.name, interval: 300 }).toBe(endedIn === 0)
       next.set(held, endedIn)
     }
-    const changes = [...this.now].map(async ([held, endedIn]) => {
+    const changes = [...this.now].map(([held, endedIn]) => async () => {
       const change = endedIn === 0 ? held.grant.end : held.grant.reverse
       if (this.#random.float() >= (endedIn === 0 ? ends : reversals) || !change) return
       await change(site)
       await settle(held, endedIn === 0 ? phase : 0)
     })
-    const additions = Object.entries(grantKinds).map(async ([kindName, kind]) => {
+    const additions = Object.entries(grantKinds).map(([kindName, kind]) => async () => {
       if (this.#random.float() >= grants) return
       const name = `p${phase}-${kindName}`
       await settle({ name, kind, grant: await kind.create(site, name) }, 0)
     })
-    await Promise.all([...changes, ...additions])
+    await pMap([...changes, ...additions], act => act(), limited)
     // The order of completion must not decide which grant gets which random number.
     this.now = new Map([...next].sort(([a], [b]) => (a.name < b.name ? -1 : 1)))
     return this.now
@@ -69,7 +73,7 @@ export class AccessModel {
   /** The names of the credentials that work. */
   async working(site: Site): Promise<string[]> {
     const tried = [...this.now.keys()].filter(({ kind }) => !kind.isObserved)
-    const outcomes = await Promise.all(tried.map(held => outcomeOf(site, held)))
+    const outcomes = await pMap(tried, held => outcomeOf(site, held), limited)
     return tried.flatMap(({ name }, i) => (outcomes[i] === 'works' ? name : []))
   }
 
@@ -102,7 +106,7 @@ export class AccessModel {
       if (isVoided && (kind.inGap === 'link' || outcome === 'TOKEN_EXPIRED')) return undefined
       return isPartial && later !== 0 ? undefined : `is lost, with ${outcome}`
     }
-    const faults = await Promise.all([...chosen].map(faultOf))
+    const faults = await pMap(chosen, faultOf, limited)
     expect(
       [...chosen.keys()].flatMap(({ name }, i) => (faults[i] ? `${name} ${faults[i]}` : []))
     ).toEqual([])

@@ -48,6 +48,8 @@ export class Site {
     const roles = merged.flatMap(({ roles }) => roles)
     roles.push({ role: 'api', id: 'api1', httpPort: apiPort! })
     const nodes = [{ ...merged[0]!, roles }, small.find(({ id }) => id === secondNode)]
+    // Each tenant adds this many slots.
+    const cluster = { ...layout.cluster, slotCount: 128 }
     const entry = {
       signIn: 'accounts',
       accounts: { secondFactor: 'optional' },
@@ -57,7 +59,7 @@ export class Site {
     const [directory, configFile] = [temporaryFolder(), join(temporaryFolder(), 'cluster.yaml')]
     writeFileSync(
       configFile,
-      JSON.stringify({ ...layout, nodes, entry, directory: { unknownUsers: 'allow' } })
+      JSON.stringify({ ...layout, cluster, nodes, entry, directory: { unknownUsers: 'allow' } })
     )
     if (from !== undefined) {
       const places = {
