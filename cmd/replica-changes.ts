@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
@@ -35,15 +36,11 @@ export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): 
   add.requiredOption('--node <id>', `node that has such a ${role} role with \`join: true\``)
   add.action(() => {
     const { set, options } = given(add)
-    return changeReplicas(
-      options,
-      group => group.add(set, options.node, options.force),
-      reportAdded
-    )
+    return changeMembers(options, group => group.add(set, options.node, options.force), reportAdded)
   })
   const promote = subcommand('promote', 'make a learner a voter', '4').action(() => {
     const { set, replica, options } = given(promote)
-    return changeReplicas(
+    return changeMembers(
       options,
       group => group.promote(set, replica, options.force),
       reportPromoted
@@ -60,9 +57,17 @@ export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): 
       if (weakened)
         throw new RingsetError('PROMISE_WEAKENED', `this weakens a guarantee: ${weakened}`)
     }
-    return changeReplicas(options, group => group.remove(set, replica), reportRemoved)
+    return changeMembers(options, group => group.remove(set, replica), reportRemoved)
   })
 }
+
+/** Unlike a change of the leader, a change of the members needs the maintenance lease. */
+const changeMembers: typeof changeReplicas = (options, work, describe) =>
+  withControl(options, control =>
+    inMaintenance(control, 'a change of replicas', {}, () =>
+      changeReplicas(options, work, describe)
+    )
+  )
 
 /** Changes a group and prints the result. */
 export async function changeReplicas<T>(

@@ -1,7 +1,7 @@
 import { hostPort } from '@ringset/core/base/host-port.ts'
 import type { DataOptions } from '@ringset/operations/cli/options.ts'
 import { openCluster } from '@ringset/operations/launch/launch.ts'
-import { withRollLock } from '@ringset/operations/launch/launch-lock.ts'
+import { withFolderLock } from '@ringset/operations/launch/launch-lock.ts'
 import type { SetTarget } from '@ringset/operations/launch/set-change.ts'
 import { secretsFolder } from '@ringset/operations/launch/supervised.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
@@ -28,7 +28,7 @@ export async function withSetTarget<T>(
   const local = openCluster(options.data)
   try {
     const run = () => work({ control: local.control, config: () => local.config, local })
-    return await (onlyReads ? run() : withRollLock(folder, run))
+    return await (onlyReads ? run() : withFolderLock(folder, run))
   } finally {
     local.close()
   }

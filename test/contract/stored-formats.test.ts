@@ -869,7 +869,8 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'logRevocations', logged: { atMs: 7_000, records: ['{}'] } },
   { type: 'copyRevocations', logged: { atMs: 8e9, records: ['[]'] } },
   { type: 'level', level: 9 },
-  { type: 'suspend', tenant: { id: 'acme', prefix: 'acme-' }, isSuspended: true }
+  { type: 'suspend', tenant: { id: 'acme', prefix: 'acme-' }, isSuspended: true },
+  { type: 'lease', holder: { id: 'a', description: 'b', process: 'c' }, isRelease: false }
 ]
 
 /**

@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { version } from '@ringset/core/base/version.ts'
+import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import { withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf } from '@ringset/operations/cli/target.ts'
 import { runsThisProgram } from '@ringset/operations/roll/upgrade.ts'
@@ -22,7 +23,11 @@ export function configureRoll(command: Command): void {
     `ringset roll --exec 'kubectl delete pod \${RINGSET_HOST%%.*}'`
   )
   command.action((options: RestartOptions) =>
-    atTarget(command, target => target.exclusively(() => roll(target, options)))
+    atTarget(command, target =>
+      target.exclusively(() =>
+        inMaintenance(target.control, 'a rolling restart', options, () => roll(target, options))
+      )
+    )
   )
 }
 

@@ -1,3 +1,8 @@
+import {
+  inMaintenance,
+  type MaintenanceOptions,
+  withLeaseOverride
+} from '@ringset/operations/cli/maintenance.ts'
 import { withExample } from '@ringset/operations/cli/options.ts'
 import { note, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import {
@@ -8,6 +13,7 @@ import {
   runChange
 } from '@ringset/operations/machines/machines.ts'
 import type { Request } from '@ringset/operations/machines/plan.ts'
+import { withNodes } from '@ringset/operations/machines/site.ts'
 import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
 import { type Command, Option } from 'commander'
 import {
@@ -21,7 +27,7 @@ import {
   withStore
 } from './site-options.ts'
 
-export interface ChangeOptions extends SiteOptions, StoreOptions {
+export interface ChangeOptions extends MaintenanceOptions, SiteOptions, StoreOptions {
   readonly data: string
   readonly yes?: true
   readonly abandon?: true
@@ -67,7 +73,7 @@ export function configureMachine(command: Command): void {
 
 export function withChange(command: Command, example: string): Command {
   command.option('--abandon', 'give up an unfinished change, and plan from the present state')
-  return withPlan(command, example)
+  return withPlan(withLeaseOverride(command), example)
 }
 
 export function withPlan(command: Command, example: string): Command {
@@ -99,9 +105,16 @@ export function change(words: string, hosts: Request, options: ChangeOptions): P
     if (steps.length === 0 && !json) return print('There is nothing to move.')
     if (!json) planLines(open).forEach(print)
     if (yes) {
-      await runChange(site, open, i => {
-        if (!json) note(`step ${i + 1} of ${steps.length}: ${steps[i]}`)
-      })
+      const run = () =>
+        runChange(site, open, i => {
+          if (!json) note(`step ${i + 1} of ${steps.length}: ${steps[i]}`)
+        })
+      await withNodes(
+        site,
+        [],
+        control => inMaintenance(control, `\`ringset ${words}\``, options, run),
+        { follow: true }
+      )
     }
     if (json)
       printJson({

@@ -2,12 +2,13 @@
 
 import { counted } from '@ringset/core/base/counted.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
+import { withLeaseOverride } from '@ringset/operations/cli/maintenance.ts'
 import { type ClusterOptions, seconds, withRate } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
-import { withRollLock } from '@ringset/operations/launch/launch-lock.ts'
+import { withFolderLock } from '@ringset/operations/launch/launch-lock.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
 import {
@@ -36,10 +37,11 @@ export interface RestartOptions extends ClusterOptions {
   readonly timeout: number
   readonly rate?: number
   readonly dryRun?: true
+  readonly withoutArbiters?: true
 }
 
 export function withRestartOptions(command: Command): Command {
-  return withRate(command)
+  return withLeaseOverride(withRate(command))
     .option('--sets <ids...>', 'only the nodes of these sets')
     .option('--machines <hosts>', 'only the nodes on these machines, with commas', hostList)
     .option(
@@ -71,7 +73,7 @@ export function atTarget(command: Command, work: (target: Target) => Promise<voi
   const { data, connect } = options
   const isDeployment = command.getOptionValueSource('connect') === 'implied'
   const exclusively: Target['exclusively'] = inner =>
-    isDeployment || connect === undefined ? withRollLock(dataFolder(data), inner) : inner()
+    isDeployment || connect === undefined ? withFolderLock(dataFolder(data), inner) : inner()
   return withControl(options, async control => {
     const local = connect === undefined && isLaunched(data) ? openCluster(data) : undefined
     try {
@@ -96,7 +98,9 @@ export class RollingRestart {
     sample: ClusterSample,
     options: RestartOptions & Pick<RollOptions, 'version'>
   ) {
-    this.#cluster = rolledCluster(control, sample, local?.config)
+    const withoutArbiters = options.withoutArbiters && clusterStatus(sample).arbiter.leader === null
+    const nodes = sample.nodes.filter(({ status }) => status !== undefined || !withoutArbiters)
+    this.#cluster = rolledCluster(control, { ...sample, nodes }, local?.config)
     this.#options = options
     this.roll = new Roll(this.#cluster, {
       sets: options.sets,
@@ -105,6 +109,7 @@ export class RollingRestart {
       command: options.exec,
       version: options.version,
       mayPause: true,
+      withoutArbiters,
       timeoutMs: options.timeout * 1_000,
       signal: this.#stop.signal,
       onProgress: progress => this.#view.show(progress, this.#probe),

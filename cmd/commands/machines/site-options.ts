@@ -6,7 +6,7 @@ import { clean, note, noteJson, paint } from '@ringset/operations/cli/terminal.t
 import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
 import { isHost, pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
 import type { StoreChoice } from '@ringset/operations/deploy/store-choice.ts'
-import { withRollLock } from '@ringset/operations/launch/launch-lock.ts'
+import { withFolderLock } from '@ringset/operations/launch/launch-lock.ts'
 import { withArchive } from '@ringset/operations/machines/archive.ts'
 import { defaultSsh, openShell } from '@ringset/operations/machines/shell.ts'
 import type { Site } from '@ringset/operations/machines/site.ts'
@@ -148,7 +148,7 @@ export function withLockedSite<T>(
     acceptsRisk: options.acceptRisk,
     timeoutMs: options.timeout * 1_000
   }
-  return withRollLock(dataFolder(directory), () =>
+  return withFolderLock(dataFolder(directory), () =>
     withArchive(options.archive, archive => work({ ...site, archive }))
   )
 }

@@ -1,6 +1,7 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { version } from '@ringset/core/base/version.ts'
 import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
+import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import { withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson } from '@ringset/operations/cli/terminal.ts'
@@ -88,10 +89,10 @@ export function configureUpgrade(command: Command): void {
         const local = target.local && new RunningCluster(data, { executable: previous.path })
         return rollBack({ ...target, local }, options, previous).finally(() => local?.close())
       }
-      const act = options.finalize ? finalize : upgrade
-      return target.isDeployment
-        ? atSite(data, options, site => act(target, options, site))
-        : target.exclusively(() => act(target, options))
+      const step = options.finalize ? finalize : upgrade
+      const act = (site?: Site) =>
+        inMaintenance(target.control, 'an upgrade', options, () => step(target, options, site))
+      return target.isDeployment ? atSite(data, options, act) : target.exclusively(act)
     })
   )
 }
@@ -138,8 +139,10 @@ async function rollBack(
     mustAllowRollback(status, version)
     const restart = new RollingRestart(target, sample, { ...options, version })
     restart.roll.keepOnly(({ id }) => !runsRelease(nodeOf(status, id), version))
-    await restart.roll.check(isDeployment ? settleMs : undefined)
-    await restart.run(versionLines(status, restart.roll.left, version))
+    await inMaintenance(control, 'a rollback', options, async () => {
+      await restart.roll.check(isDeployment ? settleMs : undefined)
+      await restart.run(versionLines(status, restart.roll.left, version))
+    })
   })
 }
 

@@ -5,6 +5,7 @@ import { pause } from '@ringset/core/base/wait.ts'
 import type { Advice, ScaleSettings } from '@ringset/operations/autoscale/advice.ts'
 import { applyStep, needsCommand } from '@ringset/operations/autoscale/apply-step.ts'
 import { advise } from '@ringset/operations/autoscale/measured-load.ts'
+import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import {
   type JsonOptions,
   withExample,
@@ -86,16 +87,20 @@ class Autoscaler {
         `Nothing was changed: that needs --apply${first.isPossible ? '' : ' and --command'}.`
       )
     }
-    await withSetTarget(this.#options, async target => {
-      // Another command may have changed the cluster before this one got the lock.
-      const { advice, isPossible, coolDownMs } = await this.#look(target)
-      if (!isPossible) return
-      this.#show(advice, 'started')
-      await applyStep(target, advice.step!, { command, signal: this.#signals.stop }).finally(() => {
-        this.#restsUntilMs = performance.now() + coolDownMs
+    await withSetTarget(this.#options, target =>
+      inMaintenance(target.control, 'autoscaling', {}, async () => {
+        // Another command may have changed the cluster before this one got the lease.
+        const { advice, isPossible, coolDownMs } = await this.#look(target)
+        if (!isPossible) return
+        this.#show(advice, 'started')
+        await applyStep(target, advice.step!, { command, signal: this.#signals.stop }).finally(
+          () => {
+            this.#restsUntilMs = performance.now() + coolDownMs
+          }
+        )
+        this.#show({ ...advice, text: 'Done.' }, 'done')
       })
-      this.#show({ ...advice, text: 'Done.' }, 'done')
-    })
+    )
   }
 
   async #look(target: SetTarget) {

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import {
   type JsonOptions,
   matching,
@@ -112,15 +113,24 @@ async function run(
   prepare?: (deployed: DeployedSets, reach: Reach) => Promise<boolean>
 ): Promise<void> {
   const { data } = options
+  const leased = <T>({ control }: SetTarget, work: () => Promise<T>) =>
+    inMaintenance(control, 'a change of sets', options, work)
   if (!isDeployment(options)) {
-    return await runScene(options, work => withSetTarget(options, work), undefined, change)
+    const reach: Reach = work =>
+      withSetTarget(options, target => leased(target, () => work(target)))
+    return await runScene(options, reach, undefined, change)
   }
   const { DeployedSets } = await import('@ringset/operations/machines/deployed-sets.ts')
   await atSite(data, options, async site => {
     const deployed = new DeployedSets(site)
     // Each connection is to the nodes that the file has at that time.
     const reach: Reach = work => withFile(options, pathsOf(data).config, work)
-    if ((await prepare?.(deployed, reach)) ?? true) await runScene(options, reach, deployed, change)
+    await reach(target =>
+      leased(target, async () => {
+        if ((await prepare?.(deployed, reach)) ?? true)
+          await runScene(options, reach, deployed, change)
+      })
+    )
   })
 }
 

@@ -14,6 +14,7 @@ import { freeSetId } from '../launch/set-layout.ts'
 import { type CarriedSlots, SetOperator, type SetWork } from '../operators/set-operator.ts'
 import { SlotOperator } from '../operators/slot-operator.ts'
 import { TransferOperator } from '../operators/transfer-operator.ts'
+import { leaseEnvironment } from '../roll/maintenance-lease.ts'
 import type { Step } from './advice.ts'
 
 const operatorTimeoutMs = 60_000
@@ -92,7 +93,13 @@ async function runCommand(
   { command }: ApplyOptions,
   { action, set, node }: Record<'action' | 'set' | 'node', string>
 ): Promise<void> {
-  const env = { ...process.env, RINGSET_ACTION: action, RINGSET_SET: set, RINGSET_NODE: node }
+  const env = {
+    ...process.env,
+    ...leaseEnvironment(),
+    RINGSET_ACTION: action,
+    RINGSET_SET: set,
+    RINGSET_NODE: node
+  }
   const child = spawn(command!, {
     shell: true,
     env,

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { checkUid } from '@ringset/core/protocol/session.ts'
-import { withRollLock } from '../launch/launch-lock.ts'
+import { withFolderLock } from '../launch/launch-lock.ts'
 import { RunningCluster } from '../launch/running-cluster.ts'
 import {
   bringSet,
@@ -20,6 +20,7 @@ import { readSlots } from '../operators/slot-list.ts'
 import { batchesAtOnce, SlotOperator } from '../operators/slot-operator.ts'
 import { TraceOperator } from '../operators/trace-operator.ts'
 import { TransferOperator } from '../operators/transfer-operator.ts'
+import { withMaintenanceLease } from '../roll/maintenance-lease.ts'
 import type { Plan } from './api/console-api.ts'
 import type { Action } from './api/orders.ts'
 import type { ConsoleHost } from './console-host.ts'
@@ -87,7 +88,21 @@ async function withSetTarget<T>(
   const credentialFile = place.parts.secrets.credentialFile
   const local = new RunningCluster(place.folder.root, { credentialFile })
   const run = () => work({ control: local.control, config: () => local.config, local })
-  return (changes ? withRollLock(place.folder, run) : run()).finally(() => local.close())
+  return (changes ? withFolderLock(place.folder, run) : run()).finally(() => local.close())
+}
+
+/** Runs `work` under the maintenance lease. Its signal is aborted if the lease is lost. */
+function changeSets<T>(
+  place: ConsoleHost,
+  progress: Progress,
+  work: (target: SetTarget, progress: Progress) => Promise<T>
+): Promise<T> {
+  const lost = new AbortController()
+  const signal = AbortSignal.any([progress.signal, lost.signal])
+  const lease = { purpose: 'a change of sets in the console', onLost: () => lost.abort() }
+  return withSetTarget(place, true, target =>
+    withMaintenanceLease(target.control, lease, () => work(target, { ...progress, signal }))
+  )
 }
 
 function addSet({ place }: Scene, action: Of<'add-set'>): Preparation {
@@ -105,7 +120,7 @@ function addSet({ place }: Scene, action: Of<'add-set'>): Preparation {
       ],
       isLong: true,
       run: progress =>
-        withSetTarget(place, true, async target => {
+        changeSets(place, progress, async (target, progress) => {
           const operator = new SetOperator(target.control, longTimeoutMs)
           const plan = await planSet(target, operator, id)
           const carried = await bringSet(target, operator, plan, workOf(progress, action))
@@ -137,7 +152,7 @@ function removeSet({ place }: Scene, action: Of<'remove-set'>): Preparation {
       ],
       isLong: true,
       run: progress =>
-        withSetTarget(place, true, async target => {
+        changeSets(place, progress, async (target, progress) => {
           const operator = new SetOperator(target.control, longTimeoutMs)
           const work = workOf(progress, action)
           let moved = ''

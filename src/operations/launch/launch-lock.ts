@@ -27,10 +27,10 @@ export async function withLaunchLock<T>(folder: DataFolder, work: () => Promise<
 }
 
 /**
- * Runs `work` while no other process restarts the nodes of the folder or changes its sets. Throws
- * ALREADY_RUNNING at once.
+ * Runs `work` while no other command changes the folder's files or restarts its processes. Commands
+ * in other folders are excluded by the maintenance lease. Throws ALREADY_RUNNING at once.
  */
-export async function withRollLock<T>(folder: DataFolder, work: () => Promise<T>): Promise<T> {
+export async function withFolderLock<T>(folder: DataFolder, work: () => Promise<T>): Promise<T> {
   const { rollLockFile } = folder
   // The first try only removes the lock of a dead process.
   if (!tryLock(rollLockFile) && !tryLock(rollLockFile)) {

@@ -48,17 +48,20 @@ export function persist<T>(site: Site, attempt: () => Promise<T>): Promise<T> {
  * Connects to the nodes of the configuration, and to no others: running nodes may still list a
  * machine that has left.
  * @param lost machines that would only delay each request.
+ * @param options with `follow`, it also connects to the nodes that join meanwhile.
  */
 export async function withNodes<T>(
   { directory }: Pick<Site, 'directory'>,
   lost: readonly string[],
-  work: (control: ClusterControl, config: ClusterConfig) => Promise<T>
+  work: (control: ClusterControl, config: ClusterConfig) => Promise<T>,
+  options: { readonly follow?: true } = {}
 ): Promise<T> {
   const { config } = readDeployment(directory)
   const nodes = config.nodes
     .filter(({ host }) => !lost.includes(host))
     .map(({ id, host, controlPort }) => ({ id, controlAddress: hostPort(host, controlPort) }))
   const control = new ClusterControl({
+    ...options,
     nodes,
     credential: readCredential(dataFolder(directory).credentialFile)
   })

@@ -16,6 +16,11 @@ import { readiness, unlistedSets } from '../launch/readiness.ts'
 /** A follower with a larger lag is not up to date. */
 const behindEntriesMax = 200
 
+interface Scope {
+  /** Ignores the arbiter group, and the routing table, which cannot change without it. */
+  readonly withoutArbiters?: boolean | undefined
+}
+
 interface NamedGroup {
   /** `arbiter` or the set's id. */
   readonly id: string
@@ -28,13 +33,13 @@ interface NamedGroup {
  * The first fault of any group, as an error that names the group. Undefined when every replica of
  * every group is up, healthy and up to date.
  */
-export function groupFault(sample: ClusterSample): RingsetError | undefined {
+export function groupFault(sample: ClusterSample, scope?: Scope): RingsetError | undefined {
   const lost = sample.table?.sets.find(({ state }) => state === 'lost')
   if (lost !== undefined) {
     const text = `set ${lost.id} is lost: first complete its recovery with \`ringset recover\``
     return new RingsetError('SET_LOST', text, { set: lost.id })
   }
-  for (const group of groupsOf(sample)) {
+  for (const group of groupsOf(sample, scope)) {
     const fault = faultOf(group)
     if (fault !== undefined) return fault
   }
@@ -47,15 +52,19 @@ export function groupFault(sample: ClusterSample): RingsetError | undefined {
  */
 export function wholenessFault(
   config: ClusterConfig,
-  sample: ClusterSample
+  sample: ClusterSample,
+  scope?: Scope
 ): RingsetError | undefined {
-  const fault = groupFault(sample)
+  const fault = groupFault(sample, scope)
   if (fault !== undefined) return fault
-  const silent = sample.nodes.find(({ status }) => status?.state !== 'running')
+  const isNeeded = (id: string) =>
+    !scope?.withoutArbiters || config.nodes.some(node => node.id === id)
+  const silent = sample.nodes.find(({ id, status }) => isNeeded(id) && status?.state !== 'running')
   if (silent !== undefined) {
     const state = silent.status?.state ?? 'does not respond'
     return new RingsetError('NODE_FAILED', `node ${silent.id}: ${state}`, { node: silent.id })
   }
+  if (scope?.withoutArbiters) return undefined
   const listed = withoutRolesOf(config, unlistedSets(config, sample))
   const [missing] = readiness(listed, sample).waitingFor
   if (missing !== undefined) return new RingsetError('CHANGE_PENDING', `waiting until ${missing}`)
@@ -75,9 +84,10 @@ export function wholenessFault(
 export function stopFault(
   config: ClusterConfig,
   sample: ClusterSample,
-  nodeId: string
+  nodeId: string,
+  scope?: Scope
 ): RingsetError | undefined {
-  for (const { id, name, view } of groupsOf(sample)) {
+  for (const { id, name, view } of groupsOf(sample, scope)) {
     const voters = view.replicas.filter(({ voter }) => voter)
     const others = voters.filter(({ node }) => node !== nodeId)
     const needed = (voters.length >> 1) + 1
@@ -135,10 +145,10 @@ export function nextNode(nodes: readonly NodeConfig[], sample: ClusterSample): N
   return nodes.reduce((best, node) => (rank(node) < rank(best) ? node : best))
 }
 
-function groupsOf(sample: ClusterSample): NamedGroup[] {
+function groupsOf(sample: ClusterSample, scope?: Scope): NamedGroup[] {
   const { arbiter, sets } = clusterStatus(sample)
   return [
-    { id: 'arbiter', name: 'the arbiters', view: arbiter },
+    ...(scope?.withoutArbiters ? [] : [{ id: 'arbiter', name: 'the arbiters', view: arbiter }]),
     ...listedSets({ sets }).map(({ id, router }) => ({ id, name: `set ${id}`, view: router }))
   ]
 }

@@ -5,6 +5,7 @@ import { waitUntil } from '@ringset/core/base/wait.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import type { RunningCluster } from '../launch/running-cluster.ts'
+import { confirmMaintenanceLease, leaseEnvironment } from './maintenance-lease.ts'
 
 export interface RestartOptions {
   /** The processes that `up` has started on this machine, if any. */
@@ -46,6 +47,7 @@ export class Restarts {
   async restart(before: NodeStatus, onStopped: () => void, graceful = true): Promise<NodeStatus> {
     const { local, command } = this.#options
     const { nodeId } = before
+    await confirmMaintenanceLease()
     if (command !== undefined) await this.#run(command, before)
     else if (local?.isRunning(nodeId)) {
       const { how } = await local.stopNode(nodeId)
@@ -73,7 +75,7 @@ export class Restarts {
     const child = spawn(command, {
       shell: true,
       detached: true,
-      env: { ...process.env, RINGSET_NODE: nodeId, RINGSET_HOST: host },
+      env: { ...process.env, ...leaseEnvironment(), RINGSET_NODE: nodeId, RINGSET_HOST: host },
       stdio: ['ignore', process.stderr, process.stderr]
     })
     const timer = setTimeout(() => process.kill(-child.pid!, 'SIGKILL'), this.#options.timeoutMs)

@@ -79,6 +79,8 @@ export interface RollOptions extends RestartOptions {
   readonly version?: string | undefined
   /** Also restarts a cluster without redundancy, whose users then wait. */
   readonly mayPause?: boolean
+  /** The arbiters are down, so only the sets must be healthy. */
+  readonly withoutArbiters?: boolean | undefined
   /** Aborted: stop after the present node. */
   readonly signal?: AbortSignal
   readonly onProgress: (progress: RollProgress) => void
@@ -178,7 +180,7 @@ export class Roll {
   }
 
   #stopFault(config: ClusterConfig, sample: ClusterSample, id: string): RingsetError | undefined {
-    return this.#pauseMs > 0 ? undefined : stopFault(config, sample, id)
+    return this.#pauseMs > 0 ? undefined : stopFault(config, sample, id, this.#options)
   }
 
   /** Waits until the cluster can spare the next node. */
@@ -202,7 +204,7 @@ export class Roll {
     const { config, control } = this.#cluster
     const look = async (isLast: boolean) => {
       const sample = await control.sample()
-      const fault = wholenessFault(config, sample) ?? more(sample, config)
+      const fault = wholenessFault(config, sample, this.#options) ?? more(sample, config)
       if (fault === undefined) return sample
       if (isLast) throw fault
       onFault(fault)

@@ -27,6 +27,8 @@ export const featureLevels = {
   keptKeys: 9,
   /** An upload address names the API key that has created it, and ends with that key. */
   keyedUploads: 9,
+  /** The arbiters hold the maintenance lease. */
+  maintenanceLease: 9,
   /** The routing table tells a set from an earlier one with the same name. */
   setIncarnations: 9,
   /** Tenants can be suspended, and routers tell their bans from those of the operator. */

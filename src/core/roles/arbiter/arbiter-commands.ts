@@ -20,6 +20,7 @@ import { tableLimits } from '#protocol/table/table-rules.ts'
 import { setMark } from '#protocol/witnesses/set-marks.ts'
 import { accessOrder, suspension } from './access/access-orders.ts'
 import { loggedRevocations } from './access/table-revocations.ts'
+import { leaseChange } from './maintenance/maintenance-lease.ts'
 import { orderField } from './orders.ts'
 import { settingsRevision } from './settings.ts'
 import { resumeOrder } from './witness/resumptions.ts'
@@ -127,7 +128,8 @@ const layouts = {
   /** Logs the revocations of the preceding command, if that has succeeded. It has no result. */
   logRevocations: struct({ logged: loggedRevocations }),
   /** Stores the records of another history, which a recovery has replayed or declined. */
-  copyRevocations: struct({ logged: loggedRevocations })
+  copyRevocations: struct({ logged: loggedRevocations }),
+  lease: leaseChange
 }
 const numbers = {
   settings: 40,
@@ -147,7 +149,8 @@ const numbers = {
   access: 99,
   logRevocations: 100,
   copyRevocations: 101,
-  suspend: 102
+  suspend: 102,
+  lease: 103
 }
 const commands = list(variant(layouts, numbers))
 export const commandTypes = Object.keys(layouts)
@@ -157,7 +160,8 @@ export type ArbiterCommand = ValueOf<typeof commands>[number]
 export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
   logRevocations: featureLevels.revocationLog,
   copyRevocations: featureLevels.revocationLog,
-  suspend: featureLevels.tenantControl
+  suspend: featureLevels.tenantControl,
+  lease: featureLevels.maintenanceLease
 }
 
 /** First byte of every entry. */

@@ -46,6 +46,7 @@ import {
   decodeCommands,
   type PlacedReplica
 } from './arbiter-commands.ts'
+import { applyLease } from './maintenance/maintenance-lease.ts'
 import { type MoveRefusal, withMove, withMoves, withMovesEnded } from './moves.ts'
 import { type OrderRefusal, withOrder } from './orders.ts'
 import { type AnnounceRefusal, bootIdOf, endpointOf, withAnnounced, withDown } from './processes.ts'
@@ -99,7 +100,13 @@ const highestRow = (setId: string): string => `${highestFormat.name}/${setId}`
 const highestFormat = { name: 'replicas', version: 1, codec: u8() } as const
 
 /** The commands that follow from reports of processes, which repeat them in every history. */
-const housekeeping: readonly ArbiterCommand['type'][] = ['announce', 'down', 'mark', 'stable']
+const housekeeping: readonly ArbiterCommand['type'][] = [
+  'announce',
+  'down',
+  'mark',
+  'stable',
+  'lease'
+]
 
 /**
  * A snapshot of a sole arbiter can elect itself at any later time, and issue tables. So the group
@@ -231,6 +238,10 @@ function applyCommand(
   }
   if (command.type === 'copyRevocations') {
     appendRevocations(command.logged, rows)
+    return table
+  }
+  if (command.type === 'lease') {
+    applyLease(command, rows)
     return table
   }
   if (command.type === 'level') {

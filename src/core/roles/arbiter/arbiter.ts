@@ -181,6 +181,7 @@ export class Arbiter implements Role {
     this.#lostState = new LostState(env, downAfterMs)
     this.changes = new OperatorChanges({
       callers: this.#callers,
+      nowMs: () => env.nowMs(),
       wallMs: () => env.wallMs(),
       leading: () => this.#replica.leading(),
       replaceLeaderOn: nodes => this.#replaceLeaderOn(nodes),
@@ -228,6 +229,7 @@ export class Arbiter implements Role {
     this.#proposeFirstTable()
     this.#markDownOverdue(nowMs)
     this.#raiseLevel(nowMs)
+    this.changes.expireLease()
   }
 
   ticksToNext(): number {
@@ -443,6 +445,7 @@ export class Arbiter implements Role {
     this.#env.log.info('arbiter.leadership', { leading, term: this.#replica.term() })
     const nowMs = this.#env.nowMs()
     if (leading) this.#liveness.begin(nowMs)
+    this.changes.onLeadership()
     this.#probes.reset()
     this.#levelPoll.reset()
     this.#checkedMs = Number.NEGATIVE_INFINITY

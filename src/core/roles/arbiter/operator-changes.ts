@@ -33,6 +33,12 @@ import {
   type Refused,
   refused
 } from './callers.ts'
+import {
+  type LeaseChange,
+  LeaseExpiry,
+  type LeaseHolder,
+  leaseHolder
+} from './maintenance/maintenance-lease.ts'
 import { listedMoves, withMoves } from './moves.ts'
 import { type Order, subjectOf, withOrder } from './orders.ts'
 import { judgeSet } from './sets.ts'
@@ -43,6 +49,7 @@ import { withZoneChange, type ZoneChange } from './zones/zone-drains.ts'
 interface ChangePorts {
   readonly callers: Callers
   readonly getRow: GetRow
+  nowMs(): number
   wallMs(): number
   leading(): boolean
   /** Campaigns against the leader if that is on one of these nodes, and this arbiter is not. */
@@ -68,9 +75,38 @@ type Done = (refusal: ErrorCode | undefined) => void
  */
 export class OperatorChanges {
   readonly #ports: ChangePorts
+  readonly #leaseExpiry: LeaseExpiry
 
   constructor(ports: ChangePorts) {
     this.#ports = ports
+    this.#leaseExpiry = new LeaseExpiry(ports)
+  }
+
+  onLeadership(): void {
+    this.#leaseExpiry.restart()
+  }
+
+  /** Takes, renews or releases the maintenance lease; `leaseHolder` then shows the result. */
+  changeLease(change: LeaseChange, done: Done): void {
+    const { id } = change.holder
+    // Restarting the time now keeps an expiry from following this renewal in the log.
+    if (!change.isRelease) this.#leaseExpiry.renew(id)
+    const caller: Done = refusal => {
+      if (refusal === undefined) this.#leaseExpiry.renew(id)
+      done(refusal)
+    }
+    const command = { type: 'lease', ...change } as const
+    this.#request(caller, () => ({ subject: `lease/${id}`, command, caller }))
+  }
+
+  leaseHolder(): LeaseHolder | undefined {
+    return leaseHolder(this.#ports.getRow)
+  }
+
+  /** Releases the maintenance lease if its holder has stopped renewing it. */
+  expireLease(): void {
+    const holder = this.#leaseExpiry.expired()
+    if (holder !== undefined) this.changeLease({ holder, isRelease: true }, () => {})
   }
 
   /** Places a router replica or an arbiter in the table. */

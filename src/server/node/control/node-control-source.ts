@@ -109,6 +109,7 @@ export function nodeControlSource(
     setGrey: order => changes.pins.setGrey(order),
     setStableVersions: request => changes.setStableVersions(request),
     undoGrey: request => changes.undoGrey(request),
+    changeMaintenanceLease: request => changes.changeLease(request),
     getSettings: async () => changes.settings.get(),
     getSettingsHistory: async () => changes.settings.history(),
     changeSettings: request => changes.settings.change(request),

@@ -16,6 +16,7 @@ import {
   type AccessOrder,
   type Arbiter,
   arbiterGroupId,
+  leaseTextBytesMax,
   type PlacedReplica,
   type SetChange,
   type Suspension,
@@ -111,6 +112,21 @@ export class TableHandler {
       () => undefined
     )
     return { epoch: this.#parts.keeper.view().epoch }
+  }
+
+  async changeLease({ holder, isRelease }: RequestOf<'changeMaintenanceLease'>) {
+    const { changes } = this.#leading()
+    const { id = '', description = '', process = '' } = holder ?? {}
+    const texts = [id, description, process]
+    if (id === '' || texts.some(text => Buffer.byteLength(text) > leaseTextBytesMax)) {
+      throw new RingsetError('USAGE', 'the holder of the lease is malformed')
+    }
+    await this.#changed(
+      { holder: { id, description, process }, isRelease },
+      (change, done) => changes.changeLease(change, done),
+      () => undefined
+    )
+    return { holder: changes.leaseHolder() }
   }
 
   /** Returns the epoch of the first table of the recovered group. */

@@ -2,7 +2,8 @@ import { randomBytes } from 'node:crypto'
 import { resolve } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
-import { withRollLock } from '@ringset/operations/launch/launch-lock.ts'
+import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
+import { withFolderLock } from '@ringset/operations/launch/launch-lock.ts'
 import {
   changesText,
   drillLives,
@@ -52,7 +53,13 @@ export async function withRunningCluster<T>(
   try {
     const { cluster, processes } = reached
     const scenario = fitted(options.scenario, cluster.config)
-    return await alone(processes, async () => {
+    // A drill that only observes must not keep the operator from causing its faults.
+    const needs = { dryRun: scenario.externalFaults }
+    const exclusively = (inner: () => Promise<T>) =>
+      alone(processes, () =>
+        inMaintenance(cluster.control, `the drill ${scenario.name}`, needs, inner)
+      )
+    return await exclusively(async () => {
       mustBeUndone(attach)
       await cluster.waitReady({ timeoutMs: wholeMs })
       refuse(obstacle(scenario, await abilitiesOf(reached)))
@@ -151,5 +158,7 @@ export function alone<T>(
   processes: RunningCluster | undefined,
   work: () => Promise<T>
 ): Promise<T> {
-  return processes === undefined ? work() : withRollLock(dataFolder(processes.dataDirectory), work)
+  return processes === undefined
+    ? work()
+    : withFolderLock(dataFolder(processes.dataDirectory), work)
 }

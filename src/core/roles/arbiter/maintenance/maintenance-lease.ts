@@ -1,0 +1,72 @@
+/*
+ * The maintenance lease lets one restart, upgrade, topology change or drill run at a time (ADR
+ * 473).
+ *
+ * The holder is a row beside the routing table, so the lease creates no epochs. As in etcd, only
+ * the leader measures the expiry, on its monotonic clock, and a new leader starts the full time
+ * again. Renewals go through the log, so a deposed leader cannot grant one.
+ */
+
+import { bool, struct, text, type ValueOf } from '#base/fields.ts'
+import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+
+/** The lease expires this long after its last renewal. */
+export const maintenanceLeaseMs = 30_000
+export const leaseTextBytesMax = 512
+
+const field = text(leaseTextBytesMax)
+const holder = struct({ id: field, description: field, process: field })
+const leaseFormat = { name: 'maintenance', version: 1, codec: holder } as const
+
+/** See `LeaseHolder` in control.proto. */
+export type LeaseHolder = ValueOf<typeof holder>
+
+/** Takes or renews the lease, or releases it. It has no effect on the lease of another holder. */
+export const leaseChange = struct({ holder, isRelease: bool() })
+export type LeaseChange = ValueOf<typeof leaseChange>
+
+/** Undefined if the lease is free. */
+export function leaseHolder(getRow: Rows['get']): LeaseHolder | undefined {
+  const row = getRow(leaseFormat.name)
+  return row && decodeRow(leaseFormat, row)
+}
+
+export function applyLease({ holder, isRelease }: LeaseChange, rows: Rows): void {
+  const current = leaseHolder(key => rows.get(key))
+  if (isRelease && current?.id === holder.id) rows.delete(leaseFormat.name)
+  if (!isRelease && !current) rows.put(leaseFormat.name, encodeRow(leaseFormat, holder))
+}
+
+interface LeasePorts {
+  nowMs(): number
+  readonly getRow: Rows['get']
+}
+
+/** The leader's timer for the lease. */
+export class LeaseExpiry {
+  readonly #ports: LeasePorts
+  #dueAtMs = Number.POSITIVE_INFINITY
+
+  constructor(ports: LeasePorts) {
+    this.#ports = ports
+  }
+
+  /** Starts the full time again. */
+  restart(): void {
+    this.#dueAtMs = this.#ports.nowMs() + maintenanceLeaseMs
+  }
+
+  /** Restarts the time if `id` holds the lease. */
+  renew(id: string): void {
+    if (leaseHolder(this.#ports.getRow)?.id === id) this.restart()
+  }
+
+  /** The holder whose time has run out, if any. */
+  expired(): LeaseHolder | undefined {
+    if (this.#ports.nowMs() < this.#dueAtMs) return undefined
+    const found = leaseHolder(this.#ports.getRow)
+    if (found === undefined) this.restart()
+    return found
+  }
+}

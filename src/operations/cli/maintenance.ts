@@ -1,0 +1,32 @@
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { Command } from 'commander'
+import { withMaintenanceLease } from '#roll/maintenance-lease.ts'
+import { reportFailure } from './failure.ts'
+
+export interface MaintenanceOptions {
+  readonly dryRun?: boolean | undefined
+  readonly withoutArbiters?: boolean | undefined
+}
+
+export function withLeaseOverride(command: Command): Command {
+  const about = 'continue while the arbiters are down, without the maintenance lease'
+  return command.option('--without-arbiters', about)
+}
+
+/**
+ * Runs a command's work under the maintenance lease. A dry run needs none. If the lease is lost,
+ * the command stops as it does for a signal.
+ */
+export function inMaintenance<T>(
+  control: ClusterControl,
+  purpose: string,
+  { dryRun, withoutArbiters }: MaintenanceOptions,
+  work: () => Promise<T>
+): Promise<T> {
+  if (dryRun) return work()
+  const onLost = (error: Error): void => {
+    if (process.emit('SIGTERM', 'SIGTERM')) return
+    process.exit(reportFailure(error, process.argv.includes('--json')))
+  }
+  return withMaintenanceLease(control, { purpose, withoutArbiters, onLost }, work)
+}

@@ -1,0 +1,155 @@
+/* The holder's side of the arbiters' maintenance lease (ADR 473). */
+
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { randomUUID } from 'node:crypto'
+import { existsSync, readlinkSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { type LeaseHolder, maintenanceLeaseMs } from '@ringset/core/roles/arbiter'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import {
+  ArbiterCalls,
+  operatorTimeoutMs,
+  passingErrors
+} from '@ringset/server/services/control/arbiter-calls.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
+import { holderLives, ownHolder } from '../launch/launch-lock.ts'
+
+export interface LeaseOptions {
+  /** What the holder does, such as `a rolling restart`. */
+  readonly purpose: string
+  /** Continue without the lease if the arbiters are down. It never overrides another holder. */
+  readonly withoutArbiters?: boolean | undefined
+  /** Must stop the work: the lease has expired, and another command has taken it. */
+  onLost(error: Error): void
+}
+
+const renewEveryMs = maintenanceLeaseMs / 6
+const purposeCharactersMax = 80
+/** A child process with this variable works under the lease of its parent. */
+const leaseVariable = 'RINGSET_MAINTENANCE_LEASE'
+
+const current = new AsyncLocalStorage<MaintenanceLease>()
+
+/**
+ * Runs `work` while this process holds the maintenance lease. A cluster before version 4.0 has
+ * none. Throws ALREADY_RUNNING with the name of the holder, and NO_LEADER if the arbiters are down.
+ */
+export async function withMaintenanceLease<T>(
+  control: ClusterControl,
+  options: LeaseOptions,
+  work: () => Promise<T>
+): Promise<T> {
+  const lease = new MaintenanceLease(control, options.purpose)
+  if (!(await lease.take(options.withoutArbiters ?? false))) return await work()
+  const finished = new AbortController()
+  const renewals = lease.renewUntil(finished.signal)
+  renewals.catch(options.onLost)
+  try {
+    return await current.run(lease, work)
+  } finally {
+    finished.abort()
+    // If the lease was lost, that error replaces the result of the interrupted work.
+    await renewals
+    await lease.release()
+  }
+}
+
+/**
+ * Call this right before a node is stopped: the process may have been suspended for longer than the
+ * lease lasts. Throws ALREADY_RUNNING. It does nothing outside of `withMaintenanceLease`.
+ */
+export async function confirmMaintenanceLease(): Promise<void> {
+  await current.getStore()?.renew()
+}
+
+/** The variables with which a `ringset` command in a child process shares the current lease. */
+export function leaseEnvironment(): Record<string, string> {
+  const lease = current.getStore()
+  return lease === undefined ? {} : { [leaseVariable]: lease.holder.id }
+}
+
+class MaintenanceLease {
+  readonly holder: LeaseHolder
+  readonly #arbiters: ArbiterCalls<ControlClient>
+
+  constructor(control: ClusterControl, purpose: string) {
+    const { SUDO_USER, USER = 'an operator' } = process.env
+    const since = `${new Date().toISOString().slice(0, 19)}Z`
+    this.#arbiters = new ArbiterCalls(control, operatorTimeoutMs)
+    this.holder = {
+      id: randomUUID(),
+      description: `${purpose.slice(0, purposeCharactersMax)}, started by ${SUDO_USER ?? USER} on ${hostname()} (pid ${process.pid}) at ${since}`,
+      process: `${pidScope()}\n${ownHolder()}`
+    }
+  }
+
+  /** Resolves with false if this process needs no lease of its own. */
+  async take(withoutArbiters: boolean): Promise<boolean> {
+    try {
+      if (!hasLevel(await this.#arbiters.table(), featureLevels.maintenanceLease)) return false
+      let holder = await this.#change(this.holder, false)
+      if (holder !== undefined && holder.id === process.env[leaseVariable]) return false
+      if (holder !== undefined && hasExited(holder)) {
+        await this.#change(holder, true)
+        holder = await this.#change(this.holder, false)
+      }
+      this.#refuseOther(holder)
+    } catch (error) {
+      if (!isOutage(error)) throw error
+      // The renewals take the lease as soon as the arbiters are back.
+      if (withoutArbiters) return true
+      const text = `cannot take the maintenance lease: ${error.message}. Restarts, upgrades and machine changes accept --without-arbiters if nobody else works on the cluster`
+      throw new RingsetError(error.code, text, {}, error)
+    }
+    return true
+  }
+
+  /** While the arbiters are down, nobody else can take the lease, so that is no error. */
+  async renew(): Promise<void> {
+    this.#refuseOther(await this.#change(this.holder, false).catch(() => undefined))
+  }
+
+  async renewUntil(finished: AbortSignal): Promise<void> {
+    for (;;) {
+      await pause(renewEveryMs, finished)
+      if (finished.aborted) return
+      await this.renew()
+    }
+  }
+
+  /** If this fails, the lease expires. */
+  async release(): Promise<void> {
+    await this.#change(this.holder, true).catch(() => {})
+  }
+
+  async #change(holder: LeaseHolder, isRelease: boolean): Promise<LeaseHolder | undefined> {
+    const request = { holder, isRelease }
+    return (await this.#arbiters.ask(({ calls }) => calls.changeMaintenanceLease(request))).holder
+  }
+
+  #refuseOther(holder: LeaseHolder | undefined): void {
+    if (holder === undefined || holder.id === this.holder.id) return
+    const text = `the maintenance lease is held by ${holder.description}; it expires ${maintenanceLeaseMs / 1_000} s after that process stops`
+    throw new RingsetError('ALREADY_RUNNING', text, { holder: holder.description })
+  }
+}
+
+const isOutage = (error: unknown): error is RingsetError =>
+  error instanceof RingsetError && [...passingErrors, 'EPOCH_CONFLICT'].includes(error.code)
+
+/** Equal for processes that see the same process ids. */
+function pidScope(): string {
+  const namespace = '/proc/self/ns/pid'
+  const bootId = textOf('/proc/sys/kernel/random/boot_id')?.trim()
+  return [hostname(), bootId, existsSync(namespace) ? readlinkSync(namespace) : ''].join(' ')
+}
+
+/** A killed command can be rerun at once on the same machine, without waiting for the expiry. */
+function hasExited({ process: identity }: LeaseHolder): boolean {
+  const [scope, holder = ''] = identity.split('\n')
+  return scope === pidScope() && !holderLives(holder)
+}

@@ -1,0 +1,108 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import {
+  confirmMaintenanceLease,
+  leaseEnvironment,
+  withMaintenanceLease
+} from '@ringset/operations/roll/maintenance-lease.ts'
+import { readSecrets } from '@ringset/server/config/secrets.ts'
+import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { CommandLine } from '../../support/command-line.ts'
+import { eventually } from '../../support/eventually.ts'
+import { Supervisor } from '../../support/supervisor.ts'
+
+const data = mkdtempSync(join(tmpdir(), 'ringset-maintenance-'))
+const configFile = join(data, 'cluster.yaml')
+const [ofArbiter, ofSet] = [new Supervisor(data), new Supervisor(data)]
+const ringset = new CommandLine(data, data, 120_000)
+let connect: string[]
+let control: ClusterControl
+
+const leased = <T>(work: () => Promise<T>) =>
+  withMaintenanceLease(control, { purpose: 'a test', onLost() {} }, work)
+
+async function changeLease(id: string, isRelease: boolean) {
+  const request = { holder: { id, description: id, process: '' }, isRelease }
+  return (await control.node('a').calls.changeMaintenanceLease(request)).holder
+}
+
+beforeAll(async () => {
+  const ports = await freePorts(11)
+  const node = (id: string, ...roles: object[]) => {
+    return { id, peerPort: ports.pop(), controlPort: ports.pop(), roles }
+  }
+  const members = [1, 2, 3].map(n =>
+    node(
+      `m${n}`,
+      { role: 'router', set: 's1', replica: n },
+      { role: 'transfer', id: `t${n}`, set: 's1', tcpPort: ports.pop() },
+      { role: 'logic', id: `l${n}`, set: 's1' }
+    )
+  )
+  const nodes = [node('a', { role: 'arbiter', replica: 1 }), ...members]
+  writeFileSync(configFile, JSON.stringify({ cluster: { name: 'a' }, sets: [{ id: 's1' }], nodes }))
+  ofArbiter.start('a', configFile)
+  for (const { id } of members) ofSet.start(id, configFile)
+  connect = ['--connect', `127.0.0.1:${members[0]!.controlPort}`]
+  control = await eventually('a node responds', 60_000, () =>
+    ClusterControl.discover(connect[1]!, readSecrets(data).credential)
+  )
+  await eventually('it is healthy', 60_000, () => ringset.json('roll', '--dry-run', ...connect))
+})
+
+afterAll(async () => {
+  control.close()
+  ringset.close()
+  await Promise.all([ofArbiter.kill(), ofSet.kill()])
+  rmSync(data, { recursive: true, force: true })
+})
+
+it('the holder excludes other maintenance, but neither a recovery nor its own children', async () => {
+  await leased(async () => {
+    for (const words of [
+      ['roll', '--without-arbiters', ...connect],
+      ['upgrade', ...connect],
+      ['set', 'add', 's2', '--config', configFile],
+      ['router', 'remove', 's1', '3', '--accept-risk', ...connect],
+      ['chaos', 'run', 'leader-kill', '--attach', '--accept-outages', ...connect]
+    ]) {
+      const { stderr } = await ringset.run(...words)
+      expect(stderr.replaceAll(/\s+/g, ' '), words[0]).toContain('lease is held by a test')
+    }
+    await ringset.json('recover', ...connect)
+    for (const [name, value] of Object.entries(leaseEnvironment())) vi.stubEnv(name, value)
+    await ringset.json('upgrade', ...connect).finally(vi.unstubAllEnvs)
+    expect((await changeLease('other', false))?.description).toContain('a test')
+  })
+  expect(await changeLease('other', true)).toBeUndefined()
+})
+
+it('a holder that has lost the lease stops no node', async () => {
+  await leased(async () => {
+    await changeLease(leaseEnvironment().RINGSET_MAINTENANCE_LEASE!, true)
+    await changeLease('the successor', false)
+    await expect(confirmMaintenanceLease()).rejects.toThrow('held by the successor')
+  })
+  expect(await changeLease('the successor', true)).toBeUndefined()
+})
+
+it('the lease of a killed command is free at once on its machine', async () => {
+  await ringset.run('roll', '--exec', 'kill -9 $PPID', ...connect)
+  expect((await changeLease('other', true))?.description).toContain('a rolling restart')
+  await leased(async () => {})
+  for (const n of [1, 2, 3]) await control.node(`m${n}`).calls.undrainTransfer({ transfer: `t${n}` })
+  await expect
+    .poll(async () => (await control.sample()).table!.sets[0]!.transfers.map(({ state }) => state))
+    .toEqual(['up', 'up', 'up'])
+})
+
+it('while the arbiters are down, a restart needs the override', async () => {
+  await ofArbiter.kill()
+  expect((await ringset.run('roll', ...connect)).stderr).toContain('--without-arbiters')
+  const report = await ringset.json('roll', '--without-arbiters', ...connect)
+  expect(report).toMatchObject({ left: [], lost: 0, duplicated: 0, errors: 0 })
+  expect(ofSet.exits.sort()).toEqual(['m1 75', 'm2 75', 'm3 75'])
+})
