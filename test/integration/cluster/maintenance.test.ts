@@ -93,7 +93,8 @@ it('the lease of a killed command is free at once on its machine', async () => {
   await ringset.run('roll', '--exec', 'kill -9 $PPID', ...connect)
   expect((await changeLease('other', true))?.description).toContain('a rolling restart')
   await leased(async () => {})
-  for (const n of [1, 2, 3]) await control.node(`m${n}`).calls.undrainTransfer({ transfer: `t${n}` })
+  for (const n of [1, 2, 3])
+    await control.node(`m${n}`).calls.undrainTransfer({ transfer: `t${n}` })
   await expect
     .poll(async () => (await control.sample()).table!.sets[0]!.transfers.map(({ state }) => state))
     .toEqual(['up', 'up', 'up'])

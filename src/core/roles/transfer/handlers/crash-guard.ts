@@ -14,7 +14,12 @@ const listedPausesMax = 100
 /** The weight of a loss that may have another cause than the user. */
 const doubtfulWeight = 0.5
 
-interface Loss {
+type Release = Pick<HandlerInstance, 'tenant' | 'version'>
+
+/** Whether a release of the handler `name` was rolled back or replaced. */
+type IsRetired = (name: string, release: Release) => boolean
+
+interface Loss extends Release {
   readonly atMs: number
   /** Identifies the lost instance across its restarts. */
   readonly firstId: number
@@ -41,6 +46,7 @@ const requestIdOf = ({ uid, name, key }: Suspect): string => JSON.stringify([nam
 export class CrashGuard {
   readonly #env: RoleEnv
   readonly #settings: HandlerSettings
+  readonly #isRetired: IsRetired
   readonly #ofRequests = new Map<string, Loss[]>()
   readonly #ofUsers = new Map<string, Loss[]>()
   /** When each user of `#ofUsers` first got an answer after that user's last loss. */
@@ -49,15 +55,21 @@ export class CrashGuard {
   readonly #pausedUntilMs = new Map<string, number>()
   readonly #ofInstances = new Map<number, Loss>()
 
-  constructor(env: RoleEnv, settings: HandlerSettings) {
+  constructor(env: RoleEnv, settings: HandlerSettings, isRetired: IsRetired) {
     this.#env = env
     this.#settings = settings
+    this.#isRetired = isRetired
   }
 
   /** Returns HANDLER_CRASHED if the request has used up its retries. */
   stopOf(request: Suspect): RingsetError | undefined {
     if (request.key === undefined || this.#ofRequests.size === 0) return undefined
-    const losses = this.#recent(this.#ofRequests, requestIdOf(request), handlerLimits.keepMs)
+    const losses = this.#recent(
+      this.#ofRequests,
+      requestIdOf(request),
+      handlerLimits.keepMs,
+      request.name
+    )
     const crashes = losses.filter(({ hasReturned }) => !hasReturned).length
     // A key may only have run into an outage, so it gets one more attempt after the repair.
     const repaired = losses.filter(({ isOutage, hasReturned }) => isOutage && hasReturned).length
@@ -114,6 +126,8 @@ export class CrashGuard {
     const known = isOutage ? this.#ofInstances.get(instance.instanceId) : undefined
     const loss = known ?? {
       atMs: this.#env.nowMs(),
+      tenant: instance.tenant,
+      version: instance.version,
       firstId: instance.firstId,
       weight: isAlone ? 1 : doubtfulWeight,
       isOutage,
@@ -124,7 +138,12 @@ export class CrashGuard {
       remember(this.#ofInstances, instance.instanceId, loss)
     for (const request of requests) {
       const { uid, name, key } = request
-      const ofRequest = this.#recent(this.#ofRequests, requestIdOf(request), handlerLimits.keepMs)
+      const ofRequest = this.#recent(
+        this.#ofRequests,
+        requestIdOf(request),
+        handlerLimits.keepMs,
+        name
+      )
       if (key !== undefined && !ofRequest.includes(loss)) {
         remember(this.#ofRequests, requestIdOf(request), [...ofRequest, loss])
         if (this.stopOf(request)) log.warn('handler_request_stopped', { name, uid })
@@ -167,7 +186,7 @@ export class CrashGuard {
   }
 
   #lossesOf(request: Suspect): Loss[] {
-    return this.#recent(this.#ofUsers, userIdOf(request), suspicionMs)
+    return this.#recent(this.#ofUsers, userIdOf(request), suspicionMs, request.name)
   }
 
   #blameOf(request: Suspect): number {
@@ -188,9 +207,11 @@ export class CrashGuard {
     this.#env.log.warn('handler_user_paused', { name: request.name, uid: request.uid })
   }
 
-  #recent(all: Map<string, Loss[]>, id: string, withinMs: number): Loss[] {
+  /** The crashes of a retired version say nothing about the one that serves now. */
+  #recent(all: Map<string, Loss[]>, id: string, withinMs: number, name: string): Loss[] {
     const sinceMs = this.#env.nowMs() - withinMs
-    const losses = all.get(id)?.filter(loss => loss.atMs > sinceMs) ?? []
+    const losses =
+      all.get(id)?.filter(loss => loss.atMs > sinceMs && !this.#isRetired(name, loss)) ?? []
     if (losses.length === 0) all.delete(id)
     return losses
   }

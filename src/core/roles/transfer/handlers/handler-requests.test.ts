@@ -345,6 +345,26 @@ it('a user whose requests crash instances after their answers is paused, and nob
   expect(connIds.map(connId => h.errors(connId))).toEqual([['RATE_LIMITED'], [], [], []])
 })
 
+it.for(['once', 'keyed'] as const)('crashes of a canary count until its rollback: %s', mode => {
+  const h = new Harness()
+  const connId = h.online()
+  const request = () => h.request(connId, { mode, id: 'poison' })
+  h.change({ grey: [{ version: '2', percent: 100, uids: [], prefixes: [] }] })
+  for (const id of [1, 2, 3]) h.offer(id, { report, version: id === 1 ? '1' : '2' })
+  for (let i = 0; i < 2; i++) {
+    request()
+    h.transfer.onPeer(placed(h).to, false)
+    h.pass(100)
+  }
+  h.errors(connId)
+  request()
+  expect(h.errors(connId)).toEqual([mode === 'once' ? 'RATE_LIMITED' : 'HANDLER_CRASHED'])
+  h.change({ grey: [] })
+  request()
+  expect(h.errors(connId)).toEqual([])
+  expect(placed(h).to).toBe('client/1')
+})
+
 it('a user whose requests block an instance again and again is paused', () => {
   const h = new Harness()
   const connId = h.online()

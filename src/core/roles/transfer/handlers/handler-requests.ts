@@ -145,7 +145,9 @@ export class HandlerRequests implements Ticking {
     this.#options = options
     this.#tickAtMs = env.nowMs()
     this.#wheel = new TimerWheel(env.nowMs())
-    this.#guard = new CrashGuard(env, settings)
+    this.#guard = new CrashGuard(env, settings, (name, release) =>
+      this.instances.isRetired(name, release)
+    )
     this.instances = new Instances(env, {
       settings,
       hashKey: options.hashApiKey,

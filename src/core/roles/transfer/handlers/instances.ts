@@ -226,6 +226,16 @@ export class Instances {
     return [own, pools.get(poolIdOf({ tenant: '', name }))].filter(pool => pool !== undefined)
   }
 
+  /** Whether another version serves the handler, and no canary rule selects this one. */
+  isRetired(
+    name: string,
+    { tenant, version }: Pick<HandlerInstance, 'tenant' | 'version'>
+  ): boolean {
+    const pool = this.pools.get(poolIdOf({ tenant, name }))
+    if (!pool?.isServing || pool.members.version === version) return false
+    return !this.#env.table().table?.grey.some(rule => rule.version === version)
+  }
+
   /** The instances besides its home that may know a request with a key. */
   holders(pools: readonly Pool[], request: Routed): HandlerInstance[] {
     const nowMs = this.#env.nowMs()
