@@ -50,7 +50,9 @@ beforeAll(async () => {
   control = await eventually('a node responds', 60_000, () =>
     ClusterControl.discover(connect[1]!, readSecrets(data).credential)
   )
-  await eventually('it is healthy', 60_000, () => ringset.json('roll', '--dry-run', ...connect))
+  await eventually('it is healthy', 60_000, () =>
+    ringset.json('roll', '--dry-run', '--sets', 's1', ...connect)
+  )
 })
 
 afterAll(async () => {
@@ -74,7 +76,7 @@ it('the holder excludes other maintenance, but neither a recovery nor its own ch
     }
     await ringset.json('recover', ...connect)
     for (const [name, value] of Object.entries(leaseEnvironment())) vi.stubEnv(name, value)
-    await ringset.json('upgrade', ...connect).finally(vi.unstubAllEnvs)
+    await ringset.json('upgrade', '--sets', 's1', ...connect).finally(vi.unstubAllEnvs)
     expect((await changeLease('other', false))?.description).toContain('a test')
   })
   expect(await changeLease('other', true)).toBeUndefined()
@@ -90,7 +92,7 @@ it('a holder that has lost the lease stops no node', async () => {
 })
 
 it('the lease of a killed command is free at once on its machine', async () => {
-  await ringset.run('roll', '--exec', 'kill -9 $PPID', ...connect)
+  await ringset.run('roll', '--sets', 's1', '--exec', 'kill -9 $PPID', ...connect)
   expect((await changeLease('other', true))?.description).toContain('a rolling restart')
   await leased(async () => {})
   for (const n of [1, 2, 3])
