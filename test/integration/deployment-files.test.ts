@@ -95,9 +95,16 @@ const variant = [
 ]
 
 it.each(
-  ['', '-proxy', '-relay', '-store-filer', '-certificate', '-backup', '-exporter'].map(
-    end => `ringset${end}.service`
-  )
+  [
+    '',
+    '-proxy',
+    '-relay',
+    '-store-filer',
+    '-certificate',
+    '-backup',
+    '-exporter',
+    '-link-watch'
+  ].map(end => `ringset${end}.service`)
 )('systemd finds %s valid and hardened', name => {
   const unit = join(
     name.includes('relay') ? join(folder, 'relay') : join(full, 'machines', '10.0.0.1'),

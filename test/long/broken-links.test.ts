@@ -46,6 +46,13 @@ it(
           ({ text, atMs }) => Math.max(acknowledged.get(text)!, delivered.get(text)!) - atMs
         )
       )!
+    const longestWaitMs = (name: string, fromMs: number, untilMs: number) => {
+      const times = timesOf(name)
+      const sent = between('sent', fromMs, untilMs)
+      return Math.round(
+        Math.max(...sent.map(({ text, atMs }) => (times.get(text) ?? Infinity) - atMs))
+      )
+    }
     expect(all('failed')).toEqual([])
     expect([all('delivered').length, delivered.size]).toEqual(Array(2).fill(all('sent').length))
 
@@ -54,18 +61,20 @@ it(
       const [endedAtMs, directAtMs] = [timesOf('ended').get(name)!, timesOf('direct').get(name)!]
       const { maxMs } = waits(atMs, directAtMs)
       const { p50Ms } = waits(atMs + 5_000, endedAtMs)
+      const listenerMs = longestWaitMs('listened', atMs, directAtMs)
+      const streamMs = longestWaitMs('streamed', atMs, directAtMs)
       const calls = between('http', atMs, directAtMs)
       const failed = calls.filter(({ text }) => text !== '200')
       normalMs ||= p50Ms
       console.log(
-        `${name}: longest wait ${Math.round(maxMs)} ms, median after 5 s ${p50Ms.toFixed(1)} ms, ${failed.length} of ${calls.length} HTTP calls failed, direct after ${directAtMs - endedAtMs} ms`
+        `${name}: longest wait ${Math.round(maxMs)} ms, of a listener ${listenerMs} ms, of an event stream ${streamMs} ms, median after 5 s ${p50Ms.toFixed(1)} ms, ${failed.length} of ${calls.length} HTTP calls failed, direct after ${directAtMs - endedAtMs} ms`
       )
       if (name.startsWith('isolate')) {
         expect.soft(stdout).toContain('isolated: 503')
-        expect.soft(maxMs, name).toBeLessThan(endedAtMs - atMs)
+        expect.soft(Math.max(maxMs, listenerMs), name).toBeLessThan(endedAtMs - atMs)
         continue
       }
-      expect.soft(maxMs, name).toBeLessThan(5_000)
+      expect.soft(Math.max(maxMs, listenerMs, streamMs), name).toBeLessThan(5_000)
       expect.soft(failed, name).toEqual([])
       if (!name.startsWith('cut')) continue
       expect.soft(p50Ms, name).toBeLessThan(2 * normalMs)

@@ -5,6 +5,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   allowsDetours,
   detourCandidates,
+  hostOf,
   peerAddresses
 } from '@ringset/core/protocol/paths/machines.ts'
 import {
@@ -26,6 +27,9 @@ const streamTimeoutMs = 2_000
 /** Streams must leave room for links at the forwarding node. */
 const detouredStreamsMax = 128
 
+/** The errors of a TCP handshake that got no response from the other machine. */
+const silenceCodes = ['ETIMEDOUT', 'EHOSTUNREACH', 'ENETUNREACH']
+
 export interface PathsHost {
   readonly nodeId: string
   readonly dialers: DialerBook
@@ -34,6 +38,8 @@ export interface PathsHost {
   nowMs(): number
   lagMs(): number
   table(): RoutingTable | undefined
+  /** Opens and keeps a link to the node. */
+  connect(nodeId: string): void
   dial(request: Omit<PeerDial, 'credential' | 'timeoutMs'>): Promise<TLSSocket>
   link(socket: TLSSocket, origin: DialedOrigin): PeerLink
 }
@@ -46,12 +52,15 @@ export class PeerPaths {
   /** By node id. */
   readonly #directStreams = new Map<string, Set<TLSSocket>>()
   #detouredStreams = 0
+  /** The nodes without a link whose machine did not answer the last connection attempt. */
+  readonly #silent = new Set<string>()
 
   constructor(host: PathsHost) {
     this.#host = host
   }
 
   tick(): void {
+    for (const id of this.#silent) if (this.#stateOf(id) !== 'missing') this.#silent.delete(id)
     const table = this.#host.table()
     if (!allowsDetours(table)) return
     const addresses = peerAddresses(table)
@@ -75,6 +84,31 @@ export class PeerPaths {
   /** The peer port of another node in the routing table, if this process may connect to it. */
   addressOf(nodeId: string): string | undefined {
     return this.#dialerOf(nodeId)?.address
+  }
+
+  onDialFailed(nodeId: string, { code = '' }: NodeJS.ErrnoException): void {
+    if (silenceCodes.includes(code)) this.#silent.add(nodeId)
+    else this.#silent.delete(nodeId)
+  }
+
+  /**
+   * The hosts of the machines to which no direct path works. A slow or crashed process does not
+   * count. Regular calls keep one link to each machine active, so that its failure is detected.
+   */
+  unreachableHosts(): string[] {
+    const table = this.#host.table()
+    if (table === undefined) return []
+    const addresses = peerAddresses(table)
+    const nodesByHost = new Map([...addresses].map(([id, address]) => [hostOf(address), id]))
+    nodesByHost.delete(hostOf(addresses.get(this.#host.nodeId)))
+    const hosts: string[] = []
+    for (const [host, nodeId] of nodesByHost) {
+      this.#host.connect(nodeId)
+      this.#host.processes.get(nodeId)?.sending.wake()
+      if (this.#silent.has(nodeId) || this.#selectors.get(nodeId)?.isDirectPathBroken)
+        hosts.push(host)
+    }
+    return hosts
   }
 
   /** The node that forwards the link to `nodeId`; empty if there is no detour. */

@@ -8,6 +8,7 @@ import { stretchedMs } from '@ringset/core/base/retry/recurring-lag.ts'
 import type { Congestion } from '@ringset/core/limits'
 import type { CarryMode } from '@ringset/core/protocol/carrier.ts'
 import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import { observerEndpoint } from '@ringset/core/protocol/endpoint.ts'
 import { encodeFrame, type Frame, linkIndex } from '@ringset/core/protocol/packets/frame.ts'
 import type { LeaderHint } from '@ringset/core/protocol/packets/layouts.ts'
 import { answer, errorPayload, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
@@ -139,6 +140,7 @@ export class PeerNetwork implements LinkHost {
       onUnreachable: (dialer, error) => this.#onUnreachable(dialer, error)
     })
     this.paths = new PeerPaths({
+      connect: nodeId => this.interest(observerEndpoint(nodeId)),
       nodeId: this.purpose === 'node' ? this.nodeId : '',
       dialers: this.#dialers,
       processes: this.#processes,
@@ -529,6 +531,7 @@ export class PeerNetwork implements LinkHost {
     for (const endpoint of isRefused ? [...dialer.endpoints] : []) {
       if (endpoint.process === undefined) this.#endpoints.down(endpoint, true)
     }
+    this.paths.onDialFailed(dialer.nodeId, error)
     dialer.closed(this.nowMs(), isRefused)
   }
 

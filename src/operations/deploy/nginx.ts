@@ -52,6 +52,11 @@ export function listenPorts(nginx: string): number[] {
   return nginx.match(/(?<=^ +listen (127\.0\.0\.1:)?)\d+(?=[ ;])/gm)!.map(Number)
 }
 
+/** The ports of the nodes to which this configuration passes requests. */
+export function upstreamPorts(nginx: string): number[] {
+  return [...new Set(nginx.match(/(?<=^ +server \S+:)\d+(?=[ ;])/gm)!.map(Number))]
+}
+
 /** The files of one machine. Throws CONFIG_INVALID if a gateway has another public address. */
 export function proxyFiles(config: ClusterConfig, options: ProxyOptions) {
   // A machine may not reach its own public address.
@@ -97,10 +102,10 @@ export function monitorUrl({ monitorHost, monitorPort }: NodeConfig): string | u
   return monitorPort === undefined ? undefined : `http://${hostPort(host, monitorPort)}`
 }
 
-/** The URLs at which drains.sh asks for the nodes to avoid. */
+/** The URLs at which drains.sh asks for the drained nodes. */
 function monitorUrls(nodes: readonly NodeConfig[]): string[] {
   const urls = nodes.flatMap(node => monitorUrl(node) ?? [])
-  return urls.slice(0, monitorsMax).map(url => `${url}/drained?detours`)
+  return urls.slice(0, monitorsMax).map(url => `${url}/drained`)
 }
 
 /**

@@ -1,11 +1,13 @@
+import { hostPort } from '@ringset/core/base/host-port.ts'
 import { version } from '@ringset/core/base/version.ts'
+import { hostOf } from '@ringset/core/protocol/paths/machines.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import { turnPort } from './coturn.ts'
 import type { Setup } from './deploy-folder.ts'
 import { monitoringPorts } from './monitoring.ts'
 import { foreignFiles, writtenFolders } from './named-files.ts'
-import { listenPorts } from './nginx.ts'
+import { listenPorts, monitorUrl, upstreamPorts } from './nginx.ts'
 import { storeCommand, storeParts, storePorts } from './seaweedfs.ts'
 import { quoted, render } from './templates.ts'
 
@@ -36,6 +38,8 @@ export function serviceFiles(
   }
   add({ units: nodes.map(unitOf).join(' ') }, 'ringset.target')
   add({ hardening }, 'ringset-proxy.service', 'ringset-exporter.service')
+  const linkWatch = linkWatchFile(config, host, nginx)
+  if (linkWatch) add({ hardening }, 'ringset-link-watch.service')
   if (setup.coturn) add({ hardening }, 'ringset-turn.service', 'ringset-turn-filter.service')
   if (setup.acme) add({ hardening }, 'ringset-certificate.timer', 'ringset-certificate.service')
   for (const part of setup.seaweedfs?.includes(host) ? storeParts : []) {
@@ -68,7 +72,23 @@ export function serviceFiles(
     awaits: awaits.join('\n'),
     ...storePorts
   })
-  return { ...units, 'install.sh': script }
+  return { ...units, ...linkWatch, 'install.sh': script }
+}
+
+/** Undefined if there is no other machine, or no local node to ask. */
+function linkWatchFile({ nodes }: ClusterConfig, host: string, nginx: string) {
+  const [url] = nodes.filter(node => node.host === host).flatMap(node => monitorUrl(node) ?? [])
+  const others = nodes.filter(node => node.host !== host)
+  if (url === undefined || others.length === 0) return undefined
+  const hosts = new Set(others.map(node => hostOf(hostPort(node.host, node.peerPort))))
+  const script = render('monitoring/link-watch.sh', {
+    monitorUrl: url,
+    hosts: [...hosts].join(' '),
+    ports: upstreamPorts(nginx)
+      .map(port => `dport = :${port}`)
+      .join(' or ')
+  })
+  return { 'monitoring/link-watch.sh': script }
 }
 
 /** @param hasEnvironment whether the deployment has `secrets/environment`. */

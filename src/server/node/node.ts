@@ -516,7 +516,7 @@ export class Node implements RunningNode {
       metrics: () =>
         nodeMetrics(this.#parts, this.#roles, this.#exports, unreadiness().length === 0),
       unreadiness,
-      detoured: () => [...this.#network.detours().keys()].sort(),
+      unreachableHosts: () => this.#network.paths.unreachableHosts(),
       table: () => (this.#control === undefined ? undefined : this.#keeper.view().table)
     })
   }

@@ -29,7 +29,7 @@ for turn in 's1 1 2 3' 's2 2 3 1'; do
   read -r set numbers <<<"$turn"
   printf '10.99.0.%s chat.example.com\n' $numbers >"hosts-$set"
   unshare --mount sh -c "mount --bind hosts-$set /etc/hosts && cd /mnt/ringset &&
-    exec node --import tsx test/support/machines/site-users.ts /mnt/operator/deploy links $set" \
+    exec node --import tsx test/support/machines/site-users.ts /mnt/operator/deploy links $set listen" \
     >"$set.jsonl" &
   users+=($!)
 done
@@ -60,6 +60,8 @@ while read -r -u 3 name seconds; do
   record direct "$name"
 done 3<faults
 
+# The last messages of the last fault may still be on their way to the listeners.
+sleep 5
 kill $callers
 kill -USR2 "${users[@]}"
 count() { cat s?.jsonl | grep -c "\"$1\""; }

@@ -1,10 +1,14 @@
 /**
  * The users of one set of a deployed cluster: `site-users.ts DEPLOY NAME SET`. They write to each
  * other and to those of the other sets, until SIGUSR2. Each line of the output is a `UserEvent`.
+ * With a fourth argument `listen`, each user also has a device and an event stream that only
+ * receive.
  */
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { Readable } from 'node:stream'
 import { setInterval, setTimeout } from 'node:timers/promises'
 import { silentLog } from '@ringset/core/base/ports.ts'
 import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
@@ -25,6 +29,7 @@ export interface UserEvent {
   readonly path?: MessagePath
 }
 
+const entry = 'https://chat.example.com'
 const usersPerSet = 4
 const everyMs = 250
 
@@ -51,12 +56,42 @@ process.on('SIGUSR2', () => {
   isStopped = true
 })
 
+/** Reconnects as an EventSource does. Resolves when the stream is open. */
+function stream(uid: string, token: string): Promise<void> {
+  const headers = new Headers({ authorization: `Bearer ${token}`, accept: 'text/event-stream' })
+  const read = async (onOpen: () => void): Promise<void> => {
+    const { body } = await fetch(`${entry}/api/v1/events?device=stream`, { headers })
+    for await (const line of createInterface(Readable.fromWeb(body!))) {
+      if (line.startsWith('id: ')) {
+        headers.set('last-event-id', line.slice(4))
+        onOpen()
+      }
+      const data = line.startsWith('data: ') ? JSON.parse(line.slice(6)) : {}
+      for (const { message } of data.events ?? [data]) {
+        if (message?.text && !message.text.startsWith(`${uid} `)) record('streamed', message.text)
+      }
+    }
+  }
+  const follow = async (onOpen: () => void): Promise<void> => {
+    for (; ; await setTimeout(500)) await read(onOpen).catch(error => record('broken', `${error}`))
+  }
+  return new Promise(follow)
+}
+
+async function connectDevice(uid: string, token: string, event: string) {
+  const client = await connect({ entry, uid, token, log: silentLog })
+  client.on('message', ({ from, text }) => {
+    if (from !== uid) record(event, text)
+  })
+  return client
+}
+
 async function write(uid: string, index: number): Promise<void> {
   const token = createToken(secret, uid, Date.now() + 3_600_000)
-  const client = await connect({ entry: 'https://chat.example.com', uid, token, log: silentLog })
-  client.on('message', ({ from, text }) => {
-    if (from !== uid) record('delivered', text)
-  })
+  if (process.argv[5] === 'listen') {
+    await Promise.all([connectDevice(uid, token, 'listened'), stream(uid, token)])
+  }
+  const client = await connectDevice(uid, token, 'delivered')
   const own = paths.filter(({ sender }) => sender === uid)
   const near = own.filter(({ receiverSet }) => receiverSet === ownSet)
   const sends: Promise<void>[] = []

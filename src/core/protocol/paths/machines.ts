@@ -15,7 +15,8 @@ export function peerAddresses(table: RoutingTable): ReadonlyMap<string, string> 
   return addressesOfTables.get(table)!
 }
 
-const hostOf = (address = ''): string => address.replace(/:\d+$/, '')
+/** The host of `host:port`. An IPv6 address keeps its brackets. */
+export const hostOf = (address = ''): string => address.replace(/:\d+$/, '')
 
 interface Place {
   readonly nodeId: string

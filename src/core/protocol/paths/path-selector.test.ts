@@ -11,7 +11,7 @@ class Paths {
   readonly adopted: string[] = []
   opened = 0
   readonly #trials = new Set<{ via: string; left: number; sentAtMs: number; onEcho(): void }>()
-  readonly #selector = new PathSelector({
+  readonly selector = new PathSelector({
     nowMs: () => this.nowMs,
     lagMs: () => 0,
     candidates: () => ['c', 'd'],
@@ -37,7 +37,7 @@ class Paths {
 
   run(forMs: number): void {
     for (const endMs = this.nowMs + forMs; this.nowMs < endMs; this.nowMs += 10) {
-      if (this.nowMs % 100 === 0) this.#selector.tick(this.state)
+      if (this.nowMs % 100 === 0) this.selector.tick(this.state)
       for (const trial of this.nowMs % this.turnMs === 0 ? [...this.#trials] : []) {
         if (trial.left === 0 || this.nowMs - trial.sentAtMs < this.roundTripsMs[trial.via]!)
           continue
@@ -65,6 +65,16 @@ describe('a detour', () => {
     paths.state = state
     expect(paths.runUntil('detour')).toBeLessThan(boundMs)
     expect([paths.adopted, paths.open]).toEqual([['c'], 0])
+  })
+
+  it('outlasts the report that the direct path is broken', () => {
+    const paths = new Paths()
+    expect(paths.selector.isDirectPathBroken).toBe(false)
+    paths.run(2_000)
+    expect(paths.selector.isDirectPathBroken).toBe(true)
+    paths.roundTripsMs[''] = 10
+    paths.run(1_000)
+    expect([paths.state, paths.selector.isDirectPathBroken]).toEqual(['detour', false])
   })
 
   it('uses the next node if the first does not reach the peer', () => {

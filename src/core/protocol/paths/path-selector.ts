@@ -107,6 +107,11 @@ export class PathSelector {
     return this.#phase === 'idle'
   }
 
+  /** Whether the link takes a detour, and the direct path does not answer probes yet. */
+  get isDirectPathBroken(): boolean {
+    return this.#phase === 'return' && ![...this.#attempts].some(({ echoes }) => echoes > 0)
+  }
+
   /** Call it about ten times per second. */
   tick(state: PathState): void {
     const nowMs = this.#ports.nowMs()

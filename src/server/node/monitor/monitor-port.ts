@@ -17,8 +17,8 @@ export interface MonitorPortOptions {
   unreadiness(gateway?: string): readonly string[]
   /** The newest routing table, for `/drained`. A relay has none. */
   table?(): RoutingTable | undefined
-  /** The nodes that this machine cannot reach directly, so that its proxy must avoid them. */
-  detoured?(): readonly string[]
+  /** The machines that this one cannot reach directly, for `/unreachable`. */
+  unreachableHosts?(): readonly string[]
 }
 
 export interface MonitorPort extends HostPort {
@@ -28,8 +28,10 @@ export interface MonitorPort extends HostPort {
 const connectionsMax = 64
 /** Requests within this time get the same metrics, which limits the cost of a flood. */
 const cacheMs = 100
+const unreachablePollMs = 250
+const unreachableWaitMs = 10_000
 
-/** Serves `/metrics`, `/healthz`, `/readyz` and `/drained`. Rejects if it cannot listen. */
+/** Serves the paths in docs/operate/monitoring.md. Rejects if it cannot listen. */
 export async function openMonitorPort(options: MonitorPortOptions): Promise<MonitorPort> {
   const { at, clock, log } = options
   let cached = { atMs: Number.NEGATIVE_INFINITY, body: Buffer.alloc(0) }
@@ -50,7 +52,9 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
       const reasons = options.unreadiness(new URLSearchParams(query).get('gateway') ?? undefined)
       send(response, reasons.length === 0 ? 200 : 503, `${reasons.join('\n') || 'ok'}\n`)
     } else if (path === '/drained') sendDrained(response, options, query)
-    else send(response, 404, 'the paths are /metrics, /healthz, /readyz and /drained\n')
+    else if (path === '/unreachable') sendUnreachable(response, options)
+    else
+      send(response, 404, 'the paths are /metrics, /healthz, /readyz, /drained and /unreachable\n')
   }
 
   const limits = {
@@ -74,8 +78,7 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
 
 /**
  * Sends one line of words, for the shell script of a proxy: the epoch, and the drained nodes.
- * @param query `detours` adds the nodes behind broken links, for a proxy on this machine.
- * `features` adds the word without which a proxy of version 3.0.0 sends no PROXY header.
+ * @param query `features` adds the word without which a 3.0.0 proxy sends no PROXY header.
  */
 function sendDrained(
   response: ServerResponse,
@@ -84,10 +87,28 @@ function sendDrained(
 ): void {
   const features = query === 'features' ? ['+proxy-protocol'] : []
   const table = options.table?.()
-  const drained = table?.drainedZones?.flatMap(zone => zone.nodes) ?? []
-  const nodes = query === 'detours' ? [...drained, ...(options.detoured?.() ?? [])] : drained
+  const nodes = table?.drainedZones?.flatMap(zone => zone.nodes) ?? []
   if (table === undefined) send(response, 503, 'there is no routing table\n')
   else send(response, 200, `${[table.epoch, ...nodes, ...features].join(' ')}\n`)
+}
+
+/** A long poll: sends one line of hosts as soon as there is one, or an empty line after a while. */
+function sendUnreachable(
+  response: ServerResponse,
+  options: MonitorPortOptions,
+  leftMs = unreachableWaitMs
+): void {
+  if (response.destroyed) return
+  const hosts = options.unreachableHosts?.() ?? []
+  if (hosts.length > 0 || leftMs <= 0) send(response, 200, `${hosts.join(' ')}\n`)
+  else
+    setTimeout(
+      sendUnreachable,
+      unreachablePollMs,
+      response,
+      options,
+      leftMs - unreachablePollMs
+    ).unref()
 }
 
 function send(
