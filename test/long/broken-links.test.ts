@@ -13,7 +13,7 @@ import { readText } from '../tidy/files.ts'
  */
 const faults = (
   process.env.RINGSET_LINK_FAULTS ??
-  'cut-1-2 60,cut-1-3 60,cut-2-3 60,oneway-1-2 15,loss-1-3 15,mtu-2-3 15,flap-1-2 15,isolate-1 15,setadd-2-3 30'
+  'cut-1-2 60,cut-1-3 60,cut-2-3 60,oneway-1-2 15,loss-1-3 15,mtu-2-3 15,flap-1-2 15,isolate-1 15,setadd-2-3 30,setfill-1-2 15'
 ).split(',')
 const runSeconds = 1_200
 

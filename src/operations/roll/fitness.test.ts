@@ -143,6 +143,20 @@ describe('a rolling restart', () => {
   })
 })
 
+it.each([
+  ['a', 'QUORUM_AT_RISK'],
+  ['c', undefined]
+])('stopping the forwarder of a detour, with the other nodes on machine %s: %s', (rest, code) => {
+  const sample = sampleOf({})
+  const hosts: Record<string, string> = { n1: 'a', n2: 'b', n3: 'c' }
+  for (const { id, status } of sample.nodes) {
+    const shortages = id === 'n1' ? [{ resource: 'detour', peer: 'n2', via: 'n3' }] : []
+    Object.assign(status!, { peerAddress: `${hosts[id] ?? rest}:1`, shortages })
+  }
+  expect(stopFault(config, sample, 'n3')?.code).toBe(code)
+  expect(stopFault(config, sample, 'n2')).toBeUndefined()
+})
+
 describe('the order of a rolling restart', () => {
   it('is arbiters, routers, other nodes, with leaders last in each kind', () => {
     const left = [...config.nodes]

@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { onOtherMachines } from '@ringset/core/protocol/paths/machines.ts'
 import {
   type ClusterConfig,
   type NodeConfig,
@@ -78,8 +79,8 @@ export function wholenessFault(
 }
 
 /**
- * Why a node must not stop now: a group would lose its majority, or a set its last gateway or logic
- * service.
+ * Why a node must not stop now: a group would lose its majority, a set its last gateway or logic
+ * service, or a broken link its last detour.
  */
 export function stopFault(
   config: ClusterConfig,
@@ -106,6 +107,25 @@ export function stopFault(
     const what = role.role === 'transfer' ? 'gateway' : 'logic'
     const text = `every ${what} of set ${role.set} that is up runs on node ${nodeId}`
     return new RingsetError('LAST_TRANSFER', text, { group: role.set, node: nodeId })
+  }
+  return detourFault(sample, nodeId)
+}
+
+/** Without the only node that can forward a detour, the two ends would lose each other. */
+function detourFault({ nodes }: ClusterSample, nodeId: string): RingsetError | undefined {
+  const places = nodes.flatMap(({ status }) =>
+    status
+      ? { nodeId: status.nodeId, address: status.peerAddress, shortages: status.shortages }
+      : []
+  )
+  for (const end of places) {
+    for (const { peer } of end.shortages.filter(({ via }) => via === nodeId)) {
+      const otherEnd = places.find(place => place.nodeId === peer) ?? end
+      const forwarders = onOtherMachines(otherEnd, onOtherMachines(end, places))
+      if (forwarders.some(place => place.nodeId !== nodeId)) continue
+      const text = `node ${nodeId} is the only path between ${end.nodeId} and ${peer}, so it cannot stop until their link is repaired`
+      return new RingsetError('QUORUM_AT_RISK', text, { node: nodeId })
+    }
   }
   return undefined
 }

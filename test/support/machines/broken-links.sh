@@ -48,7 +48,9 @@ while read -r -u 3 name seconds; do
     loss) both "$one" "$other" 'numgen random mod 100 < 30' ;;
     mtu) both "$one" "$other" 'meta length > 400' ;;
     flap) while ((SECONDS < end)); do both "$one" "$other"; sleep 2; repair; sleep 2; done ;;
-    setadd) both "$one" "$other"; ringset set add ;;
+    # The first half of `set add` restarts the nodes, so it waits for the repair.
+    setadd) both "$one" "$other"; ringset set add s3 --no-rebalance & adding=$! ;;
+    setfill) both "$one" "$other"; ringset set add s3 ;;
     isolate) for number in 1 2 3; do ((number == one)) || both "$one" $number; done ;;
   esac
   sleep $((end > SECONDS ? end - SECONDS : 0))
@@ -56,6 +58,7 @@ while read -r -u 3 name seconds; do
   [[ $kind != cut ]] || ringset status || true
   [[ $kind != isolate ]] || echo "isolated: $(call "$one" 1)"
   repair
+  [[ $kind != setadd ]] || wait $adding
   while metrics | grep '^ringset_link_detour{' >/dev/null; do sleep 1; done
   record direct "$name"
 done 3<faults
