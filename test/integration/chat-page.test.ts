@@ -222,11 +222,12 @@ describe('the chat page', () => {
   })
 
   it('starts with the first unread message, and counts those that the user has seen', async () => {
-    await annPage.evaluate(`location.hash = '#/'`)
-    await field(annPage).waitFor({ state: 'detached' })
+    // A device that has stored the messages shows them without paging if the cluster is slow.
+    await annPage.context().close()
     const client = cluster.client(bob)
     await client.connect()
     for (let i = 1; i <= 300; i++) await client.send({ to: ann }, `unread ${i}`)
+    annPage = await signIn(ann)
     const conversation = annPage.getByRole('link', { name: new RegExp(`${bob}.*99\\+ unread`) })
     await conversation.click()
     const isVisible = (text: string) =>
