@@ -177,6 +177,7 @@ const layers = {
   'server/services/relay': ['core/base', 'core/protocol', 'net', 'server/config'],
   'server/node/observe': ['core/base'],
   'server/host': [
+    'server/services/health',
     'core/base',
     'core/protocol/table',
     'core/protocol',
@@ -188,6 +189,7 @@ const layers = {
     ...foundation
   ],
   'server/node': [
+    'server/services/health',
     'server/host',
     'core/base',
     'core/protocol/table',
@@ -221,6 +223,13 @@ const layers = {
     'net',
     'server/config'
   ],
+  'server/services/health': [
+    'core/base',
+    'core/protocol/table',
+    'core/protocol',
+    'server/config',
+    'server/services/control'
+  ],
   'server/services/pki': ['core/base', 'server/config', 'net', 'server/services/control'],
   'operations/operators': [
     'core/base',
@@ -244,6 +253,7 @@ const layers = {
     'server/storage'
   ],
   'operations/zones': [
+    'server/services/health',
     'core/base',
     'core/protocol/table',
     'server/services/control',
@@ -267,15 +277,16 @@ const layers = {
     'operations/launch'
   ],
   'operations/autoscale': [
+    'server/services/health',
     'core/base',
     'server/config',
     'core/protocol/table',
     'server/services/control',
     'operations/operators',
-    'operations/launch',
-    'operations/doctor'
+    'operations/launch'
   ],
   'operations/backup': [
+    'server/services/health',
     'operations/deploy',
     'operations/operators',
     'core/base',
@@ -292,7 +303,7 @@ const layers = {
     'server/services/pki'
   ],
   'operations/doctor': [
-    'operations/zones',
+    'server/services/health',
     'core/base',
     'core/protocol/table',
     'core/protocol',
@@ -354,18 +365,20 @@ const layers = {
     'server/services/api',
     'server/services/adapters/events',
     'server/services/control',
+    'server/services/health',
     'operations/cli',
     'operations/backup',
     'operations/doctor'
   ],
   'operations/console/api': [
+    'server/services/health',
     'core/protocol/table',
     'core/protocol',
     'net',
-    'server/services/control',
-    'operations/doctor'
+    'server/services/control'
   ],
   'operations/console': [
+    'server/services/health',
     'server/services/api',
     'server/services/foundation/accounts',
     'core/base',
@@ -439,6 +452,7 @@ const layers = {
     'verify/traffic'
   ],
   'verify/sim': [
+    'server/services/health',
     'core/base',
     'core/protocol/table',
     'core/protocol',
@@ -468,6 +482,7 @@ const layers = {
     'verify/chaos'
   ],
   'verify/chaos': [
+    'server/services/health',
     'core/base',
     'core/protocol/table',
     'core/protocol',

@@ -3,7 +3,6 @@ import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { note, print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { weakenedByRemoval } from '@ringset/operations/doctor/promise-checks.ts'
 import {
   arbiterGroup,
   type ChangeReport,
@@ -11,6 +10,7 @@ import {
   type PlacedReplica,
   ReplicaOperator
 } from '@ringset/operations/operators/replica-operator.ts'
+import { weakenedByRemoval } from '@ringset/server/services/health/promise-checks.ts'
 import type { Command } from 'commander'
 
 type ForcedOptions = ClusterOptions & { readonly force?: true; readonly acceptRisk?: true }

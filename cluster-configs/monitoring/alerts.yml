@@ -1,7 +1,8 @@
 # Alert rules for Prometheus. See docs/operate/monitoring.md. After a change, run
 # `promtool test rules alerts.test.yml`.
 groups:
-  - name: ringset-availability
+  # What a node cannot report itself.
+  - name: ringset-observed
     rules:
       - alert: RingsetNodeDown
         expr: up{job="ringset"} == 0
@@ -23,168 +24,13 @@ groups:
           summary: "{{ $labels.group }} has no leader."
           description: Start a majority of its replicas, or repair the network between them.
 
-      - alert: RingsetUsersNotServed
-        expr: |
-          sum by (cluster, set) (ringset_transfer_recent_unserved_requests)
-          >= clamp_min(0.05 * sum by (cluster, set) (ringset_transfer_recent_requests), 5)
+      - alert: RingsetNoGateway
+        expr: max by (cluster, set) (ringset_set_slots) > 0 unless on (cluster, set) ringset_users_online
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Requests of the users of {{ $labels.set }} fail, or take over 2 s.
-          description: Check the CPUs, the disks and the network of its nodes.
-
-      - alert: RingsetRepeatedElections
-        expr: max by (cluster, group) (ringset_raft_recent_elections) >= 10
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.group }} had {{ $value }} elections in five minutes."
-          description: Check the CPUs, the disks and the network of its nodes.
-
-      - alert: RingsetReplicaBehind
-        expr: |
-          max by (cluster, group, follower) (
-            ringset_raft_follower_lag_entries > 1000 or ringset_raft_follower_reachable == 0
-          )
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: Replica {{ $labels.follower }} of {{ $labels.group }} is far behind or unreachable.
-          description: The group tolerates one failure less. Check the disk and the network of the replica.
-
-      - alert: RingsetReplicaInQuarantine
-        expr: ringset_raft_quarantined == 1
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: The replica of {{ $labels.group }} on {{ $labels.node }} is in quarantine.
-          description: It does not vote until a leader has repaired it. Do not stop other replicas.
-
-      - alert: RingsetSlowAcknowledgements
-        expr: |
-          histogram_quantile(
-            0.99, sum by (cluster, node, le) (rate(ringset_transfer_ack_seconds_bucket[5m]))
-          ) > 0.5
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: More than 1 % of the messages at {{ $labels.node }} take over half a second.
-          description: Compare disk writes and event loop delay in the dashboard. Add a set if load is the cause.
-
-      - alert: RingsetGatewayNearLimit
-        expr: ringset_transfer_connections / ringset_transfer_connections_limit > 0.8
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: Gateway {{ $labels.id }} has over 80 % of its connections.
-          description: Add a gateway, or raise limits.connectionsPerTransfer and the limit of open files.
-
-      - alert: RingsetGatewayOverloaded
-        expr: rate(ringset_transfer_shed_messages_total[2m]) > 0
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: Gateway {{ $labels.id }} refuses messages because of overload.
-          description: Add a set, or a gateway if its process uses a whole core.
-
-  - name: ringset-machines
-    rules:
-      - alert: RingsetDiskHangs
-        expr: ringset_hung_disk_write_seconds
-        for: 30s
-        labels: { severity: critical }
-        annotations:
-          summary: "A write of {{ $labels.node }} has not finished after {{ $value | humanizeDuration }}."
-          description: Check the disk and the kernel log. Its groups tolerate one failure less.
-
-      - alert: RingsetSlowDisk
-        expr: ringset_slow_disk_write_seconds
-        for: 2m
-        labels: { severity: warning }
-        annotations:
-          summary: "A synced write of {{ $labels.node }} takes {{ $value | humanizeDuration }}."
-          description: Move other programs off the disk, or use a faster one.
-
-      - alert: RingsetProcessStarved
-        expr: ringset_starved_process_lag_seconds
-        for: 2m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.node }} lacks CPU time, and reacts up to {{ $value | humanizeDuration }} late."
-          description: Run ringset doctor, which tells a quota, other programs and the host apart.
-
-      - alert: RingsetSlowLink
-        expr: ringset_slow_link_bytes_per_second
-        for: 2m
-        labels: { severity: warning }
-        annotations:
-          summary: "The link from {{ $labels.node }} to {{ $labels.peer }} carries only {{ $value | humanize }}B/s."
-          description: Transfers continue at this rate. If it is unexpected, check the network.
-
-      - alert: RingsetBrokenLink
-        expr: ringset_link_detour
-        for: 2m
-        labels: { severity: warning }
-        annotations:
-          summary: "The link from {{ $labels.node }} to {{ $labels.peer }} is broken. Traffic takes a detour through {{ $labels.via }}."
-          description: Check the firewall, routes and MTU between the two machines.
-
-      - alert: RingsetDeliveryDelayed
-        expr: ringset_set_outbox_age_seconds > 30
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: "A message from set {{ $labels.set }} to another set has waited for {{ $value | humanizeDuration }}."
-          description: Run ringset status. Check the other set, and the network between the two leaders.
-
-      - alert: RingsetDiskAboveWatermark
-        expr: |
-          1 - ringset_disk_free_bytes / ringset_disk_size_bytes
-          > on (cluster, node) ringset_host_watermark_ratio{resource="disk"}
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: The disk of {{ $labels.node }} is above its watermark.
-          description: Enlarge the disk, or add a set.
-
-      - alert: RingsetDiskFillsUp
-        expr: |
-          min by (cluster, disk) (
-            ringset_disk_full_in_seconds unless on (cluster, node) ringset_disk_nearly_full == 1
-          ) / 86400 < 30
-        for: 1h
-        labels: { severity: warning }
-        annotations:
-          summary: 'The disk of {{ $labels.disk }} is full in about {{ printf "%.0f" $value }} days.'
-          description: Set or shorten retention.maxAgeMs, enlarge the disk, or add a set on other machines.
-
-      - alert: RingsetDiskNearlyFull
-        expr: ringset_disk_nearly_full == 1
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: The free disk space of {{ $labels.node }} is below the reserve.
-          description: Its routers refuse messages. Free some space now.
-
-      - alert: RingsetMemoryAboveWatermark
-        expr: |
-          1 - ringset_host_memory_available_bytes / ringset_host_memory_bytes
-          > on (cluster, node) ringset_host_watermark_ratio{resource="memory"}
-        for: 10m
-        labels: { severity: warning }
-        annotations:
-          summary: The memory of the machine of {{ $labels.node }} is above its watermark.
-          description: Add memory, or lower storage.cacheBytes.
-
-      - alert: RingsetCpuAboveWatermark
-        expr: |
-          sum by (cluster, node) (rate(ringset_host_cpu_seconds_total{mode="busy"}[5m]))
-          / sum by (cluster, node) (rate(ringset_host_cpu_seconds_total[5m]))
-          > on (cluster, node) ringset_host_watermark_ratio{resource="cpu"}
-        for: 10m
-        labels: { severity: warning }
-        annotations:
-          summary: The CPUs of the machine of {{ $labels.node }} are above their watermark.
-          description: Move other programs away, or add a machine.
+          summary: No gateway of set {{ $labels.set }} responds.
+          description: Start a node with a gateway of this set.
 
       - alert: RingsetClockDifference
         expr: abs(ringset_time_seconds - timestamp(ringset_time_seconds)) > 2
@@ -194,193 +40,14 @@ groups:
           summary: The clocks of {{ $labels.node }} and of Prometheus differ by over 2 seconds.
           description: Check NTP. Tokens, certificates and the times of messages depend on clocks.
 
-  - name: ringset-data
-    rules:
-      - alert: RingsetDeletionPending
-        expr: ringset_router_pending_policies > 0 or ringset_router_pending_journal_limits > 0
+      # A repair can end between two scrapes.
+      - alert: RingsetRecentDamage
+        expr: delta(ringset_storage_damaged_files[1h]) > 0
         labels: { severity: warning }
         annotations:
-          summary: A lowered limit will delete data on {{ $labels.node }} after its grace period.
-          description: Run ringset status. If that is a mistake, undo the change of the settings or the file.
+          summary: A database file of {{ $labels.node }} was damaged in the last hour.
+          description: Check the disk, and replace it if this recurs.
 
-      - alert: RingsetDeletionPostponed
-        expr: ringset_router_clock_ahead_seconds > 0
-        labels: { severity: warning }
-        annotations:
-          summary: A set on {{ $labels.node }} deletes expired data late, after an outage or because of a wrong clock.
-          description: Run ringset doctor. If a clock is wrong, correct it before retention.graceMs has passed.
-
-      - alert: RingsetDataDamaged
-        expr: ringset_storage_repair_pending == 1 or delta(ringset_storage_damaged_files[1h]) > 0
-        labels: { severity: critical }
-        annotations:
-          summary: A database file of {{ $labels.node }} was damaged.
-          description: The node repairs it from other replicas. Check the disk, and replace it if it recurs.
-
-      - alert: RingsetSetFenced
-        expr: max by (cluster, set) (ringset_set_fenced) > 0
-        labels: { severity: critical }
-        annotations:
-          summary: Set {{ $labels.set }} runs on older copies of its folders, and refuses its users.
-          description: Put its newest folders back, or run `ringset recover`.
-
-      - alert: RingsetAccessClosed
-        expr: max by (cluster) (ringset_access_closed) > 0
-        labels: { severity: critical }
-        annotations:
-          summary: Users are kept out after a restore or a recovery.
-          description: Rerun the interrupted `ringset restore` or `ringset recover`.
-
-      - alert: RingsetInvariantViolated
-        expr: |
-          max by (cluster, node) (
-            ringset_table_conflicts_total > 0
-            or ringset_arbiter_state_lost > 0
-            or ringset_router_misrouted_total > 0
-          )
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.node }} has seen inconsistent routing."
-          description: Keep the data and the logs, and run `ringset doctor`.
-
-      - alert: RingsetSinkRefusesEvents
-        expr: max by (cluster, sink) (ringset_sink_set_aside_events) > 0
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: Sink {{ $labels.sink }} has refused events, which are set aside.
-          description: Run `ringset events refused SINK`.
-
-      - alert: RingsetSinkBehind
-        expr: |
-          max by (cluster, sink) (ringset_sink_lag_seconds) > 300
-          or max by (cluster, sink) (ringset_sink_missed_events) > 0
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: Sink {{ $labels.sink }} is more than 5 minutes behind, or has missed events.
-          description: Run `ringset events sinks` and `ringset events attempts --failed`.
-
-      # A service is the first word of the names of its handlers.
-      - alert: RingsetHandlerGone
-        expr: |
-          max by (cluster, tenant, service) (label_replace(ringset_handler_instances, "service", "$1", "handler", "([^.]+).*")) == 0
-          or
-          sum by (cluster, tenant, handler) (rate(ringset_handler_calls_total{handler!="",outcome=~"unavailable"}[1m]))
-          > 0.05 * sum by (cluster, tenant, handler) (rate(ringset_handler_calls_total{outcome!="limited"}[1m]))
-          and sum by (cluster, tenant, handler) (rate(ringset_handler_calls_total{handler!="",outcome=~"unavailable"}[1m])) > 0.1
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: No instance serves the handlers of {{ $labels.service }}{{ $labels.handler }}.
-          description: Start them. If they are retired, run `ringset grey forget NAME`.
-
-      - alert: RingsetHandlerFailing
-        expr: |
-          sum by (cluster, tenant, handler, version) (rate(ringset_handler_calls_total{handler!="",outcome=~"failed|timeout|lost"}[1m]))
-          > 0.05 * sum by (cluster, tenant, handler, version) (rate(ringset_handler_calls_total{outcome!="limited"}[1m]))
-          and sum by (cluster, tenant, handler, version) (rate(ringset_handler_calls_total{handler!="",outcome=~"failed|timeout|lost"}[1m])) > 0.1
-        for: 2m
-        labels: { severity: critical }
-        annotations:
-          summary: Over 5 % of the requests to version {{ $labels.version }} of {{ $labels.handler }} fail.
-          description: Run `ringset status`, and read the logs of the instances.
-
-      - alert: RingsetHandlerSaturated
-        expr: |
-          sum by (cluster, tenant, handler) (rate(ringset_handler_calls_total{handler!="",outcome=~"overloaded"}[1m]))
-          > 0.05 * sum by (cluster, tenant, handler) (rate(ringset_handler_calls_total{outcome!="limited"}[1m]))
-          and sum by (cluster, tenant, handler) (rate(ringset_handler_calls_total{handler!="",outcome=~"overloaded"}[1m])) > 0.1
-        for: 2m
-        labels: { severity: warning }
-        annotations:
-          summary: Over 5 % of the requests to {{ $labels.handler }} find no room.
-          description: Start more instances, or find what makes them slow.
-
-      - alert: RingsetHandlerDegraded
-        expr: max by (cluster, tenant, service) (ringset_handler_service_desired_instances - ringset_handler_service_healthy_instances) > 0
-        for: 2m
-        labels: { severity: warning }
-        annotations:
-          summary: Instances of {{ $labels.service }} are missing or unhealthy.
-          description: Run `ringset doctor`, which names them.
-
-      - alert: RingsetHandlerRestarting
-        expr: max by (cluster, tenant, service) (ringset_handler_service_recent_restarts) >= 3
-        labels: { severity: warning }
-        annotations:
-          summary: An instance of {{ $labels.service }} has restarted {{ $value }} times in 5 minutes.
-          description: Run `ringset doctor`, which names it, and read its log.
-
-      - alert: RingsetHandlerRejectedVersion
-        expr: max by (cluster, tenant, handler, version) (ringset_handler_serves_rejected) > 0
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: The rejected version {{ $labels.version }} serves {{ $labels.handler }}, because no other one runs.
-          description: Start the stable version, and stop the rejected one.
-
-      - alert: RingsetArchiveLostRows
-        expr: |
-          max by (cluster) (ringset_archive_missing_messages) > 0
-          or time() - max by (cluster) (ringset_archive_last_behind_timestamp_seconds > 0) < 3600
-        labels: { severity: critical }
-        annotations:
-          summary: The archive lacks messages, or had to be refilled in the last hour.
-          description: Run `ringset archive status`.
-
-      - alert: RingsetArchiveDown
-        expr: min by (cluster) (ringset_archive_up) == 0
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: The archive cannot be used, so old messages cannot be read and the disks grow.
-          description: Run `ringset doctor`.
-
-      - alert: RingsetCertificateExpires
-        expr: |
-          min by (cluster, node) (ringset_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
-          or min by (cluster, node) (ringset_certificate_expires_seconds) - time() < 14 * 86400
-          or min by (cluster, node) (ringset_public_certificate_expires_seconds) - time() < 14 * 86400
-        for: 10m
-        labels: { severity: warning }
-        annotations:
-          summary: A certificate of {{ $labels.node }} expires within 14 days.
-          description: Renew it. The node loads the new files without a restart.
-
-      - alert: RingsetBackupTooOld
-        expr: |
-          max by (cluster) (ringset_build_info) unless
-          time() - max by (cluster) (
-            max_over_time(ringset_backup_last_success_timestamp_seconds[26h])
-          ) < 26 * 3600
-        for: 1h
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.cluster }} has no backup from the last 26 hours."
-          description: Create one, and check the job that should have done so.
-
-      - alert: RingsetUpgradeNotFinalized
-        expr: max by (cluster) (ringset_upgrade_unfinalized_seconds) > 14 * 86400
-        labels: { severity: warning }
-        annotations:
-          summary: An upgrade of {{ $labels.cluster }} has not been finalized for two weeks.
-          description: Run `ringset upgrade --finalize`, or roll the upgrade back.
-
-      # Each machine may have its own repository, and one good backup is enough.
-      - alert: RingsetPromiseBroken
-        expr: |
-          max by (cluster, promise) (ringset_promise_broken{promise!="backups"}) == 1 or
-          min by (cluster, promise) (ringset_promise_broken{promise="backups"}) == 1
-        for: 15m
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.cluster }} does not meet the guarantee {{ $labels.promise }}."
-          description: Run `ringset doctor`, which has the remedy.
-
-  # The console has no counterpart of these rules, which concern Prometheus itself.
-  - name: ringset-scraping
-    rules:
       - alert: RingsetNodeNotScraped
         expr: |
           sum by (job) (max by (job, cluster) (ringset_monitored_nodes))
@@ -390,3 +57,476 @@ groups:
         annotations:
           summary: The cluster has {{ $value }} nodes, and Prometheus scrapes fewer.
           description: Copy nodes.json and hosts.json from the folder monitoring of the deployment again, or add the targets.
+
+  # `npm run docs` generates this group from the health checks.
+  - name: ringset-findings
+    rules:
+      - alert: RingsetSetLost
+        expr: max by (cluster, subject) (ringset_health_finding{code="SetLost"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Set lost: {{ $labels.subject }}"
+          description: "To continue the recovery, run: ringset recover."
+      - alert: RingsetSetFenced
+        expr: max by (cluster, subject) (ringset_health_finding{code="SetFenced"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "Set fenced: {{ $labels.subject }}"
+          description: "Put its newest data directories back, or run `ringset recover`."
+      - alert: RingsetAccessClosed
+        expr: max by (cluster, subject) (ringset_health_finding{code="AccessClosed"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "Access closed: {{ $labels.subject }}"
+          description: "Rerun the interrupted `ringset restore` or `ringset recover`."
+      - alert: RingsetSlotsClosed
+        expr: max by (cluster, subject) (ringset_health_finding{code="SlotsClosed"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "Slots closed: {{ $labels.subject }}"
+          description: "Rerun the interrupted `ringset restore` or `ringset recover`."
+      - alert: RingsetClusterReplaced
+        expr: max by (cluster, subject) (ringset_health_finding{code="ClusterReplaced"})
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Cluster replaced: {{ $labels.subject }}"
+          description: "Send its users to the other cluster and stop it, or run `ringset restore --stores-only` here."
+      - alert: RingsetInvariantViolated
+        expr: max by (cluster, subject) (ringset_health_finding{code="InvariantViolated"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "Invariant violated: {{ $labels.subject }}"
+          description: "Keep the data and the logs, and see docs/operate/troubleshooting.md."
+      - alert: RingsetArbiterStateLost
+        expr: max by (cluster, subject) (ringset_health_finding{code="ArbiterStateLost"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "Arbiter state lost: {{ $labels.subject }}"
+          description: "Put the newest data directories of the arbiters back, or run `ringset recover`."
+      - alert: RingsetSeveralClusters
+        expr: max by (cluster, subject) (ringset_health_finding{code="SeveralClusters"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Several clusters: {{ $labels.subject }}"
+          description: "Use separate folders, ports and secrets for each cluster; if a node has the `table.bin` of another cluster, stop it, delete the file and start it."
+      - alert: RingsetArbiterMoved
+        expr: max by (cluster, subject) (ringset_health_finding{code="ArbiterMoved"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Arbiter moved: {{ $labels.subject }}"
+          description: "Check that its node reaches the leader of the arbiters."
+      - alert: RingsetDataGone
+        expr: max by (cluster, subject) (ringset_health_finding{code="DataGone"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "Data gone: {{ $labels.subject }}"
+          description: "Do not stop the node: its open files are the only copy. Make room in its data folder, and it saves them; `storage_rescue_failed` in its log has the reason."
+      - alert: RingsetDataDamaged
+        expr: max by (cluster, subject) (ringset_health_finding{code="DataDamaged"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "Data damaged: {{ $labels.subject }}"
+          description: "Check the disk. The repair starts half a minute after all other replicas of its groups are healthy; a group of one or two replicas first needs another one (docs/operate/troubleshooting.md)."
+      - alert: RingsetSettingsRefused
+        expr: max by (cluster, subject) (ringset_health_finding{code="SettingsRefused"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Settings refused: {{ $labels.subject }}"
+          description: "`settings_refused` in its log has the reason; correct its file or the settings."
+      - alert: RingsetUpgradeNotFinalized
+        expr: max by (cluster, subject) (ringset_health_finding{code="UpgradeNotFinalized"})
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "Upgrade not finalized: {{ $labels.subject }}"
+          description: "Run `ringset upgrade --finalize`, or roll the upgrade back."
+      - alert: RingsetRepeatedElections
+        expr: max by (cluster, subject) (ringset_health_finding{code="RepeatedElections"})
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "Repeated elections: {{ $labels.subject }}"
+          description: "Check the CPUs, the disks and the network of its nodes with `ringset top`."
+      - alert: RingsetNoRoutingTable
+        expr: max by (cluster, subject) (ringset_health_finding{code="NoRoutingTable"})
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "No routing table: {{ $labels.subject }}"
+          description: "Start a majority of the arbiters."
+      - alert: RingsetUsersNotServed
+        expr: max by (cluster, subject) (ringset_health_finding{code="UsersNotServed"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Users not served: {{ $labels.subject }}"
+          description: "Check the CPUs, the disks and the network of its nodes with `ringset top`."
+      - alert: RingsetDeliveryDelayed
+        expr: max by (cluster, subject) (ringset_health_finding{code="DeliveryDelayed"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Delivery delayed: {{ $labels.subject }}"
+          description: "Check the receiving set, and the network between the two leaders."
+      - alert: RingsetNodeIsolated
+        expr: max by (cluster, subject) (ringset_health_finding{code="NodeIsolated"})
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: "Node isolated: {{ $labels.subject }}"
+          description: "Start the other machines; if they run, check the network and the firewall of this one."
+      - alert: RingsetReplicaUnreachable
+        expr: max by (cluster, subject) (ringset_health_finding{code="ReplicaUnreachable"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica unreachable: {{ $labels.subject }}"
+          description: "Check its node and the network to its leader, and search their logs for `link_failed`."
+      - alert: RingsetReplicaNotConfigured
+        expr: max by (cluster, subject) (ringset_health_finding{code="ReplicaNotConfigured"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica not configured: {{ $labels.subject }}"
+          description: "Add the role to the configuration and restart the node, or remove the replica."
+      - alert: RingsetReplicaInQuarantine
+        expr: max by (cluster, subject) (ringset_health_finding{code="ReplicaInQuarantine"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica in quarantine: {{ $labels.subject }}"
+          description: "A leader repairs it; until then do not stop other replicas, and check its disk."
+      - alert: RingsetReplicaBehind
+        expr: max by (cluster, subject) (ringset_health_finding{code="ReplicaBehind"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica behind: {{ $labels.subject }}"
+          description: "If it does not catch up, check its disk and its network."
+      - alert: RingsetRoleDownInTable
+        expr: max by (cluster, subject) (ringset_health_finding{code="RoleDownInTable"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Role down in table: {{ $labels.subject }}"
+          description: "Check the network between the node and the arbiters. If its log has announcer.refused with code 71, another process has used the same id: stop that one, and restart this node."
+      - alert: RingsetGatewayCutOff
+        expr: max by (cluster, subject) (ringset_health_finding{code="GatewayCutOff"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Gateway cut off: {{ $labels.subject }}"
+          description: "Check the network between its node and the other nodes of its set."
+      - alert: RingsetRelayUnlinked
+        expr: max by (cluster, subject) (ringset_health_finding{code="RelayUnlinked"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Relay unlinked: {{ $labels.subject }}"
+          description: "Check that it runs, and that it can reach the `relayPort` of each gateway; `relay_link_failed` in its log has the reason."
+      - alert: RingsetDiskHangs
+        expr: max by (cluster, subject) (ringset_health_finding{code="DiskHangs"})
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Disk hangs: {{ $labels.subject }}"
+          description: "Read the kernel log; if the disk does not recover, replace the machine (docs/operate/machines.md)."
+      - alert: RingsetSlowDisk
+        expr: max by (cluster, subject) (ringset_health_finding{code="SlowDisk"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Slow disk: {{ $labels.subject }}"
+          description: "Check the disk with `iostat -x` and the kernel log, and move other programs off it, or use a faster one."
+      - alert: RingsetProcessStarved
+        expr: max by (cluster, subject) (ringset_health_finding{code="ProcessStarved"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Process starved: {{ $labels.subject }}"
+          description: "Give the node more CPU time: raise its quota, move other programs away, or use a larger machine."
+      - alert: RingsetSlowLink
+        expr: max by (cluster, subject) (ringset_health_finding{code="SlowLink"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Slow link: {{ $labels.subject }}"
+          description: "Transfers continue at this rate; if it is unexpected, check the network between the two machines."
+      - alert: RingsetBrokenLink
+        expr: max by (cluster, subject) (ringset_health_finding{code="BrokenLink"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Broken link: {{ $labels.subject }}"
+          description: "Check the firewall, routes and MTU between the two machines; traffic returns to the direct link once it is stable."
+      - alert: RingsetBackendDetour
+        expr: max by (cluster, subject) (ringset_health_finding{code="BackendDetour"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Backend detour: {{ $labels.subject }}"
+          description: "Check the firewall, routes and MTU between the back end and the peer port of the node."
+      - alert: RingsetSlowAcknowledgements
+        expr: max by (cluster, subject) (ringset_health_finding{code="SlowAcknowledgements"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Slow acknowledgements: {{ $labels.subject }}"
+          description: "Compare disk writes and event loop delay; add a set if load is the cause."
+      - alert: RingsetGatewayNearLimit
+        expr: max by (cluster, subject) (ringset_health_finding{code="GatewayNearLimit"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Gateway near limit: {{ $labels.subject }}"
+          description: "Add a gateway, or raise `limits.connectionsPerTransfer` and the limit of open files."
+      - alert: RingsetGatewayOverloaded
+        expr: max by (cluster, subject) (ringset_health_finding{code="GatewayOverloaded"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Gateway overloaded: {{ $labels.subject }}"
+          description: "Add a set, or a gateway if its process uses a whole core."
+      - alert: RingsetMemoryAboveWatermark
+        expr: max by (cluster, subject) (ringset_health_finding{code="MemoryAboveWatermark"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Memory above watermark: {{ $labels.subject }}"
+          description: "Add memory, or lower `storage.cacheBytes`."
+      - alert: RingsetCpuAboveWatermark
+        expr: max by (cluster, subject) (ringset_health_finding{code="CpuAboveWatermark"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Cpu above watermark: {{ $labels.subject }}"
+          description: "Move other programs away, or add a machine."
+      - alert: RingsetDiskNearlyFull
+        expr: max by (cluster, subject) (ringset_health_finding{code="DiskNearlyFull"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Disk nearly full: {{ $labels.subject }}"
+          description: "Free disk space: below the reserve, routers reject messages."
+      - alert: RingsetDiskAboveWatermark
+        expr: max by (cluster, subject) (ringset_health_finding{code="DiskAboveWatermark"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Disk above watermark: {{ $labels.subject }}"
+          description: "Free some space, enlarge the disk, or add a set."
+      - alert: RingsetDiskFillsUp
+        expr: max by (cluster, subject) (ringset_health_finding{code="DiskFillsUp"})
+        for: 60m
+        labels: { severity: warning }
+        annotations:
+          summary: "Disk fills up: {{ $labels.subject }}"
+          description: "Set or shorten `retention.maxAgeMs`, enlarge the disk, or add a set on other machines."
+      - alert: RingsetKeysDiffer
+        expr: max by (cluster, subject) (ringset_health_finding{code="KeysDiffer"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Keys differ: {{ $labels.subject }}"
+          description: "Copy the right files to these machines; nodes read them again within 2 s."
+      - alert: RingsetKeyFileInvalid
+        expr: max by (cluster, subject) (ringset_health_finding{code="KeyFileInvalid"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Key file invalid: {{ $labels.subject }}"
+          description: "Replace the file before the node restarts; its log has the reason."
+      - alert: RingsetCertificateExpires
+        expr: max by (cluster, subject) (ringset_health_finding{code="CertificateExpires"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Certificate expires: {{ $labels.subject }}"
+          description: "Renew it; the node loads the new files without a restart."
+      - alert: RingsetCertificateExpired
+        expr: max by (cluster, subject) (ringset_health_finding{code="CertificateExpired"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "Certificate expired: {{ $labels.subject }}"
+          description: "Renew it; the node loads the new files without a restart."
+      - alert: RingsetBackendCertificateExpires
+        expr: max by (cluster, subject) (ringset_health_finding{code="BackendCertificateExpires"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Backend certificate expires: {{ $labels.subject }}"
+          description: "Run `ringset pki renew NAME`, and restart the back end with the new file: it cannot reconnect with an expired one."
+      - alert: RingsetSignInFailing
+        expr: max by (cluster, subject) (ringset_health_finding{code="SignInFailing"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Sign in failing: {{ $labels.subject }}"
+          description: "Check the service that verifies them; `entry_failed` in the log has the reason."
+      - alert: RingsetClockWrong
+        expr: max by (cluster, subject) (ringset_health_finding{code="ClockWrong"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Clock wrong: {{ $labels.subject }}"
+          description: "Use NTP: messages and tokens contain the wall-clock time."
+      - alert: RingsetDeletionPending
+        expr: max by (cluster, subject) (ringset_health_finding{code="DeletionPending"})
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "Deletion pending: {{ $labels.subject }}"
+          description: "If the lowered limit is a mistake, run `ringset config rollback`, or correct the configuration file and restart."
+      - alert: RingsetDeletionPostponed
+        expr: max by (cluster, subject) (ringset_health_finding{code="DeletionPostponed"})
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "Deletion postponed: {{ $labels.subject }}"
+          description: "If a clock is wrong, correct it before `retention.graceMs` has passed; after that time, deletions catch up."
+      - alert: RingsetArchiveRemoved
+        expr: max by (cluster, subject) (ringset_health_finding{code="ArchiveRemoved"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Archive removed: {{ $labels.subject }}"
+          description: "Put its sink back, or remove the archive as described in docs/operate/archive.md."
+      - alert: RingsetArchiveDown
+        expr: max by (cluster, subject) (ringset_health_finding{code="ArchiveDown"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Archive down: {{ $labels.subject }}"
+          description: "Check the address of the sink, and then the database; `ringset archive status` names the remedy."
+      - alert: RingsetArchiveRefilled
+        expr: max by (cluster, subject) (ringset_health_finding{code="ArchiveRefilled"})
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "Archive refilled: {{ $labels.subject }}"
+          description: "Run `ringset archive status`. Expected after taking the archive back; otherwise find the cause."
+      - alert: RingsetArchiveLostRows
+        expr: max by (cluster, subject) (ringset_health_finding{code="ArchiveLostRows"})
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "Archive lost rows: {{ $labels.subject }}"
+          description: "Check that the sink has the right address. `ringset archive status` names the messages, and `ringset archive refill BACKUP` puts them back."
+      - alert: RingsetSinkPaused
+        expr: max by (cluster, subject) (ringset_health_finding{code="SinkPaused"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Sink paused: {{ $labels.subject }}"
+          description: "Run `ringset events resume SINK`."
+      - alert: RingsetSinkBehind
+        expr: max by (cluster, subject) (ringset_health_finding{code="SinkBehind"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Sink behind: {{ $labels.subject }}"
+          description: "Repair a failing receiver, and check it with `ringset events test SINK`. For a slow one, raise `concurrency` of the sink. If `ringset events attempts` shows none, start a node with a logic of each set, and give all nodes the same `events.sinks`."
+      - alert: RingsetSinkMisconfigured
+        expr: max by (cluster, subject) (ringset_health_finding{code="SinkMisconfigured"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Sink misconfigured: {{ $labels.subject }}"
+          description: "Correct the receiver, and check it with `ringset events test SINK`."
+      - alert: RingsetSinkRefusesEvents
+        expr: max by (cluster, subject) (ringset_health_finding{code="SinkRefusesEvents"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Sink refuses events: {{ $labels.subject }}"
+          description: "See `ringset events refused SINK`, correct the receiver, and run `ringset events resend SINK`."
+      - alert: RingsetSinkMissedEvents
+        expr: max by (cluster, subject) (ringset_health_finding{code="SinkMissedEvents"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Sink missed events: {{ $labels.subject }}"
+          description: "Recover what the history still has; `ringset events replay SINK` clears this warning."
+      - alert: RingsetPromiseBroken
+        expr: max by (cluster, subject) (ringset_health_finding{code="PromiseBroken"})
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "Promise broken: {{ $labels.subject }}"
+          description: "Run `ringset doctor`, which has the remedy for this guarantee."
+      - alert: RingsetBackupTooOld
+        expr: max by (cluster, subject) (ringset_health_finding{code="BackupTooOld"})
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "Backup too old: {{ $labels.subject }}"
+          description: "Create a backup, and check the job that should have done so."
+      - alert: RingsetHandlerGone
+        expr: max by (cluster, subject) (ringset_health_finding{code="HandlerGone"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Handler gone: {{ $labels.subject }}"
+          description: "Start its instances. If the handler is retired: ringset grey forget NAME."
+      - alert: RingsetHandlerStopped
+        expr: max by (cluster, subject) (ringset_health_finding{code="HandlerStopped"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Handler stopped: {{ $labels.subject }}"
+          description: "Start its instances. If the handler is retired: ringset grey forget NAME."
+      - alert: RingsetHandlerFailing
+        expr: max by (cluster, subject) (ringset_health_finding{code="HandlerFailing"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Handler failing: {{ $labels.subject }}"
+          description: "Read the logs of its instances. If a new version fails: ringset grey undo VERSION. The gateways log `handler_user_paused` for a user who crashes instances."
+      - alert: RingsetHandlerSaturated
+        expr: max by (cluster, subject) (ringset_health_finding{code="HandlerSaturated"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Handler saturated: {{ $labels.subject }}"
+          description: "Start more instances, raise their `concurrency`, or find what makes them slow. Restart instances whose handlers hang."
+      - alert: RingsetHandlerDegraded
+        expr: max by (cluster, subject) (ringset_health_finding{code="HandlerDegraded"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Handler degraded: {{ $labels.subject }}"
+          description: "Start or repair the instances. If fewer are intended, state their number in `handlers.services`."
+      - alert: RingsetHandlerRestarting
+        expr: max by (cluster, subject) (ringset_health_finding{code="HandlerRestarting"})
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "Handler restarting: {{ $labels.subject }}"
+          description: "Read the log of the instance, and that of its supervisor."
+      - alert: RingsetHandlerRejectedVersion
+        expr: max by (cluster, subject) (ringset_health_finding{code="HandlerRejectedVersion"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Handler rejected version: {{ $labels.subject }}"
+          description: "Start the stable version, and stop the rejected one. To accept it after all: ringset grey promote VERSION."
+      - alert: RingsetPushFailing
+        expr: max by (cluster, subject) (ringset_health_finding{code="PushFailing"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Push failing: {{ $labels.subject }}"
+          description: "Allow it to resolve names and to open HTTPS connections; `push_failed` in the log has the reason, and `ringset push test UID` tries again."

@@ -1,17 +1,16 @@
-import { type Attention, attentionOf } from '@ringset/operations/doctor/cluster-checks.ts'
-import { type Service, serviceOf } from '@ringset/operations/doctor/service-checks.ts'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
   type ClusterStatus,
   clusterStatus
 } from '@ringset/server/services/control/cluster-status.ts'
+import { checksOf, type Health, healthOf } from '@ringset/server/services/health/health.ts'
 
 /** The state of a cluster with the rates since the previous state. */
 export interface Picture {
   readonly atMs: number
   readonly status: ClusterStatus
-  readonly attention?: Attention
-  readonly service?: Service
+  readonly health?: Health
   readonly perSecond: ReadonlyMap<string, SetRates>
   /** Node id → CPU time in use; 1: one core. */
   readonly cores: ReadonlyMap<string, number>
@@ -56,8 +55,7 @@ export function pictureOf(sample: ClusterSample, before?: Picture): Picture {
   return {
     atMs: sample.atMs,
     status,
-    attention: attentionOf(sample),
-    service: serviceOf(sample),
+    health: healthOf(sample, checksOf(nodeFeatures)),
     perSecond,
     cores
   }

@@ -75,8 +75,9 @@ describe('status of three machines', () => {
 
   it('begins with what needs attention, the worst first, and has the public address', () => {
     const lines = statusLines(pictureOf(sampleOf('machine-3')), false)
-    expect(lines.slice(0, 3)).toEqual([
+    expect(lines.slice(0, 4)).toEqual([
       expect.stringContaining('Degraded'),
+      '  no node has a routing table yet',
       '  node machine-3 is unreachable',
       '  the disk of node machine-1 is 92 % full'
     ])

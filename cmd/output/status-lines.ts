@@ -9,7 +9,6 @@ import {
   tableLines
 } from '@ringset/operations/cli/terminal.ts'
 import { columnsOf, wrapLines } from '@ringset/operations/cli/wrap.ts'
-import type { Attention } from '@ringset/operations/doctor/cluster-checks.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import {
   type ClusterStatus,
@@ -24,6 +23,7 @@ import type {
   RelayView,
   SinkView
 } from '@ringset/server/services/control/service-views.ts'
+import type { Health } from '@ringset/server/services/health/health.ts'
 import { busiestFigureLines, runningText } from './handlers/handler-lines.ts'
 import type { Picture, SetRates } from './rates.ts'
 
@@ -37,14 +37,14 @@ const attentionShown = 8
  * nodes. Includes rates if there is an earlier state.
  */
 export function statusLines(picture: Picture, withRates: boolean): string[] {
-  const { status, attention = { problems: [], warnings: [] } } = picture
+  const { status, health } = picture
   const shown = { rates: withRates, details: !withRates || columnsOf() >= wideColumns }
   const wrapped = (lines: readonly string[]) => lines.flatMap(line => wrapLines(line))
   return [
     ...wrapped([
-      ...attentionLines(attention),
+      ...(health ? attentionLines(health) : []),
       headline(status),
-      ...serviceLine(picture),
+      ...(health ? [serviceLine(health)] : []),
       ...entryLine(status)
     ]),
     ...wrapped(upgradeLines(status)),
@@ -60,11 +60,11 @@ export function statusLines(picture: Picture, withRates: boolean): string[] {
   ]
 }
 
-function serviceLine({ service }: Picture): string[] {
-  return service ? [paint(`${service.text}.`, service.level === 'served' ? 'green' : 'red')] : []
+function serviceLine({ service }: Health): string {
+  return paint(`${service.text}.`, service.level === 'served' ? 'green' : 'red')
 }
 
-function attentionLines({ problems, warnings }: Attention): string[] {
+function attentionLines({ problems, warnings }: Health): string[] {
   const lines = [
     ...problems.map(text => `  ${paint(clean(text), 'red')}`),
     ...warnings.map(text => `  ${paint(clean(text), 'yellow')}`)

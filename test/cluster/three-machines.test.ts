@@ -1,5 +1,5 @@
-import { attentionOf } from '@ringset/operations/doctor/cluster-checks.ts'
 import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
+import { healthOf } from '@ringset/server/services/health/health.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { planDrain } from '../../src/operations/zones/drain-plan.ts'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
@@ -56,7 +56,7 @@ it('three-machines.yaml survives a machine and a drain, and then spreads its lea
   const { zone } = nodes.find(({ id }) => id === node)!
   expect(await zones.drain(zone)).toMatchObject({ nodes: [node], changed: true })
   await exchange('one machine is drained')
-  const { warnings } = attentionOf(await control.sample(), [])
+  const { warnings } = healthOf(await control.sample())
   expect(warnings).toContain(`zone ${zone} is drained`)
   const other = nodes.find(({ id }) => id !== node)!.zone
   await expect(zones.drain(other)).rejects.toMatchObject({

@@ -134,6 +134,19 @@ describe('a forwarding node', () => {
     expect(await forwards(c, backend, 'b')).toBe(true)
   })
 
+  it('reports the detour of a back end, once it has outlasted a trial', async () => {
+    const { b, c } = await triangle()
+    Object.assign(b.network.limits, { handshakeTimeoutMs: 60_000 })
+    await forwards(c, await testCredential('node', 'n'), 'b')
+    await forwards(c, await testCredential('backend', 'x'), 'b')
+    const olderThan = (handshakeTimeoutMs: number) => {
+      Object.assign(c.network.limits, { handshakeTimeoutMs })
+      return c.network.backends().backendDetours
+    }
+    expect(olderThan(60_000)).toEqual([])
+    expect(olderThan(-1)).toEqual([{ name: 'x', host: '127.0.0.1', target: 'b' }])
+  })
+
   it('limits each certificate, and keeps room for nodes', async () => {
     const { b, c } = await triangle({}, { limits: { forwardedDetours: 4 } })
     Object.assign(b.network.limits, { handshakeTimeoutMs: 60_000 })

@@ -4,6 +4,7 @@ import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
+import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
 import { programPath } from '../support/programs.ts'
 import { startPrometheus } from '../support/prometheus.ts'
@@ -14,11 +15,12 @@ const read = (name: string) => readFileSync(shipped(name), 'utf8')
 const promtool = (words: string[], input = '') =>
   execFileSync(programPath('promtool'), words, { input, encoding: 'utf8' })
 
-it('the alert rules pass their tests, and each rule has one', () => {
+it('the alert rules pass their tests, and each handwritten rule has one', () => {
   promtool(['check', 'config', shipped('prometheus.yml')])
   promtool(['test', 'rules', shipped('alerts.test.yml')])
-  const names = [...read('alerts.yml').matchAll(/alert: (\w+)/g)].map(match => match[1])
-  expect(names.length).toBeGreaterThan(10)
+  const [handwritten] = read('alerts.yml').split('ringset-findings')
+  const names = [...handwritten!.matchAll(/alert: (\w+)/g)].map(match => match[1])
+  expect(names.length).toBeGreaterThan(5)
   for (const name of names) expect(read('alerts.test.yml')).toContain(`alertname="${name}"`)
 })
 
@@ -101,16 +103,39 @@ describe('Prometheus and a cluster of three machines', () => {
     await becomes(firing('GatewayNearLimit'), 0)
     const [uid] = await cluster.usersOf('s1', 1, 'third')
     await cluster.client(uid!, { addresses: cluster.gateways('s1').slice(0, 1) }).connect()
-    await becomes(firing('GatewayNearLimit', 'id="s1-t1"'), 1)
+    await becomes(firing('GatewayNearLimit', 'subject="s1-t1"'), 1)
+  })
+
+  it('alert before the certificate of a back end expires, until it is renewed', async () => {
+    const cli = new CommandLine(cluster.directory, cluster.directory)
+    onTestFinished(() => cli.close())
+    const connectAfter = async (...words: string[]) => {
+      await cli.json('pki', ...words)
+      const credential = readFileSync(`${cluster.directory}/pki/backend-shop.pem`, 'utf8')
+      const logic = cluster.logicClient({ credential })
+      await logic.route('ann')
+      await logic.close()
+    }
+    await connectAfter('issue', 'backend', 'shop', '--days', '3')
+    await becomes(firing('BackendCertificateExpires', 'subject=~".*shop"'), 1)
+    const { warnings } = await cli.status<{ warnings: string[] }>()
+    expect(warnings).toContain('the certificate of back end shop expires in 3 days')
+    // Like the sample of the README, an earlier test has served a handler and closed its client.
+    expect(warnings.join()).not.toContain('orders')
+    await connectAfter('renew', 'shop', '--days', '90')
+    await becomes(firing('BackendCertificateExpires'), 0)
   })
 
   it('alert when a machine is down, and when a majority is', async () => {
-    for (const alert of ['NodeDown', 'ReplicaBehind', 'NoLeader']) await becomes(firing(alert), 0)
+    for (const alert of ['NodeDown', 'ReplicaUnreachable', 'NoLeader'])
+      await becomes(firing(alert), 0)
     await cluster.cluster.killNode('m3')
     await becomes(firing('NodeDown', `instance="${targets[2]}"`), 1)
-    await becomes(firing('ReplicaBehind', 'group="router/s1",follower="3"'), 1)
+    await becomes(firing('ReplicaUnreachable', 'subject="set s1: replica 3 on m3"'), 1)
     await becomes(firing('NoLeader'), 0)
     await cluster.cluster.killNode('m2')
     await becomes(firing('NoLeader', 'group="router/s1"'), 1)
+    await becomes(firing('NodeIsolated', 'subject="m1"'), 1)
+    expect(await (await fetch(`http://${targets[0]}/readyz`)).text()).toContain('m1 is isolated')
   })
 })

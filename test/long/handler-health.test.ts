@@ -3,9 +3,9 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { attentionOf } from '@ringset/operations/doctor/cluster-checks.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import { healthOf } from '@ringset/server/services/health/health.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { CommandLine } from '../support/command-line.ts'
@@ -42,7 +42,7 @@ afterAll(async () => {
   await cluster?.close()
 })
 
-const problems = async () => attentionOf(await cluster.cluster.control.sample()).warnings.join()
+const problems = async () => healthOf(await cluster.cluster.control.sample()).warnings.join()
 const answersTo = async (name: string, data: unknown = 0) => {
   const all = users.map(user => user.request(name, data).catch(({ code }) => code))
   return [...new Set(await Promise.all(all))].sort()
@@ -118,12 +118,12 @@ it('an endpoint that is frozen, answers 502 or is killed is found without reques
       .flatMap(({ instance, state }) => (instance === 'b' ? state : []))
   for (const [reason, inject, repair] of faults) {
     await expect.poll(() => answersTo('web'), soon).toEqual(['a', 'b'])
-    await expectAlert('Degraded', 'service="web"', false)
+    await expectAlert('Degraded', 'subject="web"', false)
     const homes = await Promise.all(users.map(user => user.request('web', 0)))
     inject()
     await expect.poll(statesOfB, soon).not.toContain('up')
     await expect.poll(problems, soon).toMatch(new RegExp(`b fails its health check: .*${reason}`))
-    await expectAlert('Degraded', 'service="web"')
+    await expectAlert('Degraded', 'subject="web"')
     expect(await answersTo('web')).toEqual(['a'])
     expect((await cli.run('route', `user${homes.indexOf('b')}`)).stdout).toContain('a; b is down')
     repair()
@@ -175,8 +175,8 @@ async function startInstance(name: string, handler: string, version: string) {
 it('a missing instance and a crash loop raise alerts', async () => {
   await startInstance('steady', 'shop', '1')
   for (let i = 0; i < 4; i++) (await startInstance(`pod-${i}`, 'shop', '1')).kill('SIGKILL')
-  await expectAlert('Restarting', 'service="shop"')
-  await expectAlert('Degraded', 'service="shop"')
+  await expectAlert('Restarting', 'subject="shop"')
+  await expectAlert('Degraded', 'subject="shop"')
   await expect.poll(problems, soon).toContain('1 of 2 instances healthy; missing: pod-3')
   expect(await problems()).toContain('pod-3 has restarted 3 times')
   await cli.json(
@@ -185,8 +185,8 @@ it('a missing instance and a crash loop raise alerts', async () => {
     'handlers.services',
     '[{"name": "shop", "instances": 1}, {"name": "absent"}]'
   )
-  await expectAlert('Degraded', 'service="shop"', false)
-  await expectAlert('Degraded', 'service="absent"')
+  await expectAlert('Degraded', 'subject="shop"', false)
+  await expectAlert('Degraded', 'subject="absent"')
 })
 
 it('a rejected version serves only while the stable one is down, and raises an alert', async () => {
@@ -197,7 +197,7 @@ it('a rejected version serves only while the stable one is down, and raises an a
   expect((await cli.run('grey', 'undo', 'bad')).stdout).toContain('bad of orders is rejected')
   stable.kill('SIGKILL')
   const returnAtMs = Date.now() + 70_000
-  await expectAlert('RejectedVersion', 'handler="orders"')
+  await expectAlert('RejectedVersion', 'subject="orders"')
   await expect.poll(Date.now, { timeout: 80_000 }).toBeGreaterThan(returnAtMs)
   expect(await problems()).toContain('served by the rejected version bad')
   await startInstance('old', 'orders', 'good')

@@ -131,7 +131,7 @@ it('a disk that hangs is named, and its node is not ready', async () => {
   })
   const findings = await doctor()
   expect(findings).toContain(`node ${hung} has a disk that hangs`)
-  expect(findings).not.toContain('does not reach it')
+  expect(findings).not.toMatch(/no contact with its leader$/m)
   expect(await fetchText('/metrics')).toMatch(/^ringset_hung_disk_write_seconds\{.*\} \d/m)
   expect(logOf(hung).join()).toMatch(/shortage_began.*disk that hangs/)
   await disturb(hung, {})

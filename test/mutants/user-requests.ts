@@ -165,5 +165,19 @@ export const requestMutants: readonly Mutant[] = [
         }
       }
     })
+  },
+  {
+    name: 'served-counts-as-failed',
+    breaks: 'Gateways report the requests that they have served as failed.',
+    noticedBy: ['headline'],
+    world: { ...calm, frozen: true, users: 4, faults: [] },
+    tamper: () => ({
+      transfer: (_role, process) => {
+        for (const gauges of process.gauges.values()) {
+          const wrong = { get: () => gauges.transfer_recent_requests, set() {}, configurable: true }
+          Object.defineProperty(gauges, 'transfer_recent_unserved_requests', wrong)
+        }
+      }
+    })
   }
 ]

@@ -9,6 +9,7 @@ const swarm = { ...calm, sets: 1, arbiters: 1, users: 3, tickMs: 50, backends: 1
 it.each([
   [undefined, undefined],
   ['election-needs-arbiter', 'liveness'],
+  ['served-counts-as-failed', 'headline'],
   ['offline-while-node-dead', 'presence']
 ])('while nodes are dead, the defect %s fails the check %s', (mutant, check) => {
   const verdict = simulate({

@@ -1,9 +1,13 @@
 import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
+import { alertSeverity } from '@ringset/server/services/health/check.ts'
+import { checksOf } from '@ringset/server/services/health/health.ts'
 import { describe, expect, it } from 'vitest'
+import { parse } from 'yaml'
 import { metricHelp } from '../../src/server/node/monitor/metric-help.ts'
 import { exposedName } from '../../src/server/node/observe/exposition.ts'
 import { readText } from './files.ts'
+import { delayText, withAlertRules, withChecks } from './health-pages.ts'
 
 const shipped = (name: string) => readText(`cluster-configs/monitoring/${name}`)
 const page = readText('docs/operate/monitoring.md')
@@ -18,9 +22,23 @@ describe('the files for monitoring', () => {
     expect(used.filter(name => !stable.includes(name))).toEqual([])
   })
 
-  it('have the alerts of docs/operate/monitoring.md', () => {
-    const alerts = [...shipped('alerts.yml').matchAll(/alert: (\w+)/g)].map(match => match[1])
-    expect([...page.matchAll(/^\| `(Ringset\w+)`/gm)].map(match => match[1])).toEqual(alerts)
+  it('are up to date with the health checks', () => {
+    const reference = readText('docs/reference/health-checks.md')
+    expect(reference).toBe(withChecks(reference))
+    expect(shipped('alerts.yml')).toBe(withAlertRules(shipped('alerts.yml')))
+  })
+
+  it('have one rule for each check with an alert, and document the handwritten ones', () => {
+    const [observed, generated] = parse(shipped('alerts.yml')).groups
+    const rules = [...observed.rules, ...generated.rules]
+    for (const check of checksOf(nodeFeatures)) {
+      if (check.alertMinutes === undefined) continue
+      expect(rules.filter(({ alert }) => alert === `Ringset${check.code}`)).toMatchObject([
+        { for: delayText(check.alertMinutes), labels: { severity: alertSeverity(check) } }
+      ])
+    }
+    const documented = [...page.matchAll(/^\| `(Ringset\w+)`/gm)].map(([, alert]) => ({ alert }))
+    expect(observed.rules).toMatchObject(documented)
   })
 
   it('scrape all nodes of local.yaml', () => {

@@ -4,12 +4,15 @@ import '../support/registered-features.ts'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { protocolVectors } from '../support/protocol-vectors.ts'
 import { chartSchema, chartSchemaPath } from './chart-schema.ts'
+import { withAlertRules, withChecks } from './health-pages.ts'
 import { limitsPage } from './limits-page.ts'
 import { pythonErrorCodes, withKinds, withLayers } from './pages.ts'
 
 for (const [name, update] of [
   ['reference/protocol.md', withKinds],
   ['reference/limits.md', limitsPage],
+  ['reference/health-checks.md', withChecks],
+  ['../cluster-configs/monitoring/alerts.yml', withAlertRules],
   ['architecture.md', withLayers]
 ] as const) {
   const url = new URL(`../../docs/${name}`, import.meta.url)

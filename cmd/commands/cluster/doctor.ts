@@ -1,4 +1,5 @@
 import { counted } from '@ringset/core/base/counted.ts'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
@@ -12,7 +13,8 @@ import {
 } from '@ringset/operations/cli/terminal.ts'
 import { wrapLines } from '@ringset/operations/cli/wrap.ts'
 import { diagnose } from '@ringset/operations/doctor/doctor.ts'
-import type { Finding, Level } from '@ringset/operations/doctor/finding.ts'
+import type { Finding, Level } from '@ringset/server/services/health/finding.ts'
+import { checksOf } from '@ringset/server/services/health/health.ts'
 import type { Command } from 'commander'
 
 interface DoctorCommandOptions extends ClusterOptions {
@@ -45,6 +47,7 @@ async function doctor({
 }: DoctorCommandOptions): Promise<void> {
   const findings = await diagnose({
     features: toolFeatures,
+    checks: checksOf(nodeFeatures),
     dataDirectory: data,
     configFile: config,
     connect,

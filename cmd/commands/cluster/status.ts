@@ -1,19 +1,18 @@
 import { pause } from '@ringset/core/base/wait.ts'
+import { nodeFeatures } from '@ringset/features/node-features.ts'
 import { toolFeatures } from '@ringset/features/tool-features.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
 import { print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { deploymentChecks } from '@ringset/operations/doctor/deployment-checks.ts'
-import type { Level } from '@ringset/operations/doctor/finding.ts'
 import { publicReach } from '@ringset/operations/doctor/public-checks.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type {
   ClusterControl,
   ClusterSample
 } from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import { problemsOf } from '@ringset/server/services/control/problems.ts'
+import { checksOf, clusterChecks, healthOf } from '@ringset/server/services/health/health.ts'
 import type { Command } from 'commander'
 import { pictureOf } from '../../output/rates.ts'
 import { statusLines } from '../../output/status-lines.ts'
@@ -37,19 +36,14 @@ export async function loadStatus(): Promise<(command: Command) => void> {
 
 async function status(options: ClusterOptions): Promise<void> {
   const sample = await withControl(options, settledSample)
-  const inside = pictureOf(sample)
-  const reach = await publicReach(sample)
-  const outside = [...reach.findings, ...deploymentChecks(dataFolder(options.data), sample)]
-  const texts = (wanted: Level) =>
-    outside.flatMap(({ level, text }) => (level === wanted ? text : []))
-  const problems = [...inside.attention!.problems, ...texts('fail')]
-  const warnings = [...inside.attention!.warnings, ...texts('warn')]
-  const service = (inside.service!.level !== 'down' && reach.service) || inside.service!
-  // The exit code follows from `problems`, so users who are not served must be one.
-  if (service.level !== 'served' && problems.length === 0) problems.push(service.text)
-  const picture = { ...inside, service, attention: { problems, warnings } }
-  if (problems.length > 0) process.exitCode = exitCodes.degraded
-  if (options.json) printJson({ ...picture.status, service: picture.service, problems, warnings })
+  const probed = [
+    ...(await publicReach(sample)),
+    ...deploymentChecks(dataFolder(options.data), sample)
+  ]
+  const health = healthOf(sample, checksOf(nodeFeatures), probed)
+  const picture = { ...pictureOf(sample), health }
+  if (health.problems.length > 0) process.exitCode = exitCodes.degraded
+  if (options.json) printJson({ ...picture.status, ...health })
   else for (const line of statusLines(picture, false)) print(line)
 }
 
@@ -57,7 +51,7 @@ async function status(options: ClusterOptions): Promise<void> {
 async function settledSample(control: ClusterControl): Promise<ClusterSample> {
   const sample = await sampleOf(control)
   const silent = sample.nodes.some(({ status }) => status === undefined)
-  if (silent || problemsOf(clusterStatus(sample)).length === 0) return sample
+  if (silent || healthOf(sample, clusterChecks).problems.length === 0) return sample
   await pause(settleMs)
   return sampleOf(control)
 }

@@ -34,7 +34,7 @@ import {
   type ClusterStatus,
   clusterStatus
 } from '@ringset/server/services/control/cluster-status.ts'
-import { fencedGroups } from '@ringset/server/services/control/problems.ts'
+import { fencedGroups } from '@ringset/server/services/health/data-checks.ts'
 import type { Command } from 'commander'
 import { clusterEvents } from '../../output/cluster-events.ts'
 import { type Picture, pictureOf } from '../../output/rates.ts'

@@ -74,7 +74,7 @@ async function run(
   await awaitNodes(site, without)
   const { seaweedfs } = readDeployment(site.directory).setup
   if (seaweedfs?.every(host => !without.includes(host))) await replicate(site, seaweedfs)
-  const { findings } = await withNodes(site, without, async control =>
+  const findings = await withNodes(site, without, async control =>
     publicReach(await control.sample())
   )
   for (const { level, text, remedy } of findings)

@@ -9,5 +9,5 @@ export const callTools: ToolFeature = {
       load: async () => (await import('./tools/call-command.ts')).configureCall
     }
   ],
-  doctor: async () => ({ probe: (await import('./tools/call-checks.ts')).callChecks })
+  doctor: async () => (await import('./tools/call-checks.ts')).callChecks
 }

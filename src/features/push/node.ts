@@ -1,5 +1,6 @@
 import { pushEndpoint } from '@ringset/core/protocol/endpoint.ts'
 import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
+import { perNode, topic } from '@ringset/server/services/health/check.ts'
 import { errors } from './errors.ts'
 import { senderRecords } from './records.ts'
 import { settings } from './settings.ts'
@@ -18,6 +19,15 @@ export const push: NodeFeature = {
     push_dropped_total: 'Notifications that were given up: at a limit, or after the last attempt.',
     push_waiting: 'Notifications that wait for their push service.'
   },
+  checks: topic('push', {
+    PushFailing: {
+      severity: 'warning',
+      alertMinutes: 10,
+      remedy:
+        'allow it to resolve names and to open HTTPS connections; `push_failed` in the log has the reason, and `ringset push test UID` tries again',
+      ...perNode(({ metrics }) => metrics.push_failing && 'cannot deliver push notifications')
+    }
+  }),
   offers: config => ({ push: config.push.enabled }),
   entry: async (context, node) => (await import('./push-service.ts')).pushService(context, node),
   notifications: config => ({

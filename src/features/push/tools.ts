@@ -8,6 +8,5 @@ export const pushTools: ToolFeature = {
       summary: 'list, test or remove the push subscriptions of a user',
       load: async () => (await import('./tools/push-command.ts')).configurePush
     }
-  ],
-  doctor: async () => ({ inspect: (await import('./tools/push-checks.ts')).pushChecks })
+  ]
 }

@@ -20,6 +20,7 @@ export interface ForwarderHost {
   readonly limits: PeerLimits
   readonly metrics: Metrics
   readonly faults: LinkFaults | undefined
+  nowMs(): number
 }
 
 /**
@@ -29,7 +30,7 @@ export interface ForwarderHost {
 export class DetourForwarder {
   readonly #host: ForwarderHost
   readonly #addressOf: (nodeId: string) => string | undefined
-  readonly #clients = new Map<Socket, Identity>()
+  readonly #clients = new Map<Socket, Identity & { target: string; sinceMs: number }>()
 
   /** @param addressOf the peer port of another node in the routing table. */
   constructor(host: ForwarderHost, addressOf: (nodeId: string) => string | undefined) {
@@ -46,7 +47,7 @@ export class DetourForwarder {
     }
     if (!this.#hasRoom(client)) throw new RingsetError('OVERLOADED', 'too many detours')
     const closed = new AbortController()
-    this.#clients.set(socket, client)
+    this.#clients.set(socket, { ...client, target: nodeId, sinceMs: this.#host.nowMs() })
     metrics.gauge('link_forwarded_detours', this.#clients.size)
     socket.once('close', () => {
       closed.abort()
@@ -67,6 +68,14 @@ export class DetourForwarder {
       },
       () => socket.destroy()
     )
+  }
+
+  /** The detours that back ends use. Nodes report their own, and a young one may be a trial. */
+  ofBackends(): { name: string; host: string; target: string }[] {
+    const beforeMs = this.#host.nowMs() - this.#host.limits.handshakeTimeoutMs
+    return [...this.#clients]
+      .filter(([, { role, sinceMs }]) => role !== 'node' && sinceMs < beforeMs)
+      .map(([{ remoteAddress = '' }, { name, target }]) => ({ name, host: remoteAddress, target }))
   }
 
   close(): void {

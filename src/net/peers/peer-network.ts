@@ -351,6 +351,12 @@ export class PeerNetwork implements LinkHost {
     return found
   }
 
+  /** What the health checks need to know about the back ends that use this node. */
+  backends() {
+    const backendCertificates = this.#listener?.certificates.list() ?? []
+    return { backendCertificates, backendDetours: this.#forwarder.ofBackends() }
+  }
+
   /** Checks the timeouts of the links. Without calls, a timer does it. */
   tick(): void {
     this.#sweeper.tick()

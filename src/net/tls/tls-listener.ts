@@ -10,6 +10,7 @@ import type { Current } from '../reloaded.ts'
 import { closeOnError } from '../transports/socket-transport.ts'
 import { AcceptedConnections } from './accepted-connections.ts'
 import { type Credential, type Identity, identityOf, issuerOf } from './credential.ts'
+import { SeenCertificates } from './seen-certificates.ts'
 import {
   detourProtocol,
   detourSuffix,
@@ -74,6 +75,8 @@ interface Connection {
  * client reaches the protocol of the port.
  */
 export class TlsListener {
+  /** The certificates of the clients that are not nodes. */
+  readonly certificates = new SeenCertificates(() => this.#options.nowMs())
   readonly #options: TlsListenerOptions
   readonly #server: Server
   /** Opens no port. */
@@ -201,6 +204,9 @@ export class TlsListener {
       else if (socket.alpnProtocol === detourProtocol) {
         this.#options.onDetour!(socket, peer, detourTarget(socket))
       } else this.#options.onAuthenticated(socket, peer, this.#ageMs(connection))
+      if (peer.role !== 'node') {
+        this.certificates.add(peer.name, Date.parse(certificate.validTo), connection.tcp)
+      }
       connection.certificate = certificate
       connection.isForwarded = isForwarded
       clearTimeout(connection.timer)

@@ -8,11 +8,10 @@ import {
   listedSets
 } from '@ringset/server/services/control/cluster-status.ts'
 import { type ClusterHistory, historyStepMs } from '@ringset/server/services/control/history.ts'
-import { attentionOf } from '../doctor/cluster-checks.ts'
+import { clusterChecks, healthOf } from '@ringset/server/services/health/health.ts'
+import { connectionsWatermark } from '@ringset/server/services/health/resource-checks.ts'
 import { type Advice, adviceFor, type Level, type ScaleSettings, type SetLoad } from './advice.ts'
 
-/** The share of its limit of connections above which a gateway needs attention. */
-export const connectionsWatermark = 0.8
 /** This share of the points may be below a sustained level. */
 const dipShare = 0.2
 
@@ -58,7 +57,7 @@ export function advise(sample: ClusterSample, history: Figures, settings: ScaleS
 }
 
 function obstacleOf(sample: ClusterSample, status: ClusterStatus): string | undefined {
-  const [problem] = attentionOf(sample, []).problems
+  const [problem] = healthOf(sample, clusterChecks).problems
   if (problem !== undefined || sample.table === undefined)
     return `the cluster is degraded: ${problem}`
   if (status.mode !== 'production') return 'the cluster is not in production'

@@ -8,7 +8,7 @@ import {
   listedSets
 } from '@ringset/server/services/control/cluster-status.ts'
 import type { ControlCalls, ResponseOf } from '@ringset/server/services/control/control-source.ts'
-import { fencedGroups } from '@ringset/server/services/control/problems.ts'
+import { fencedGroups } from '@ringset/server/services/health/data-checks.ts'
 import pRetry from 'p-retry'
 
 export interface Snapshot extends ResponseOf<'openSnapshot'> {

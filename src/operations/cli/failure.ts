@@ -46,7 +46,9 @@ export function exitCodeOf(code: ErrorCode): number {
 export function reportFailure(error: unknown, json: boolean): number {
   if (error instanceof CommanderError && error.exitCode === 0) return exitCodes.done
   const failure = toRingsetError(error)
-  const { code, message, remedy, outcome, facts } = failure
+  const { code, message, outcome, facts } = failure
+  // The code that has failed may know a better remedy than the general one of its error code.
+  const remedy = typeof facts.remedy === 'string' ? clean(facts.remedy) : failure.remedy
   if (json) noteJson({ error: { code, text: message, remedy, outcome, facts } })
   else {
     const lines = message.split('\n').map(clean)

@@ -4,7 +4,7 @@
  */
 
 import type { Command } from 'commander'
-import type { FeatureChecks } from '#doctor/doctor.ts'
+import type { FeatureProbe } from '#doctor/doctor.ts'
 
 /** A top-level command. */
 export interface CommandEntry {
@@ -28,5 +28,5 @@ export interface ToolFeature {
   /** `after` names the command of the core that precedes it in `ringset help --all`. */
   readonly commands?: readonly (CommandEntry & { readonly after: string })[]
   statusView?(): Promise<StatusView>
-  doctor?(): Promise<FeatureChecks>
+  doctor?(): Promise<FeatureProbe>
 }

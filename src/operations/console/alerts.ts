@@ -1,5 +1,4 @@
 import { type Alert, operatorRecords } from '@ringset/core/protocol/records/operator-records.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { auditKeepMs, operatorsOwner } from '@ringset/server/services/foundation/audit/audit-log.ts'
 import {
   type Collection,
@@ -7,19 +6,21 @@ import {
 } from '@ringset/server/services/foundation/records/collection.ts'
 import { asHousekeeping } from '@ringset/server/services/foundation/records/housekeeping.ts'
 import type { Records } from '@ringset/server/services/foundation/records/records.ts'
-import { alertRules } from './alert-rules.ts'
-import type { Observation } from './observer.ts'
+import { alertSeverity, type Check, sentence } from '@ringset/server/services/health/check.ts'
+import type { Health } from '@ringset/server/services/health/health.ts'
+import { withoutSecrets } from './without-secrets.ts'
 
 const pastListed = 100
 /** A condition that was last seen longer ago may have ended in between. */
 const gapMs = 90_000
 
 /**
- * Applies the rules to observations. Alerts that fire are stored, so all entry points show the same
+ * Turns findings into alerts. Alerts that fire are stored, so all entry points show the same
  * ones, also after a restart. Nothing is read or written while nothing changes.
  */
 export class Alerts {
   readonly #records: Records
+  readonly #checks: readonly Check[]
   readonly #open: Collection<Alert>
   readonly #past: Collection<Alert>
   #current = new Map<string, Alert>()
@@ -28,26 +29,29 @@ export class Alerts {
   #storedStates: string | undefined
   #storing: Promise<void> | undefined
 
-  constructor(records: Records) {
+  constructor(records: Records, checks: readonly Check[]) {
+    this.#checks = checks
     this.#records = records
     this.#open = records.collection(operatorRecords.openAlert)
     this.#past = records.collection(operatorRecords.pastAlert)
   }
 
   /** Returns the current alerts. `stored` resolves when the records agree, or cannot be reached. */
-  evaluate(observation: Observation, config: ClusterConfig, nowMs = Date.now()) {
+  evaluate({ findings }: Health, nowMs = Date.now()) {
     const isContinued = nowMs - this.#evaluatedAtMs <= gapMs
     const before = isContinued ? this.#current : new Map<string, Alert>()
     if (!isContinued) this.#storedStates = undefined
     this.#evaluatedAtMs = nowMs
     this.#current = new Map()
-    for (const [name, { cases, severity, forMs, remedy }] of Object.entries(alertRules)) {
-      for (const [subject, text] of cases(observation, config)) {
-        const key = `${name} ${subject}`
-        const { beganAtMs = nowMs } = before.get(key) ?? {}
-        const firing = nowMs - beganAtMs >= forMs
-        this.#current.set(key, { name, subject, severity, text, remedy, beganAtMs, firing })
-      }
+    for (const { code, subject = '', text, remedy } of findings) {
+      const check = this.#checks.find(check => check.code === code)
+      if (check?.alertMinutes === undefined) continue
+      const key = `${code} ${subject}`
+      const { beganAtMs = nowMs } = before.get(key) ?? {}
+      const firing = nowMs - beganAtMs >= check.alertMinutes * 60_000
+      const texts = { text: sentence(withoutSecrets(text)), remedy: sentence(remedy) }
+      const severity = alertSeverity(check)
+      this.#current.set(key, { name: check.code, subject, severity, ...texts, beganAtMs, firing })
     }
     const states = JSON.stringify([...this.#current].map(([key, { firing }]) => [key, firing]))
     if (states !== this.#storedStates)

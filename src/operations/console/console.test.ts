@@ -1,6 +1,4 @@
-import { readFileSync } from 'node:fs'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
 import type {
   ClusterControl,
   ClusterSample
@@ -8,11 +6,10 @@ import type {
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { ackQuantileMs, ClusterHistory } from '@ringset/server/services/control/history.ts'
 import { Records } from '@ringset/server/services/foundation/records/records.ts'
+import { checksOf, healthOf } from '@ringset/server/services/health/health.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { describe, expect, it } from 'vitest'
-import { parse } from 'yaml'
-import { alertRules } from './alert-rules.ts'
 import { Alerts } from './alerts.ts'
 import { historyColumns, verdictOf } from './overview.ts'
 import { withoutSecrets } from './without-secrets.ts'
@@ -48,6 +45,8 @@ function sampleOf(count: number, down: readonly number[] = []): ClusterSample {
   return { atMs: 0, nodes, table }
 }
 
+const verdictFor = (sample: ClusterSample) => verdictOf(clusterStatus(sample), healthOf(sample))
+
 describe('the verdict', () => {
   it.each([
     [3, [], 'safe'],
@@ -56,34 +55,43 @@ describe('the verdict', () => {
     [1, [], 'exposed'],
     [3, [2, 3], 'critical']
   ])('of %i replicas without %j is %s', (count, down, level) => {
-    expect(verdictOf(sampleOf(count, down)).level).toBe(level)
+    expect(verdictFor(sampleOf(count, down)).level).toBe(level)
   })
 
   it('says whether users are served', () => {
     const sample = sampleOf(3)
     const { transfers, routers } = sample.nodes[0]!.status!
     Object.assign(transfers[0]!, { recentRequests: 1_000, recentUnserved: 10 })
-    expect(verdictOf(sample)).toMatchObject({ level: 'safe', service: 'Users are served' })
+    expect(verdictFor(sample)).toMatchObject({ level: 'safe', service: 'Users are served' })
     Object.assign(transfers[0]!, { recentUnserved: 100 })
     Object.assign(routers[0]!.raft!, { recentElections: 35 })
-    expect(verdictOf(sample)).toMatchObject({
+    expect(verdictFor(sample)).toMatchObject({
       level: 'critical',
       service: 'Users have delays or errors',
       problems: [expect.stringContaining('100 of 1000 requests')],
       warnings: ['set s1: 35 elections in five minutes']
     })
-    expect(verdictOf(sampleOf(3, [2, 3])).service).toBe('Users are not served')
+    expect(verdictFor(sampleOf(3, [2, 3])).service).toBe('Users are not served')
+  })
+
+  it.each([
+    [{}, 'Users are not served'],
+    [{ slots: [1] }, 'Some users cannot connect']
+  ])('does not call users served during the closure %j', (closure, service) => {
+    const sample = sampleOf(3)
+    Object.assign(sample.table!, { closure })
+    expect(verdictFor(sample)).toMatchObject({ level: 'critical', service })
   })
 
   it('warns if scheduled backups have stopped', () => {
     const sample = sampleOf(1)
     const { metrics } = sample.nodes[0]!.status!
     Object.assign(metrics, { backup_scheduled: 1, backup_last_success_timestamp_seconds: 0 })
-    expect(verdictOf(sample).warnings).toEqual(['there is no backup yet'])
+    expect(verdictFor(sample).warnings).toEqual(['there is no backup yet'])
     Object.assign(metrics, { backup_last_success_timestamp_seconds: Date.now() / 1_000 })
-    expect(verdictOf(sample).warnings).toEqual([])
+    expect(verdictFor(sample).warnings).toEqual([])
     Object.assign(metrics, { backup_last_success_timestamp_seconds: 1 })
-    expect(verdictOf(sample)).toMatchObject({
+    expect(verdictFor(sample)).toMatchObject({
       level: 'exposed',
       problems: [expect.stringContaining('no backup')]
     })
@@ -92,59 +100,29 @@ describe('the verdict', () => {
   it('does not count a replica in quarantine', () => {
     const sample = sampleOf(3)
     Object.assign(sample.nodes[2]!.status!.routers[0]!.raft!, { quarantined: true })
-    expect(verdictOf(sample).level).toBe('exposed')
+    expect(verdictFor(sample).level).toBe('exposed')
   })
 })
 
 describe('alerts', () => {
-  it('have the names, severities and delays of those for Prometheus', () => {
-    const { groups } = parse(readFileSync('cluster-configs/monitoring/alerts.yml', 'utf8'))
-    const units: Record<string, number> = { s: 1_000, m: 60_000, h: 3_600_000 }
-    type Group = { name: string; rules: { alert: string; for?: string; labels: object }[] }
-    const shipped = (groups as Group[])
-      .filter(({ name }) => name !== 'ringset-scraping')
-      .flatMap(({ rules }) => rules)
-      .map(({ alert, for: time = '0s', labels }) => {
-        return { alert, ...labels, forMs: Number.parseInt(time, 10) * units[time.at(-1)!]! }
-      })
-    const own = Object.entries(alertRules).map(([name, { severity, forMs }]) => {
-      return { alert: `Ringset${name}`, severity, forMs }
-    })
-    expect(own).toEqual(shipped)
-  })
-
   it.each([
     [13, 0],
     [15, 1]
   ])('of an upgrade that is not finalized after %i days: %i', (days, count) => {
     const sample = sampleOf(3)
     Object.assign(sample.nodes[1]!.status!.metrics, { upgrade_unfinalized_ms: days * 86_400_000 })
-    const seen = {
-      sample,
-      status: clusterStatus(sample),
-      history: new ClusterHistory(),
-      rates: new Map()
-    }
-    const config = loadConfig('cluster-configs/local.yaml')
-    expect(alertRules.UpgradeNotFinalized!.cases(seen, config)).toHaveLength(count)
+    expect(healthOf(sample).warnings).toHaveLength(count)
   })
 
   it('fire after their delay, are shared by entry points, and end once', async () => {
-    const config = loadConfig('cluster-configs/local.yaml')
     const records = new Records(new MemoryRecords(Date.now))
-    const first = new Alerts(records)
-    const second = new Alerts(records)
+    const first = new Alerts(records, checksOf([]))
+    const second = new Alerts(records, checksOf([]))
     const startMs = Date.now()
     const evaluate = async (alerts: Alerts, down: number[], afterMs: number) => {
-      const sample = sampleOf(3, down)
-      const seen = {
-        sample,
-        status: clusterStatus(sample),
-        history: new ClusterHistory(),
-        rates: new Map()
-      }
-      await alerts.evaluate(seen, config, startMs + afterMs).stored
-      const { alerts: current, stored } = alerts.evaluate(seen, config, startMs + afterMs)
+      const seen = healthOf(sampleOf(3, down))
+      await alerts.evaluate(seen, startMs + afterMs).stored
+      const { alerts: current, stored } = alerts.evaluate(seen, startMs + afterMs)
       await stored
       return current.filter(({ firing }) => firing).map(({ name, subject }) => `${name} ${subject}`)
     }

@@ -1,5 +1,6 @@
 import type { StartConsole } from '@ringset/server/node/services/entry-points.ts'
-import type { Finding } from '../doctor/finding.ts'
+import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { checksOf } from '@ringset/server/services/health/health.ts'
 import { SettingsOperator } from '../operators/settings-operator.ts'
 import { TraceOperator } from '../operators/trace-operator.ts'
 import { Operators } from './access.ts'
@@ -78,7 +79,7 @@ class ConsoleService {
     const { config, node } = place.parts
     this.#place = place
     this.#observer = new Observer(place)
-    this.#alerts = new Alerts(place.routes.records)
+    this.#alerts = new Alerts(place.routes.records, checksOf(place.parts.features))
     this.#tasks = new Tasks(place)
     const entries = config.nodes.filter(({ roles }) => roles.some(({ role }) => role === 'entry'))
     const isWatcher = entries.slice(0, watchersMax).some(({ id }) => id === node.id)
@@ -152,7 +153,7 @@ class ConsoleService {
     const { config, log } = this.#place.parts
     if (!config.console.enabled) return
     try {
-      this.#alerts.evaluate(await this.#observer.look(), config)
+      this.#alerts.evaluate((await this.#observer.look()).health)
     } catch (error) {
       log.error('console_failed', { error })
     }
@@ -169,7 +170,7 @@ class ConsoleService {
       servedBy: node.id,
       operator,
       tasks: await tasksWithNames(this.#place, tasks),
-      alerts: this.#alerts.evaluate(observation, config).alerts,
+      alerts: this.#alerts.evaluate(observation.health).alerts,
       lab: isLocal ? { ...new LabFiles(folder).state(), canCut } : null
     }
   }
@@ -189,6 +190,7 @@ class ConsoleService {
     const { nodes } = (await this.#observer.look()).sample
     const findings = await diagnose({
       features: this.#place.features,
+      checks: checksOf(parts.features),
       dataDirectory: folder.root,
       configFile,
       credentialFile: parts.secrets.credentialFile,

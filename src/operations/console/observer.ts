@@ -8,12 +8,14 @@ import {
   clusterStatus
 } from '@ringset/server/services/control/cluster-status.ts'
 import { ClusterHistory } from '@ringset/server/services/control/history.ts'
+import { checksOf, type Health, healthOf } from '@ringset/server/services/health/health.ts'
 import type { ConsoleHost } from './console-host.ts'
 
 /** The cluster at one time. */
 export interface Observation {
   readonly sample: ClusterSample
   readonly status: ClusterStatus
+  readonly health: Health
   readonly history: ClusterHistory
   /** Set → messages per second that its gateways have acknowledged recently. */
   readonly rates: ReadonlyMap<string, number>
@@ -78,7 +80,8 @@ export class Observer {
       if (isCold) await fetched
     }
     const status = clusterStatus(sample)
-    this.#newest = { sample, status, history, rates: this.#rates(sample.atMs, status) }
+    const health = healthOf(sample, checksOf(this.#place.parts.features))
+    this.#newest = { sample, status, health, history, rates: this.#rates(sample.atMs, status) }
     return this.#newest
   }
 

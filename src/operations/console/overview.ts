@@ -2,10 +2,8 @@ import { counted } from '@ringset/core/base/counted.ts'
 import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
   type ClusterStatus,
-  clusterStatus,
   type GroupView,
   listedSets,
   openUpgrade,
@@ -16,13 +14,10 @@ import {
   type ClusterPoint,
   historyStepMs
 } from '@ringset/server/services/control/history.ts'
-import { behindEntriesMax } from '@ringset/server/services/control/problems.ts'
-import { advise, connectionsWatermark } from '../autoscale/measured-load.ts'
-import { attentionOf } from '../doctor/cluster-checks.ts'
-import { promiseChecks } from '../doctor/promise-checks.ts'
-import { serviceOf } from '../doctor/service-checks.ts'
-import { diskOutlooks } from '../doctor/storage-checks.ts'
-import { hasBrokenInvariant } from './alert-rules.ts'
+import { diskOutlooks } from '@ringset/server/services/health/disk-outlooks.ts'
+import type { Health } from '@ringset/server/services/health/health.ts'
+import { connectionsWatermark } from '@ringset/server/services/health/resource-checks.ts'
+import { advise } from '../autoscale/measured-load.ts'
 import type {
   ClusterNode,
   Group,
@@ -54,7 +49,7 @@ export function clusterFacts(
   return {
     scaling: advice.step || advice.isStuck ? advice.text : undefined,
     mode: status.mode,
-    verdict: verdictOf(sample),
+    verdict: verdictOf(status, observation.health),
     ring: sample.table && status.epoch !== knownEpoch ? ringOf(sample.table) : undefined,
     arbiters: arbitersOf(status),
     sets: status.sets.map(set => ({
@@ -87,17 +82,15 @@ export function clusterFacts(
 }
 
 /** Whether users are served, and whether data is at risk. */
-export function verdictOf(sample: ClusterSample): Verdict {
-  const service = serviceOf(sample)
-  const data = dataVerdictOf(sample)
+export function verdictOf(status: ClusterStatus, health: Health): Verdict {
+  const { service } = health
+  const data = dataVerdictOf(status, health)
   const level = service.level === 'served' ? data.level : 'critical'
   return { ...data, level, service: service.text }
 }
 
-function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
-  const status = clusterStatus(sample)
-  const promises = promiseChecks(sample)
-  const { problems, warnings } = attentionOf(sample)
+function dataVerdictOf(status: ClusterStatus, health: Health): Omit<Verdict, 'service'> {
+  const { findings, problems, warnings } = health
   const upgrade = openUpgrade(status)?.text ?? []
   const texts = {
     problems: problems.map(withoutSecrets),
@@ -112,7 +105,7 @@ function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
     .sort((a, b) => a.spare - b.spare)
   const [weakest] = sets
   const lost = sets.find(({ state }) => state === 'lost')
-  if (sample.nodes.some(node => node.status && hasBrokenInvariant(node.status))) {
+  if (findings.some(({ check }) => check === 'invariants')) {
     const detail = 'A node has seen inconsistent routing. Keep all data folders and logs.'
     return verdict('critical', 'Data may be inconsistent', detail)
   }
@@ -144,7 +137,9 @@ function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
     const detail = `${copies}. No acknowledged message is missing, but the set stops if another one fails.`
     return verdict('exposed', `No data is lost, but set ${id} has no spare replica`, detail)
   }
-  const broken = promises.find(({ check, level }) => level === 'fail' && check !== 'configuration')
+  const broken = findings.find(
+    ({ check, code }) => code === 'PromiseBroken' && check !== 'configuration'
+  )
   if (broken !== undefined) {
     return verdict(
       'exposed',
@@ -156,7 +151,7 @@ function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
     const count = problems.length === 1 ? 'one problem needs' : `${problems.length} problems need`
     return verdict('degraded', `No data is at risk, but ${count} attention`, texts.problems[0]!)
   }
-  const hosts = new Set(sample.nodes.map(node => node.controlAddress.replace(/:\d+$/, '')))
+  const hosts = new Set(status.nodes.map(node => node.controlAddress.replace(/:\d+$/, '')))
   const detail = [
     `Every acknowledged message is on a majority of the replicas of its set. Each set can lose ${counted(spare, 'node')}.`,
     ...(hosts.size === 1 ? ['All nodes share one machine.'] : [])
@@ -165,12 +160,12 @@ function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
 }
 
 /** `sound`: the voters that count for a majority now. */
-function redundancyOf({ leader, commit, replicas }: GroupView, { nodes }: ClusterStatus) {
+function redundancyOf({ replicas }: GroupView, { nodes }: ClusterStatus) {
   const voters = replicas.filter(({ voter }) => voter)
-  const sound = voters.filter(({ node, role, match, isolated }) => {
+  const sound = voters.filter(({ node, role, isBehind, isolated }) => {
     if (isolated || role === 'unreachable' || role === 'quarantined') return false
     if (nodes.find(({ id }) => id === node)?.scrub?.repairPending) return false
-    return leader === null || commit - match <= behindEntriesMax
+    return !isBehind
   }).length
   return { voters: voters.length, sound, spare: sound - Math.floor(voters.length / 2) - 1 }
 }

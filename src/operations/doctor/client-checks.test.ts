@@ -19,19 +19,15 @@ describe('the checks of ports for clients', () => {
   it('name the cause of problems that only users notice', () => {
     expect(clientPorts(sampleWith({}))).toMatchObject([{ level: 'ok' }])
     const metrics = {
-      entry_sign_in_failing: 1,
       entry_untrusted_proxies_total: 1,
       client_origins_refused_total: 3,
       client_polling_connections: 6,
-      client_connections: 11,
-      certificate_refused: 1
+      client_connections: 11
     }
     expect(clientPorts(sampleWith({ metrics }))).toMatchObject([
-      { check: 'sign-in', level: 'fail', remedy: expect.stringContaining('entry_failed') },
       { check: 'proxies', level: 'warn', remedy: expect.stringContaining('entry.trustedProxies') },
       { check: 'origins', level: 'warn', remedy: expect.stringContaining('cluster.origins') },
-      { check: 'proxies', level: 'warn', remedy: expect.stringContaining('Upgrade') },
-      { check: 'certificates', level: 'fail', remedy: expect.stringContaining('cannot restart') }
+      { check: 'proxies', level: 'warn', remedy: expect.stringContaining('Upgrade') }
     ])
   })
 

@@ -1,12 +1,14 @@
 import { connect, type TLSSocket } from 'node:tls'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { silentLog } from '@ringset/core/base/ports.ts'
+import { timeUnits } from '@ringset/core/base/units/units.ts'
 import { Certificate } from '@ringset/net/certificate.ts'
 import type { ClusterConfig, RoleConfig } from '@ringset/server/config/schema/schema.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
-import { relayViews } from '@ringset/server/services/control/cluster-status.ts'
 import { userVerifier } from '@ringset/server/services/foundation/sign-in/sign-in.ts'
-import { type Finding, fail, ok, orOk, warn } from './finding.ts'
+import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { publicWarningDays } from '@ringset/server/services/health/security-checks.ts'
+import { fail, ok, orOk, warn } from './finding.ts'
 import { isHere } from './port-checks.ts'
 
 /** Fewer clients by long polling may all be in networks that block WebSocket. */
@@ -15,21 +17,12 @@ const pollingClientsMin = 5
 const connectMs = 2_000
 /** Addresses in one finding. */
 const shownMax = 3
-const dayMs = 24 * 60 * 60 * 1_000
-/** Authorities recommend to renew a certificate at least this long before its end. */
-const renewalMs = 14 * dayMs
 
 /** Checks of the gateways and entry points, from the data that nodes report. */
 export function clientPorts({ nodes }: ClusterSample): Finding[] {
   const found = nodes.flatMap(({ id, status }): Finding[] => {
     const metric = (name: string): number => status?.metrics[name] ?? 0
     const findings: Finding[] = []
-    if (metric('entry_sign_in_failing') > 0) {
-      const text = `the entry point on node ${id} cannot verify users`
-      const remedy =
-        'check the service that verifies them; `entry_failed` in the log has the reason'
-      findings.push(fail('sign-in', text, remedy))
-    }
     if (metric('entry_untrusted_proxies_total') > 0) {
       const text = `the entry point on node ${id} gets requests through a proxy that it does not trust`
       const remedy =
@@ -56,27 +49,9 @@ export function clientPorts({ nodes }: ClusterSample): Finding[] {
         '`proxy_header_refused` in the log names the sender: make it send the header, or remove it from cluster.proxyProtocolFrom'
       findings.push(warn('proxies', text, remedy))
     }
-    if (metric('certificate_refused') > 0) {
-      const text = `node ${id} cannot use the new certificate, and keeps the old one`
-      const remedy = '`certificate_refused` in the log has the reason; the node cannot restart now'
-      findings.push(fail('certificates', text, remedy))
-    }
     return findings
   })
-  return orOk(found, 'client-ports', 'no refused pages, certificates or sign-in services')
-}
-
-/** A relay that fails is only a warning: its clients connect directly. */
-export function relayChecks(sample: ClusterSample): Finding[] {
-  const relays = relayViews(sample)
-  const found = relays.flatMap(({ id, linked, unlinked }) => {
-    if (unlinked.length === 0) return []
-    const which = linked.length === 0 ? 'any gateway' : unlinked.join(', ')
-    const remedy =
-      'check that it runs, and that it can reach the `relayPort` of each gateway; `relay_link_failed` in its log has the reason'
-    return [warn('relays', `relay ${id} has no link to ${which}`, remedy)]
-  })
-  return relays.length === 0 ? [] : orOk(found, 'relays', 'all relays reach all gateways')
+  return orOk(found, 'client-ports', 'no refused pages or proxies')
 }
 
 /** The encrypted addresses of the running gateways, relays and entry points. */
@@ -175,7 +150,7 @@ function judge({ untilMs, refusal }: Presented, nowMs: number): Finding {
       'add the intermediate certificates to the file; for a private authority, set NODE_EXTRA_CA_CERTS=FILE'
     return warn(check, `this machine does not trust the certificate (${refusal})`, remedy)
   }
-  if (untilMs - nowMs < renewalMs) {
+  if (untilMs - nowMs < publicWarningDays * timeUnits.d) {
     return warn(check, `the certificate expires on ${day}`, renew)
   }
   return ok(check, '')

@@ -1,10 +1,12 @@
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
+import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { healthOf } from '@ringset/server/services/health/health.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
-import { attentionOf, clockSkew, clusterChecks, type Surroundings } from './cluster-checks.ts'
-import { type Finding, withoutContradictions } from './finding.ts'
+import { examineCluster, type Surroundings } from './cluster-checks.ts'
+import { withoutContradictions } from './finding.ts'
 
 interface Shape {
   /** Changes the report of a node; undefined: the node does not respond. */
@@ -41,6 +43,8 @@ function sampleOf({
       tableHash: 70,
       routers: [{ set: 's1', raft: raft(id) }],
       arbiters: [{ raft: raft(id) }],
+      transfers: [{ id: `g${id}`, set: 's1', state: 'up' }],
+      logics: [{ id: `l${id}`, set: 's1' }],
       metrics: { disk_free_bytes: 1e12 }
     })
     const error = 'UNREACHABLE' as const
@@ -52,7 +56,8 @@ function sampleOf({
   })
   const state = lostWith === undefined ? 'active' : 'lost'
   const listed = lostWith === undefined ? routers : routers.slice(0, 1)
-  const sets = [{ id: 's1', state, transfers: [], logics: [], routers: listed }]
+  const logics = downInTable.map(id => ({ id: `l${id}`, nodeId: `n${id}`, state: 'down' }))
+  const sets = [{ id: 's1', state, transfers: [], logics, routers: listed }]
   const runs = lostWith ? [{ first: 0, count: lostWith, setId: 's1', slotEpoch: 1 }] : []
   const table = { epoch: 7, clusterId: 'c', runs, moves: [], arbiters: [], sets }
   return { atMs: 0, nodes, table: table as unknown as RoutingTable }
@@ -60,14 +65,12 @@ function sampleOf({
 
 const plain: Surroundings = {
   config: undefined,
-  living: new Set(),
-  clocks: [],
   issued: { epoch: 7, tableHash: 70 }
 }
 
 /** All findings except `ok`. */
 function wrong(shape: Shape, around = plain): Finding[] {
-  return clusterChecks(sampleOf(shape), around).filter(({ level }) => level !== 'ok')
+  return examineCluster(sampleOf(shape), around).filter(({ level }) => level !== 'ok')
 }
 
 const onNode =
@@ -78,34 +81,23 @@ const onNode =
 describe('the checks of a cluster', () => {
   it('report `ok` for each check of a healthy cluster', () => {
     expect(wrong({})).toEqual([])
-    const checks = clusterChecks(sampleOf(), plain).map(({ check }) => check)
-    expect(checks).toEqual([
-      ...[
-        'nodes',
-        'resources',
-        'rate-limits',
-        'leaders',
-        'replicas',
-        'tables',
-        'processes',
-        'node-disks',
-        'damage',
-        'clocks'
-      ],
-      ...['event-loops', 'invariants', 'versions']
-    ])
+    const checks = examineCluster(sampleOf(), plain).map(({ check }) => check)
+    expect(checks.join(' ')).toBe(
+      'rate-limits event-loops nodes resources leaders replicas tables processes node-disks damage keys clocks invariants versions'
+    )
   })
 
   it('name the replicas of a lost machine, and its replacement', () => {
     const say: Shape['say'] = (status, id) =>
       id === 3 ? undefined : { ...status, supervised: true }
-    const [nodes, , , , replicas] = clusterChecks(sampleOf({ say }), plain)
+    const all = examineCluster(sampleOf({ say }), plain)
+    const [nodes, replicas] = ['nodes', 'replicas'].map(name => all.find(it => it.check === name))
     expect(nodes!.remedy).toContain('if its machine is lost, replace it')
     expect(replicas!.text).toBe('1 of 5 are down; the others are healthy and up to date')
   })
 
   it('count a cluster without a routing table as degraded', () => {
-    const { problems } = attentionOf({
+    const { problems } = healthOf({
       ...sampleOf({ say: one => ({ ...one, epoch: 0 }) }),
       table: undefined
     })
@@ -120,15 +112,15 @@ describe('the checks of a cluster', () => {
     expect(wrong({ say: withPeer({ active: false, match: 4_999 }) })).toMatchObject([
       {
         level: 'fail',
-        text: 'the arbiters: replica 3 on n3 runs, but its leader does not reach it'
+        text: 'the arbiters: replica 3 on n3 has no contact with its leader'
       }
     ])
     expect(wrong({ say: withPeer({ match: 4_970 }) })).toMatchObject([
-      { level: 'warn', text: 'the arbiters: replica 3 on n3 is 30 entries behind' }
+      { level: 'fail', text: 'the arbiters: replica 3 on n3 is 30 entries behind' }
     ])
     const sample = sampleOf({ say: onNode(2, { peerAddress: 'new:1' }) })
     const table = { ...sample.table!, arbiters: [{ replicaId: 2, nodeId: 'n2', address: 'old:1' }] }
-    expect(clusterChecks({ ...sample, table }, plain)).toContainEqual(
+    expect(examineCluster({ ...sample, table }, plain)).toContainEqual(
       expect.objectContaining({ text: 'arbiter 2 is at new:1, but the routing table has old:1' })
     )
   })
@@ -189,19 +181,18 @@ describe('the checks of a cluster', () => {
 
   it('report nodes that do not respond, and groups without a leader', () => {
     const gone = { say: (status: NodeStatus, id: number) => (id < 3 ? undefined : status) }
-    const around = { ...plain, living: new Set(['n1']) }
-    expect(wrong(gone, around)).toMatchObject([
-      { check: 'nodes', level: 'fail', remedy: expect.stringContaining('node resume n1') },
-      { check: 'nodes', level: 'fail', remedy: expect.stringContaining('node start n2') },
+    expect(wrong(gone)).toMatchObject([
       { check: 'leaders', text: 'the arbiters: no leader', level: 'fail' },
       {
         check: 'leaders',
         text: 'set s1: no leader',
         remedy: 'start n1, n2; if their data is lost: ringset recover'
-      }
+      },
+      { check: 'nodes', level: 'fail', remedy: expect.stringContaining('node resume n1') },
+      { check: 'nodes', level: 'fail', remedy: expect.stringContaining('node start n2') }
     ])
     const stopping = wrong({ say: onNode(2, { state: 'stopping' }) })
-    expect(stopping).toMatchObject([{ check: 'nodes', level: 'warn' }])
+    expect(stopping).toMatchObject([{ check: 'nodes', level: 'fail' }])
   })
 
   it('report lost sets, which need no leader', () => {
@@ -212,7 +203,7 @@ describe('the checks of a cluster', () => {
     }
     const text = 'set s1 is lost and still owns 9 slots'
     expect(wrong({ say: headless, lostWith: 9 })).toMatchObject([
-      { check: 'lost-sets', level: 'warn', text }
+      { check: 'lost-sets', level: 'fail', text }
     ])
     const remedy = 'start n1, then run: ringset recover'
     const dead = (status: NodeStatus, id: number) => (id === 1 ? undefined : headless(status))
@@ -220,7 +211,7 @@ describe('the checks of a cluster', () => {
       expect.objectContaining({ check: 'lost-sets', level: 'fail', remedy })
     )
     expect(wrong({ say: dead, lostWith: 0 })).toContainEqual(
-      expect.objectContaining({ check: 'lost-sets', level: 'warn' })
+      expect.objectContaining({ check: 'lost-sets', level: 'fail' })
     )
   })
 
@@ -267,14 +258,17 @@ describe('the checks of a cluster', () => {
     expect(wrong({ say: onNode(2, { clusterId: 'other' }) })).toMatchObject([
       { check: 'tables', level: 'fail', text: expect.stringContaining('c, other') }
     ])
-    expect(wrong({ downInTable: [3] })).toMatchObject([{ check: 'processes', level: 'warn' }])
+    expect(wrong({ downInTable: [3] })).toMatchObject([{ check: 'processes', level: 'fail' }])
   })
 
   it('report full disks, delayed event loops, broken invariants and mixed versions', () => {
-    const config = { storage: { reserveBytes: 2 ** 40 } } as Surroundings['config']
-    expect(new Set(wrong({}, { ...plain, config }).map(({ check }) => check))).toEqual(
-      new Set(['node-disks'])
-    )
+    const low = { disk_free_bytes: 15, disk_reserve_bytes: 10 }
+    expect(wrong({ say: onNode(1, { metrics: low }) })).toMatchObject([
+      { check: 'node-disks', level: 'warn' }
+    ])
+    expect(wrong({ say: onNode(1, { metrics: { ...low, disk_nearly_full: 1 } }) })).toMatchObject([
+      { check: 'node-disks', level: 'fail', impact: 'delays', sets: ['s1'] }
+    ])
     const damaged = { storage_damaged_files: 1, storage_repair_pending: 1 }
     expect(wrong({ say: onNode(2, { metrics: damaged }) })).toMatchObject([
       {
@@ -298,7 +292,11 @@ describe('the checks of a cluster', () => {
     ])
     const metrics = { router_misrouted_total: 2, table_conflicts_total: 0 }
     expect(wrong({ say: onNode(2, { metrics }) })).toMatchObject([
-      { check: 'invariants', level: 'fail', text: 'node n2: router_misrouted_total is 2' }
+      {
+        check: 'invariants',
+        level: 'fail',
+        text: 'node n2 has seen inconsistent routing: router_misrouted_total is 2'
+      }
     ])
     expect(wrong({ say: onNode(2, { version: '0.2.0' }) })).toMatchObject([
       { check: 'versions', level: 'warn', text: 'nodes run 0.1.0 and 0.2.0' }
@@ -306,18 +304,39 @@ describe('the checks of a cluster', () => {
   })
 
   it('report clocks with a certain difference', () => {
-    const clock = (id: string, aheadMs: number, uncertainMs = 5) => ({ id, aheadMs, uncertainMs })
-    const judge = (...ahead: number[]) => clockSkew(ahead.map((ms, i) => clock(`n${i}`, ms))).level
+    const clocks = (aheadMs: number[], roundTripMs = 0) => {
+      const sample = sampleOf({
+        say: (one, id) => ({ ...one, wallMs: 1e9 + (aheadMs[id - 1] ?? aheadMs[0] ?? 0) })
+      })
+      const nodes = sample.nodes.map(node => ({
+        ...node,
+        sentAtMs: 1e9 - roundTripMs,
+        receivedAtMs: 1e9
+      }))
+      return examineCluster({ ...sample, nodes }, plain).find(({ check }) => check === 'clocks')!
+    }
+    const judge = (...aheadMs: number[]) => clocks(aheadMs).level
     expect(judge()).toBe('ok')
     expect(judge(-500, 400, 0)).toBe('ok')
     expect(judge(5_000, 5_100)).toBe('ok')
     expect(judge(-60_000, -60_000)).toBe('warn')
     expect(judge(-600, 0, 600)).toBe('warn')
     expect(judge(0, 61_000)).toBe('fail')
-    expect(clockSkew([clock('a', 0), clock('b', 1_500, 600)]).level).toBe('ok')
-    expect(clockSkew([clock('a', 0), clock('b', 2_000)]).text).toContain(
-      'the clock of node b is at least 2.0 s'
-    )
+    expect(clocks([0, 1_500], 600).level).toBe('ok')
+    expect(clocks([0, 2_000]).text).toBe('the clock of node n2 is 2s ahead of node n1')
+  })
+
+  it.each([
+    ['NodeIsolated', { metrics: { node_isolated: 1 } }],
+    ['BackendDetour', { backendDetours: [{ name: 'shop', host: 'h', target: 'n1' }] }],
+    ['DataGone', { metrics: { storage_rescue_pending: 1 } }],
+    ['SettingsRefused', { metrics: { settings_refused_version: 3 } }],
+    ['SlowAcknowledgements', { metrics: { recent_ack_p99_ms: 501 } }],
+    ['GatewayOverloaded', { metrics: { recent_shed_rate: 0.1 } }],
+    ['CpuAboveWatermark', { metrics: { recent_cpu_ratio: 0.9, cpu_watermark_ratio: 0.8 } }],
+    ['BackupTooOld', { uptimeMs: 7_200_000 }]
+  ])('report %s', (code, change) => {
+    expect(wrong({ say: onNode(2, change) })).toMatchObject([{ code }])
   })
 })
 
@@ -334,9 +353,11 @@ describe('findings do not contradict each other', () => {
         routers: [{ ...status.routers[0]!, clockAheadMs: id === 1 ? gapMs : 0 }]
       })
     })
-    const sample = { ...rest, nodes: nodes.map(node => ({ ...node, receivedAtMs: nowMs })) }
-    const clocks = nodes.map(({ id }, i) => ({ id, aheadMs: aheadMs[i]!, uncertainMs: 5 }))
-    const findings = clusterChecks(sample, { ...plain, clocks })
+    const sample = {
+      ...rest,
+      nodes: nodes.map(node => ({ ...node, sentAtMs: nowMs, receivedAtMs: nowMs }))
+    }
+    const findings = examineCluster(sample, plain)
     const of = (name: string) => findings.find(({ check }) => check === name)!
     return { deletion: of('deletion').text, clocks: of('clocks').level }
   }
@@ -363,7 +384,7 @@ describe('findings do not contradict each other', () => {
 
   it('a late event loop is not `ok` by another figure', () => {
     const levels = (change: Partial<NodeStatus>) =>
-      withoutContradictions(clusterChecks(sampleOf({ say: onNode(2, change) }), plain))
+      withoutContradictions(examineCluster(sampleOf({ say: onNode(2, change) }), plain))
         .filter(({ check }) => check === 'resources' || check === 'event-loops')
         .map(({ check, level }) => `${level} ${check}`)
     const text = 'stalls repeatedly, and reacts up to 242 ms late'
@@ -371,7 +392,7 @@ describe('findings do not contradict each other', () => {
       { resource: 'processor', peer: '', via: '', figure: 242, text, isHung: false }
     ]
     const { process } = statusWith({ process: { eventLoopDelayMs: { p99: 300 } } })
-    expect(levels({})).toEqual(['ok resources', 'ok event-loops'])
+    expect(levels({})).toEqual(['ok event-loops', 'ok resources'])
     expect(levels({ shortages })).toEqual(['warn resources'])
     expect(levels({ process, uptimeMs: 600_000 })).toEqual(['warn event-loops'])
   })

@@ -4,13 +4,14 @@ import { type DataFolder, installed } from '@ringset/server/config/data-folder.t
 import { configurationId } from '@ringset/server/config/promises/configuration.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { adviceFor, nodeList } from '@ringset/server/services/health/promise-checks.ts'
 import { pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'
 import { missingKeyAdvice } from '../deploy/recovery-key.ts'
 import { uninstalledNames } from '../deploy/revisions.ts'
 import { holderLives } from '../launch/launch-lock.ts'
-import { type Finding, fail, warn } from './finding.ts'
-import { adviceFor, nodeList } from './promise-checks.ts'
+import { fail, warn } from './finding.ts'
 
 /** Empty unless the folder is that of a deployment, or the data folder of one of its machines. */
 export function deploymentChecks(folder: DataFolder, sample: ClusterSample): Finding[] {

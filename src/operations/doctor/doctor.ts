@@ -11,28 +11,20 @@ import {
 } from '@ringset/server/services/control/cluster-control.ts'
 import { defaultTimeoutMs } from '@ringset/server/services/control/control-client.ts'
 import { issuedTable } from '@ringset/server/services/control/issued-tables.ts'
+import { nodeChecks } from '@ringset/server/services/health/availability-checks.ts'
+import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { healthOf } from '@ringset/server/services/health/health.ts'
+import { adviceFor, refreshPromises } from '@ringset/server/services/health/promise-checks.ts'
 import { readRecord } from '../launch/cluster-record.ts'
 import { isRunning } from '../launch/node-process.ts'
 import { secretsFolder, supervisedNodes } from '../launch/supervised.ts'
-import {
-  certificates,
-  clientFiles,
-  clientPorts,
-  encryptedAddresses,
-  relayChecks
-} from './client-checks.ts'
-import {
-  type ClockReading,
-  clusterChecks,
-  movedTo,
-  nodeChecks,
-  type Surroundings
-} from './cluster-checks.ts'
+import { certificates, clientFiles, clientPorts, encryptedAddresses } from './client-checks.ts'
+import { examineCluster, movedTo, type Surroundings } from './cluster-checks.ts'
 import { copiedFolders, refusedCopies, restoredCluster } from './copy-checks.ts'
-import { coreChecks } from './cores/core-checks.ts'
+import { coreChecks } from './core-checks.ts'
 import { deploymentChecks } from './deployment-checks.ts'
 import { fileChecks, storedFileChecks } from './file-checks.ts'
-import { type Finding, fail, orOk, warn, withoutContradictions } from './finding.ts'
+import { fail, orOk, warn, withoutContradictions } from './finding.ts'
 import {
   configuration,
   diskSpace,
@@ -44,21 +36,15 @@ import {
   nodeVersion
 } from './machine-checks.ts'
 import { ports } from './port-checks.ts'
-import { adviceFor, refreshPromises } from './promise-checks.ts'
 import { publicReach } from './public-checks.ts'
-import { nodeKeys, secretFiles } from './security-checks.ts'
+import { secretFiles } from './security-checks.ts'
 import { storageChecks } from './storage-checks.ts'
 
-/** The checks of a feature. */
-export interface FeatureChecks {
-  /** Judges what the nodes have reported. */
-  inspect?(sample: ClusterSample): Finding[]
-  /** Makes requests of its own. It is skipped while the cluster fails. */
-  probe?(control: ClusterControl): Promise<Finding[]>
-}
+/** The checks of a feature that make requests. They are skipped while the cluster fails. */
+export type FeatureProbe = (control: ClusterControl) => Promise<Finding[]>
 
-export interface DoctorOptions {
-  readonly features: readonly { doctor?(): Promise<FeatureChecks> }[]
+export interface DoctorOptions extends Pick<Surroundings, 'checks'> {
+  readonly features: readonly { doctor?(): Promise<FeatureProbe> }[]
   readonly dataDirectory: string
   /** Used instead of the configuration in the data folder. */
   readonly configFile?: string | undefined
@@ -88,18 +74,18 @@ export async function diagnose(options: DoctorOptions): Promise<Finding[]> {
 }
 
 async function runChecks(options: DoctorOptions): Promise<Finding[]> {
-  const { dataDirectory, configFile, connect, credentialFile } = options
+  const { dataDirectory, configFile, connect, credentialFile, checks } = options
   const folder = dataFolder(dataDirectory)
   const { secretsDirectory = secretsFolder(dataDirectory).root } = options
   const secrets = dataFolder(secretsDirectory)
   const credential = credentialFile ?? secrets.credentialFile
-  const checks = await Promise.all(options.features.flatMap(feature => feature.doctor?.() ?? []))
+  const probes = await Promise.all(options.features.flatMap(feature => feature.doctor?.() ?? []))
   if (connect !== undefined) {
     const control = await ClusterControl.discover(connect, readCredential(credential), answerMs)
     const config = configFile === undefined ? undefined : configuration(configFile).config
-    const around = { config, living: new Set<string>(), supervised: true }
+    const around = { checks, config, living: new Set<string>(), supervised: true }
     return withCluster(control, async sample => {
-      const found = await clusterFindings(control, sample, around, checks)
+      const found = await clusterFindings(control, sample, around, probes)
       const own = deploymentChecks(folder, sample)
       // The nodes do not know of edits in the folder of the deployment.
       const stands = ({ check, level }: Finding) =>
@@ -138,7 +124,7 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
       answering(sample),
       new Set([...living, ...heard(sample)])
     )),
-    ...(await clusterFindings(control, sample, { config, living, supervised }, checks)),
+    ...(await clusterFindings(control, sample, { checks, config, living, supervised }, probes)),
     ...(answering(sample).size > 0 ? deploymentChecks(folder, sample) : [])
   ])
 }
@@ -205,34 +191,31 @@ const noNodes = (supervised: boolean): Finding =>
 async function clusterFindings(
   control: ClusterControl,
   first: ClusterSample,
-  around: Omit<Surroundings, 'clocks' | 'issued'> & { readonly supervised: boolean },
-  checks: readonly FeatureChecks[]
+  around: Omit<Surroundings, 'issued'> & { living: ReadonlySet<string>; supervised: boolean },
+  probes: readonly FeatureProbe[]
 ): Promise<Finding[]> {
   if (answering(first).size === 0) {
     const allStopped = around.living.size + heard(first).length === 0
-    return allStopped ? [noNodes(around.supervised)] : nodeChecks(first, around.living)
+    return allStopped ? [noNodes(around.supervised)] : [...healthOf(first, nodeChecks).findings]
   }
-  const clocks = await clocksOf(control, answering(first))
   const look = async (sample: ClusterSample): Promise<Finding[]> => {
     const issued = await issuedTable(control, sample)
     return [
-      ...clusterChecks(sample, { ...around, clocks, issued, dueEpoch: first.table?.epoch }),
+      ...examineCluster(sample, { ...around, issued, dueEpoch: first.table?.epoch }),
       ...restoredCluster(sample),
       ...refusedCopies(sample),
       ...storageChecks(sample),
       ...(await coreChecks(control, sample)),
-      ...nodeKeys(sample),
       ...clientPorts(sample),
-      ...checks.flatMap(({ inspect }) => inspect?.(sample) ?? []),
-      ...relayChecks(sample),
       ...(await certificates(encryptedAddresses(sample))),
-      ...(await publicReach(sample)).findings
+      ...(await publicReach(sample))
     ]
   }
   await refreshPromises(control, first)
   let findings = await look(await control.sample())
   const settles = ({ check, level }: Finding): boolean =>
-    level !== 'ok' && ['tables', 'addresses', 'leaders', 'replicas'].includes(check)
+    level !== 'ok' &&
+    ['tables', 'addresses', 'leaders', 'replicas', 'processes', 'service'].includes(check)
   if (findings.some(settles)) {
     // Temporary problems are gone in the second sample.
     await sleep(convergeMs)
@@ -248,29 +231,8 @@ async function clusterFindings(
       await Promise.all([
         fileChecks(control, first),
         storedFileChecks(control, first),
-        ...checks.map(({ probe }) => probe?.(control) ?? [])
+        ...probes.map(probe => probe(control))
       ])
     ).flat()
   ]
-}
-
-/** One node at a time, so that a response does not wait for another one. */
-async function clocksOf(
-  control: ClusterControl,
-  ids: ReadonlySet<string>
-): Promise<ClockReading[]> {
-  const clocks: ClockReading[] = []
-  for (const id of ids) {
-    const sentMs = Date.now()
-    const wallMs = await control
-      .node(id)
-      .status()
-      .then(
-        status => status.wallMs,
-        () => 0
-      )
-    const uncertainMs = (Date.now() - sentMs) / 2
-    if (wallMs > 0) clocks.push({ id, aheadMs: wallMs - sentMs - uncertainMs, uncertainMs })
-  }
-  return clocks
 }

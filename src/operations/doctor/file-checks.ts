@@ -8,7 +8,8 @@ import type {
   ClusterControl,
   ClusterSample
 } from '@ringset/server/services/control/cluster-control.ts'
-import { type Finding, fail, ok, orOk, warn } from './finding.ts'
+import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { fail, ok, orOk, warn } from './finding.ts'
 
 const check = 'files'
 /** The file never gets a message, so the cluster stores nothing about this user. */

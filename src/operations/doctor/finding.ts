@@ -1,29 +1,4 @@
-export type Level = 'ok' | 'warn' | 'fail'
-
-/** Result of one check. Field names are stable. */
-export interface Finding {
-  /** Name of the check. */
-  readonly check: string
-  readonly level: Level
-  readonly text: string
-  /** Empty when there is no problem. */
-  readonly remedy: string
-}
-
-/** The forecast for one disk. */
-export interface DiskOutlook {
-  /** The first of the nodes that share the disk. */
-  readonly node: string
-  /** Names all nodes that share the disk, as in `m1` or `a1 and 8 other nodes`. */
-  readonly nodes: string
-  readonly freeBytes: number
-  /** The daily growth of the data on the disk. Undefined in the first days. */
-  readonly growthBytesPerDay: number | undefined
-  /** The forecast as text, such as `full in about 19 days`. */
-  readonly forecast: string
-  /** The disk is full within 30 days, but is not full yet. */
-  readonly isUrgent: boolean
-}
+import type { Finding } from '@ringset/server/services/health/finding.ts'
 
 export const ok = (check: string, text: string): Finding => ({
   check,

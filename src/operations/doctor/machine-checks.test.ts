@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseConfig } from '@ringset/server/config/config.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
 import { afterAll, describe, expect, it } from 'vitest'
 import { OpenChanges } from '../launch/open-changes.ts'
 import { wholeClusterConfig } from '../launch/whole-cluster.ts'
-import type { Finding } from './finding.ts'
 import {
   configuration,
   diskSpace,

@@ -8,10 +8,11 @@ import { descriptorLimit, shareDescriptors } from '@ringset/server/config/descri
 import { isLocalOnly } from '@ringset/server/config/node-ports.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
+import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { holderLives } from '../launch/launch-lock.ts'
 import { logTail } from '../launch/node-process.ts'
 import { changesText, type DrillRecord, drillLives, readDrill } from '../launch/open-changes.ts'
-import { type Finding, fail, ok, orOk, warn } from './finding.ts'
+import { fail, ok, orOk, warn } from './finding.ts'
 
 const leastNode = [20, 19] as const
 const problemsShown = 5
@@ -49,7 +50,7 @@ export function diskSpace(
 }
 
 /** @param where the folder or node, for the message. */
-export function spaceFinding(
+function spaceFinding(
   check: string,
   where: string,
   freeBytes: number,

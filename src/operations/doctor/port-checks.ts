@@ -3,8 +3,9 @@ import { networkInterfaces } from 'node:os'
 import { hostPort } from '@ringset/core/base/host-port.ts'
 import { type NodePort, portsOf } from '@ringset/server/config/node-ports.ts'
 import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
+import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { isUsed } from '../launch/used-ports.ts'
-import { type Finding, fail, orOk } from './finding.ts'
+import { fail, orOk } from './finding.ts'
 
 const connectMs = 1_500
 

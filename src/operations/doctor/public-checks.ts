@@ -8,9 +8,9 @@ import { reasonOf } from '@ringset/core/base/errors.ts'
 import { proxyFor, TunnelAgent } from '@ringset/net/http-proxy.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
-import { type Finding, fail, ok } from './finding.ts'
-import { adviceFor } from './promise-checks.ts'
-import type { Service } from './service-checks.ts'
+import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { adviceFor } from '@ringset/server/services/health/promise-checks.ts'
+import { fail, ok } from './finding.ts'
 
 const check = 'public-address'
 const timeoutMs = 4_000
@@ -21,20 +21,13 @@ const upgrade = {
   'sec-websocket-key': Buffer.alloc(16).toString('base64')
 }
 
-export interface PublicReach {
-  /** Empty for a cluster without a public address. */
-  readonly findings: readonly Finding[]
-  /** Undefined unless users are affected. */
-  readonly service?: Service
-}
-
 /**
  * Does what a client does first, at each address of the public name: it asks the entry point, and
- * opens a WebSocket to a gateway of each set. It signs no user in.
+ * opens a WebSocket to a gateway of each set. It signs no user in. Empty without a public address.
  */
-export async function publicReach(sample: ClusterSample): Promise<PublicReach> {
+export async function publicReach(sample: ClusterSample): Promise<Finding[]> {
   const status = clusterStatus(sample)
-  if (status.publicUrl === undefined) return { findings: [] }
+  if (status.publicUrl === undefined) return []
   const url = new URL(`${status.publicUrl.replace(/\/+$/, '')}/v1/sign-in`)
   const gateways = listedSets(status)
     .map(({ transfers }) =>
@@ -50,13 +43,10 @@ export async function publicReach(sample: ClusterSample): Promise<PublicReach> {
   // This machine may have no IPv6.
   const judged = results.filter(fault => !/ENETUNREACH|EADDRNOTAVAIL/.test(fault ?? ''))
   const faults = (judged.length > 0 ? judged : results).filter(fault => fault !== undefined)
-  if (faults.length === 0) return { findings: [ok(check, `users can connect at ${url.origin}`)] }
-  const service: Service =
-    faults.length < judged.length
-      ? { level: 'impaired', text: 'Some users cannot connect' }
-      : { level: 'down', text: 'Users cannot connect' }
+  if (faults.length === 0) return [ok(check, `users can connect at ${url.origin}`)]
+  const impact = faults.length < judged.length ? 'refusals' : 'unreachable'
   const remedy = `check the DNS, the firewall and the proxy; in a deployment: ${adviceFor(sample).proxyState}`
-  return { service, findings: faults.map(fault => fail(check, fault, remedy)) }
+  return faults.map(fault => ({ ...fail(check, fault, remedy), impact }))
 }
 
 /** Undefined stands for the usual way: through an HTTP proxy, or to the error of the DNS. */

@@ -1,8 +1,9 @@
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { expect, it } from 'vitest'
+import { examineCluster } from './cluster-checks.ts'
 import { ok, withoutContradictions } from './finding.ts'
-import { forecastChecks, storageChecks } from './storage-checks.ts'
+import { storageChecks } from './storage-checks.ts'
 
 const mib = 2 ** 20
 
@@ -59,7 +60,10 @@ function forecastFor(metricsByNode: Record<string, Record<string, number>>) {
   const nodes = Object.entries(metricsByNode).map(([id, metrics]) => {
     return { id, status: statusWith({ metrics }) }
   })
-  return forecastChecks({ nodes: [...nodes, { id: 'down' }] } as unknown as ClusterSample)
+  const sample = { nodes: [...nodes, { id: 'down' }] } as unknown as ClusterSample
+  return examineCluster(sample, { config: undefined, issued: undefined }).filter(
+    ({ check }) => check === 'disk-forecast'
+  )
 }
 
 const fullIn = (days: number, diskId: number) => ({

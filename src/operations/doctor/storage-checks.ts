@@ -1,10 +1,9 @@
-import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import { counted } from '@ringset/core/base/counted.ts'
-import { sizeUnits, timeUnits } from '@ringset/core/base/units/units.ts'
 import { cacheBytesMax } from '@ringset/server/config/schema/tuning-schema.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
-import { type DiskOutlook, type Finding, orOk, warn } from './finding.ts'
+import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { mebibytes } from '@ringset/server/services/health/resource-checks.ts'
+import { orOk, warn } from './finding.ts'
 
 /**
  * A ratio is taken over at least this many reads or messages. Fewer events since the start of a
@@ -32,70 +31,6 @@ export function storageChecks({ nodes }: ClusterSample): Finding[] {
     `${mebibytes(total('written_bytes'))} of writes, and ${found} of ${reads} reads found their row`
   const findings = nodes.flatMap(({ id, status }) => (status ? cacheChecks(id, status) : []))
   return orOk(findings, 'storage', text)
-}
-
-/** The finding and the alert begin this many days before a disk is full. */
-const forecastWarnDays = 30
-export const forecastRemedy =
-  'set or shorten `retention.maxAgeMs`, enlarge the disk, or add a set on other machines'
-
-/** One outlook for each disk of the nodes that respond. The disk that is full first comes first. */
-export function diskOutlooks({ nodes }: ClusterSample): DiskOutlook[] {
-  const disks = new Map<number, { id: string; metrics: NodeStatus['metrics'] }[]>()
-  for (const { id, status } of nodes) {
-    const { metrics = {} } = status ?? {}
-    if (metrics.disk_id === undefined) continue
-    getOrInsert(disks, metrics.disk_id, () => []).push({ id, metrics })
-  }
-  const daysOf = ({ disk_full_in_ms: ms = Number.MAX_VALUE }: NodeStatus['metrics']) =>
-    ms / timeUnits.d
-  const outlooks = [...disks.values()].map(sharing => {
-    const [node, ...others] = sharing.map(({ id }) => id).sort() as [string, ...string[]]
-    // A node that was added later has no forecast yet.
-    const measured = sharing.filter(one => one.metrics.disk_growth_bytes_per_day !== undefined)
-    const { metrics } =
-      measured.sort((a, b) => daysOf(a.metrics) - daysOf(b.metrics))[0] ?? sharing[0]!
-    const days = daysOf(metrics)
-    const outlook = {
-      node,
-      nodes: others.length === 0 ? node : `${node} and ${counted(others.length, 'other node')}`,
-      freeBytes: metrics.disk_free_bytes ?? 0,
-      growthBytesPerDay: metrics.disk_growth_bytes_per_day,
-      forecast: forecastText(metrics),
-      isUrgent: days < forecastWarnDays && !metrics.disk_nearly_full
-    }
-    return { outlook, days }
-  })
-  return outlooks.sort((a, b) => a.days - b.days).map(({ outlook }) => outlook)
-}
-
-function forecastText(metrics: NodeStatus['metrics']): string {
-  const { disk_full_in_ms: fullInMs, disk_growth_bytes_per_day: growth } = metrics
-  if (metrics.disk_nearly_full) return 'full'
-  if (fullInMs === 0) return 'too full for uploads'
-  if (growth === undefined) return 'still being measured (takes six days)'
-  if (fullInMs === undefined) return 'not full within two years'
-  if (fullInMs < timeUnits.d) return 'full in less than a day'
-  return `full in about ${counted(Math.round(fullInMs / timeUnits.d), 'day')}`
-}
-
-export const outlookText = ({ nodes, forecast }: DiskOutlook): string =>
-  `the disk of ${nodes} is ${forecast}`
-
-/**
- * Checks the forecasts of the disks; empty if no node reports one. The check `node-disks` reports a
- * disk that is full.
- */
-export function forecastChecks(sample: ClusterSample): Finding[] {
-  const outlooks = diskOutlooks(sample)
-  if (outlooks.length === 0) return []
-  const urgent = outlooks
-    .filter(({ isUrgent }) => isUrgent)
-    .map(outlook => {
-      const text = `${outlookText(outlook)}: it grows by ${mebibytes(outlook.growthBytesPerDay ?? 0)} a day`
-      return warn('disk-forecast', text, forecastRemedy)
-    })
-  return orOk(urgent, 'disk-forecast', outlookText(outlooks[0]!))
 }
 
 function cacheChecks(id: string, { metrics, routers }: NodeStatus): Finding[] {
@@ -132,8 +67,4 @@ function remedyFor(cacheBytes: number, neededBytes: number): string {
 /** Rounds up. */
 function powerOfTwo(value: number): number {
   return 2 ** Math.ceil(Math.log2(value))
-}
-
-function mebibytes(sizeBytes: number): string {
-  return `${Math.round(sizeBytes / sizeUnits.MiB)} MiB`
 }

@@ -151,8 +151,10 @@ function refuseToForget(folder: DataFolder, text: string): void {
       const text = `${folder.configFile} is invalid, and it may contain sets that were added later: repair or remove it`
       throw new RingsetError('CONFIG_INVALID', text)
     }
-    const text = `${folder.root} contains the data of cluster ${before.cluster.name}: choose another folder with --data`
-    throw new RingsetError('WRONG_CLUSTER', text)
+    const text = `${folder.root} contains the data of cluster ${before.cluster.name}`
+    const remedy =
+      'Choose another folder with `--data`, or delete this one if you no longer need its messages.'
+    throw new RingsetError('WRONG_CLUSTER', text, { remedy })
   }
   refuseToRedivide(folder, before, after)
   const lost = before.sets.find(({ id }) => {

@@ -120,7 +120,10 @@ function mustBeOneCluster(answered: readonly NodeStatus[], table: RoutingTable):
   const other = answered.find(({ clusterId }) => clusterId !== '' && clusterId !== table.clusterId)
   if (other === undefined) return
   const text = `node ${other.nodeId} belongs to cluster ${other.clusterId}, not ${table.clusterId}`
-  throw new RingsetError('WRONG_CLUSTER', text, { node: other.nodeId })
+  throw new RingsetError('WRONG_CLUSTER', text, {
+    node: other.nodeId,
+    remedy: 'Stop the nodes of the other cluster, and rerun the command.'
+  })
 }
 
 /** An older table would give slots to sets that have already handed them over. */

@@ -4,13 +4,18 @@ import { schemeOf } from '@ringset/core/base/host-port.ts'
 import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
+  behindEntriesMax,
   clusterStatus,
   type GroupView,
   type SetView,
   zonesOf
 } from '@ringset/server/services/control/cluster-status.ts'
-import { behindEntriesMax } from '@ringset/server/services/control/problems.ts'
-import { connectionsOf, groupsOf, livingSets, workIn } from './zone-work.ts'
+import {
+  connectionsOf,
+  groupsOf,
+  livingSets,
+  workIn
+} from '@ringset/server/services/health/zone-work.ts'
 
 export interface DrainPlan {
   readonly zone: string
@@ -41,7 +46,7 @@ export function planDrain(
   const status = clusterStatus(sample)
   const remains: Remains = id => !nodes.includes(id) && !isDrained(sample.table, id)
   const obstacles = [
-    ...groupsOf(status).flatMap(({ name, view }) => majorityObstacle(name, view, remains)),
+    ...groupsOf(status).flatMap(group => majorityObstacle(group, remains)),
     ...livingSets(status).flatMap(set => setObstacles(sample, set, remains)),
     ...entryObstacle(status.entries, remains),
     ...processorObstacle(sample, cpuShares, remains)
@@ -60,7 +65,10 @@ export function nodesOf(sample: ClusterSample, zone: string): string[] {
   })
 }
 
-function majorityObstacle(name: string, view: GroupView, remains: Remains): string[] {
+function majorityObstacle(
+  { name, set, view }: { name: string; set?: string; view: GroupView },
+  remains: Remains
+): string[] {
   const voters = view.replicas.filter(({ voter }) => voter)
   const newest = Math.max(...voters.map(({ applied }) => applied))
   // A leader in the zone may be the cause of `isolated`, so its opinion does not count.
@@ -70,7 +78,7 @@ function majorityObstacle(name: string, view: GroupView, remains: Remains): stri
       remains(node) &&
       !['unreachable', 'quarantined'].includes(role) &&
       !(isolated && trustsLeader) &&
-      newest - applied <= behindEntriesMax
+      newest - applied <= behindEntriesMax[set ? 'router' : 'arbiter']
   )
   const needed = (voters.length >> 1) + 1
   if (fit.length >= needed) return []

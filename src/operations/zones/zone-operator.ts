@@ -12,9 +12,9 @@ import type {
   NodeSample
 } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import { workIn } from '@ringset/server/services/health/zone-work.ts'
 import { secondsSince } from '../operators/transfer-operator.ts'
 import { type DrainPlan, nodesOf, planDrain } from './drain-plan.ts'
-import { workIn } from './zone-work.ts'
 
 export interface ZoneReport {
   readonly zone: string

@@ -21,6 +21,7 @@ import type { ApiExtension } from '#services/api/method.ts'
 import type { UserKeys } from '#services/foundation/callers/user-keys.ts'
 import type { ServiceContext } from '#services/foundation/context/context.ts'
 import type { EntryService } from '#services/foundation/routes/service.ts'
+import type { Check } from '#services/health/check.ts'
 import type { LocalRouter, NodeContext } from './node-context.ts'
 
 /** The declaration of a feature. Each part is optional. */
@@ -36,6 +37,8 @@ export interface NodeFeature {
   readonly records?: Readonly<Record<string, Declaration<unknown>>>
   /** The help text of each metric whose name is stable. */
   readonly metrics?: Readonly<Record<string, string>>
+  /** Its health checks. `npm run docs` writes their alert rules. */
+  readonly checks?: readonly Check[]
   /** Tells clients whether the configuration has it switched on. */
   offers?(config: ClusterConfig): Partial<Record<Feature, boolean>>
 

@@ -39,6 +39,7 @@ import { AddressBook } from './address-book.ts'
 import { BackupHandler } from './backup/backup-handler.ts'
 import { auditCalls } from './control/audited-calls.ts'
 import { nodeControlSource } from './control/node-control-source.ts'
+import { NodeReport, type Steering } from './control/node-report.ts'
 import { RouteHandler } from './control/route-handler.ts'
 import { HopLog } from './faults/hop-log.ts'
 import { createNodeFaults } from './faults/node-faults.ts'
@@ -54,6 +55,7 @@ import { UpgradeTimer } from './guards/upgrade-timer.ts'
 import { refuseHiddenLoopback } from './listen-address.ts'
 import { LiveSettings } from './live-settings.ts'
 import { shareMemory } from './memory.ts'
+import type { HealthWatch } from './monitor/health-watch.ts'
 import { History } from './monitor/history.ts'
 import { type MonitorPort, openMonitorPort } from './monitor/monitor-port.ts'
 import { nodeMetrics } from './monitor/node-metrics.ts'
@@ -74,7 +76,7 @@ import { Administration } from './services/administration.ts'
 import { EntryPoints, type StartConsole } from './services/entry-points.ts'
 import { EventExports, openRequestLog } from './services/event-exports.ts'
 import { observeRouters, openNodeContext } from './services/feature-host.ts'
-import { soleGroups } from './sole-groups.ts'
+import { databasePlace } from './sole-groups.ts'
 import { TableCache, tableFileName } from './table-cache.ts'
 
 export interface NodeOptions {
@@ -158,6 +160,7 @@ export class Node implements RunningNode {
   #roles: NodeRoles | undefined
   #exports: EventExports | undefined
   #monitor: MonitorPort | undefined
+  #health: HealthWatch | undefined
   #control: ControlServer | undefined
   #backups: BackupHandler | undefined
   #administration: Administration | undefined
@@ -434,9 +437,8 @@ export class Node implements RunningNode {
       const memory = shareMemory(config, node)
       this.#metrics.gauge('storage_cache_bytes', memory.cacheBytes)
       this.#database = await openDatabase({
-        directory: join(this.#folder, 'db'),
+        ...databasePlace(config, node.id, this.#folder),
         clusterNodeIdentity: `${config.cluster.name}/${node.id}`,
-        soleGroups: soleGroups(config, node.id),
         log,
         metrics: this.#metrics,
         ...memory.database,
@@ -505,16 +507,18 @@ export class Node implements RunningNode {
     const unreadiness = (gateway?: string): string[] => {
       if (this.#stopping !== undefined) return ['the node is stopping']
       if (this.#control === undefined) return ['the node is starting']
-      if (this.#parts.isolation.check()) return ['the node reaches no other machine']
-      const shortages = this.#parts.shortages.check()
-      return readiness.reasons(this.#keeper.view(), this.#roles!, shortages, gateway)
+      const findings = this.#health!.unreadiness(gateway !== undefined)
+      return [...findings, ...readiness.reasons(this.#keeper.view(), this.#roles!, gateway)]
     }
     return openMonitorPort({
       at: { host: node.monitorHost, port: node.monitorPort },
       clock,
       log,
       metrics: () =>
-        nodeMetrics(this.#parts, this.#roles, this.#exports, unreadiness().length === 0),
+        nodeMetrics(this.#parts, this.#roles, this.#exports, {
+          isReady: unreadiness().length === 0,
+          findings: (this.#control && this.#health?.findings()) ?? []
+        }),
       unreadiness,
       unreachableHosts: () => this.#network.paths.unreachableHosts(),
       table: () => (this.#control === undefined ? undefined : this.#keeper.view().table)
@@ -527,7 +531,7 @@ export class Node implements RunningNode {
     return new LogRotation({ path, output: 1, limits: config.log, log, nowMs: clock.nowMs })
   }
 
-  #startControl(routes: RouteHandler, history: History): Promise<ControlServer> {
+  async #startControl(routes: RouteHandler, history: History): Promise<ControlServer> {
     const { config, node, secrets, log } = this.#parts
     const { dataDirectory, onRestart } = this.#options
     const lastBackupFile = dataFolder(dataDirectory).lastBackupFile(node.id)
@@ -541,6 +545,20 @@ export class Node implements RunningNode {
     }
     const administration = this.#administration!
     const context = () => administration.context()
+    const steering: Steering = {
+      state: () => (this.#stopping === undefined ? 'running' : 'stopping'),
+      supervised: onRestart !== undefined,
+      crash: downMs => crash(this.#folder, downMs),
+      stop: (graceful, restart) => {
+        if (restart && this.#stopping === undefined) onRestart?.()
+        void this.stop(graceful)
+      }
+    }
+    const report = new NodeReport(this.#parts, this.#roles!, this.#meter, history, steering)
+    if (this.#monitor !== undefined) {
+      const { HealthWatch } = await import('./monitor/health-watch.ts')
+      this.#health = new HealthWatch(this.#parts, report)
+    }
     return startControlServer({
       host: listenHostOf(node),
       port: node.controlPort,
@@ -549,15 +567,13 @@ export class Node implements RunningNode {
       log,
       onAdminCall: auditCalls(administration.audit, node.id),
       serveApi: async (operator, call) => (await administration.dispatcher()).serve(operator, call),
-      source: nodeControlSource(this.#parts, this.#roles!, { ...services, context }, this.#meter, {
-        state: () => (this.#stopping === undefined ? 'running' : 'stopping'),
-        supervised: onRestart !== undefined,
-        crash: downMs => crash(this.#folder, downMs),
-        stop: (graceful, restart) => {
-          if (restart && this.#stopping === undefined) onRestart?.()
-          void this.stop(graceful)
-        }
-      })
+      source: nodeControlSource(
+        this.#parts,
+        this.#roles!,
+        { ...services, context },
+        report,
+        steering
+      )
     })
   }
 
@@ -621,6 +637,7 @@ export class Node implements RunningNode {
   async #close(): Promise<void> {
     this.#guards?.stop()
     this.#parts.promises.stop()
+    this.#health?.close()
     await this.#control?.close()
     this.#backups?.close()
     this.#parts.faults?.stop()

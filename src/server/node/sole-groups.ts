@@ -1,4 +1,8 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import type { ClusterConfig } from '#config/schema/schema.ts'
+import { refuseGoneDirectory } from '#storage/recovery/directory-guard.ts'
+import { tableFileName } from './table-cache.ts'
 
 /** Names of the groups in the database. */
 export const arbiterGroup = 'arbiter'
@@ -17,4 +21,14 @@ export function soleGroups(
   const elsewhere = new Map(nodes.filter(({ id }) => id !== nodeId).flatMap(groupsOf))
   const here = nodes.filter(({ id }) => id === nodeId).flatMap(groupsOf)
   return new Map(here.filter(([group]) => !elsewhere.has(group)))
+}
+
+/** Where the database of a node is, and what only it has. Throws DATA_GONE. */
+export function databasePlace(config: ClusterConfig, nodeId: string, nodeFolder: string) {
+  const directory = join(nodeFolder, 'db')
+  const sole = soleGroups(config, nodeId)
+  // `ringset recover` can rebuild the arbiters from the tables of the nodes.
+  const isOnlyCopy = [...sole.keys()].some(group => group !== arbiterGroup)
+  if (isOnlyCopy) refuseGoneDirectory(directory, existsSync(join(nodeFolder, tableFileName)))
+  return { directory, soleGroups: sole, guard: { isOnlyCopy } }
 }

@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { assert, type RingsetError } from '@ringset/core/base/errors.ts'
+import { assert, RingsetError } from '@ringset/core/base/errors.ts'
 import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import { prepareFormat } from './data-format.ts'
 import type { DiskFaults } from './disk-faults.ts'
@@ -12,6 +12,7 @@ import { identityKey, superKey, superRange } from './keys.ts'
 import { checkBinding, type Level } from './level.ts'
 import { MetaFile } from './meta-file.ts'
 import { PointReads } from './reads/point-reads.ts'
+import { DirectoryGuard } from './recovery/directory-guard.ts'
 import {
   closeLevel,
   type LevelPlace,
@@ -63,6 +64,11 @@ export interface DatabaseOptions {
   readonly scrubMs?: number
   /** Optional files are kept open only with descriptors below this number. Default: none. */
   readonly spareDescriptors?: number
+  /**
+   * Fails with DATA_GONE when the directory is deleted, replaced or unmounted. `isOnlyCopy`: no
+   * other replica has its messages.
+   */
+  readonly guard?: { readonly isOnlyCopy: boolean }
   /** Injects disk faults. */
   readonly faults?: DiskFaults | undefined
 }
@@ -95,6 +101,7 @@ export interface Database {
 }
 
 const mebibyte = 1024 * 1024
+const rescueRetryMs = 10_000
 const superWindowBuffers = 3
 
 /**
@@ -152,6 +159,8 @@ class LevelDatabase implements Database {
   readonly #stores = new Map<string, LevelGroupStore>()
   #parts: GroupStoreParts | undefined
   #scrub: Scrub | undefined
+  #guard: DirectoryGuard | undefined
+  #rescueTimer: NodeJS.Timeout | undefined
   readonly #heldFiles: HeldFiles
   readonly #reads: PointReads
   #incarnation = 0
@@ -166,7 +175,9 @@ class LevelDatabase implements Database {
     this.#replacesDamaged = replacesDamaged
     const { spareDescriptors = 0, indexCacheBytes = 32 * mebibyte, metrics } = options
     const directory = join(options.directory, 'level')
-    this.#heldFiles = new HeldFiles(directory, spareDescriptors, () => this.#reads.update())
+    this.#heldFiles = new HeldFiles(directory, spareDescriptors, async () => {
+      if (!this.#checkDirectory()) await this.#reads.update()
+    })
     this.#reads = new PointReads({
       level,
       directory,
@@ -213,6 +224,7 @@ class LevelDatabase implements Database {
         metrics,
         superWindowBytes: superWindowBuffers * writeBufferOf(this.#options),
         faults,
+        checkDirectory: () => this.#checkDirectory(),
         fail: error => this.#stop(error)
       },
       recovered.sequence
@@ -232,9 +244,12 @@ class LevelDatabase implements Database {
       recovered.groups.some(({ damage }) => damage !== undefined)
     )
     const intervalMs = this.#options.watermarkIntervalMs ?? 1000
+    this.#guard = this.#options.guard && new DirectoryGuard(this.#options.directory)
     this.#heldFiles.start()
     this.#serving = true
-    this.#watermarkTimer = setInterval(() => this.#noteDurable(), intervalMs).unref()
+    this.#watermarkTimer = setInterval(() => {
+      if (!this.#checkDirectory()) this.#noteDurable()
+    }, intervalMs).unref()
   }
 
   #startScrub(meta: MetaFile, rowsDamaged: boolean): void {
@@ -307,6 +322,8 @@ class LevelDatabase implements Database {
   /** Closes all files without writing anything. */
   async abandon(): Promise<void> {
     const parts = this.#parts
+    this.#guard = undefined
+    clearTimeout(this.#rescueTimer)
     parts?.writer.halt()
     await this.#scrub?.stop()
     await parts?.sweeper.stop()
@@ -359,9 +376,38 @@ class LevelDatabase implements Database {
     meta.write(() => {})
   }
 
+  /**
+   * Stops the database if its directory is gone. Returns whether it has stopped, for any reason.
+   */
+  #checkDirectory(): boolean {
+    if (this.#fatal === undefined && this.#guard?.isGone()) {
+      this.#fatal = new RingsetError('DATA_GONE')
+      this.#parts!.writer.halt()
+      this.#heldFiles.freeze()
+      this.#rescue(this.#guard)
+    }
+    return this.#fatal !== undefined
+  }
+
+  /** The process must not exit while its open files are the only copy of the data. */
+  #rescue(guard: DirectoryGuard): void {
+    const { log, metrics, directory, onFatal } = this.#options
+    try {
+      this.#fatal = guard.rescue(this.#options.guard!.isOnlyCopy)
+    } catch (error) {
+      metrics.gauge('storage_rescue_pending', 1)
+      log.error('storage_rescue_failed', { directory, error })
+      this.#rescueTimer = setTimeout(() => this.#rescue(guard), rescueRetryMs)
+      return
+    }
+    log.error('storage_failed', { code: this.#fatal.code, ...this.#fatal.facts })
+    onFatal(this.#fatal)
+  }
+
   /** Before the database has opened, the error is thrown instead. */
   #stop(error: RingsetError): void {
-    if (this.#fatal !== undefined) return
+    // A missing file also looks like damage or like a failed disk.
+    if (this.#checkDirectory()) return
     this.#fatal = error
     clearInterval(this.#watermarkTimer)
     this.#parts?.writer.halt()

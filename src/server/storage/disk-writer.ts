@@ -51,6 +51,8 @@ export interface DiskWriterParts {
   readonly superWindowBytes: number
   /** Only in processes that allow fault injection. */
   readonly faults?: DiskFaults | undefined
+  /** Halts the writer if the files that it writes are no longer those of its directory. */
+  checkDirectory?(): void
   fail(error: RingsetError): void
 }
 
@@ -64,6 +66,8 @@ export interface WriteTimes {
 
 const recentSyncs = 5
 const recentForMs = 60_000
+/** No write is reported as done if the last check of the directory is older than this. */
+const directoryCheckMs = 100
 const floorSteps = 8
 /** The memory of a larger batch is not kept for the next one. */
 const keptBatchBytes = 1024 * 1024
@@ -100,6 +104,7 @@ export class DiskWriter {
   readonly #syncsMs = new Float64Array(recentSyncs)
   #syncs = 0
   #syncedAtMs = 0
+  #checkedAtMs = 0
   #busy = false
   #scheduled = false
   #failed = false
@@ -257,13 +262,17 @@ export class DiskWriter {
   }
 
   readonly #wrote = (): void => {
+    const nowMs = performance.now()
+    if (nowMs - this.#checkedAtMs > directoryCheckMs) {
+      this.#checkedAtMs = nowMs
+      this.#parts.checkDirectory?.()
+    }
     if (this.#failed) return
     const { metrics } = this.#parts
     const sync = this.#isSynced
     metrics.count(sync ? 'storage_synced_batches_total' : 'storage_unsynced_batches_total')
     metrics.count('storage_written_bytes_total', this.#batch.sizeBytes)
     metrics.observe('storage_batch_operations', this.#batch.operations)
-    const nowMs = performance.now()
     metrics.observe('storage_batch_ms', nowMs - this.#startMs)
     if (sync) {
       this.#durableSequence = this.#sequence

@@ -57,12 +57,18 @@ export class HeldFiles {
     const wanted = new Set(names.map(name => `${this.#directory}${sep}${name}`))
     for (const path of wanted) if (!this.#files.has(path)) await this.#hold(path)
     await this.#onChange()
+    if (this.#isClosed) return
     for (const path of this.#files.keys()) if (!wanted.has(path)) await this.#release(path)
   }
 
-  async close(): Promise<void> {
+  /** Stops following the directory. All held files stay open until `close`. */
+  freeze(): void {
     this.#isClosed = true
     clearTimeout(this.#timer)
+  }
+
+  async close(): Promise<void> {
+    this.freeze()
     await this.#updating
     for (const path of this.#files.keys()) await this.#release(path)
   }

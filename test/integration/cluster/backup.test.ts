@@ -14,9 +14,8 @@ import { parseConfig } from '@ringset/server/config/config.ts'
 import { clientAddresses } from '@ringset/server/config/node-ports.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { readSecrets } from '@ringset/server/config/secrets.ts'
-import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import { problemsOf } from '@ringset/server/services/control/problems.ts'
 import { Records } from '@ringset/server/services/foundation/records/records.ts'
+import { clusterChecks, healthOf } from '@ringset/server/services/health/health.ts'
 import { readChunk } from '@ringset/server/storage'
 import { Probe } from '@ringset/verify/traffic/probe.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
@@ -145,7 +144,7 @@ it('is healthy and can be rolled while its nodes have the roles of a removed set
   const faults = async () => {
     const sample = await control.sample()
     const ofRoll = wholenessFault(config, sample) ?? stopFault(config, sample, 'm1')
-    return [...problemsOf(clusterStatus(sample)), ...(ofRoll ? [ofRoll.message] : [])]
+    return [...healthOf(sample, clusterChecks).problems, ...(ofRoll ? [ofRoll.message] : [])]
   }
   await expect.poll(faults, { timeout: 20_000 }).toEqual([])
   expect((await original.status()).sets[2]).toMatchObject({ state: 'unlisted' })

@@ -9,7 +9,7 @@ import {
   type ClusterStatus,
   clusterStatus
 } from '@ringset/server/services/control/cluster-status.ts'
-import { problemsOf } from '@ringset/server/services/control/problems.ts'
+import { clusterChecks, healthOf } from '@ringset/server/services/health/health.ts'
 import { Probe } from '@ringset/verify/traffic/probe.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
@@ -58,7 +58,7 @@ function healthy(at: Machine, ids: string): Promise<ClusterStatus> {
     eventually(`healthy with ${ids}`, withinMs, async () => {
       const sample = await control.sample()
       const status = clusterStatus(sample)
-      expect(problemsOf(status)).toEqual([])
+      expect(healthOf(sample, clusterChecks).problems).toEqual([])
       expect(status.nodes.map(({ id }) => id).sort()).toEqual(ids.split(' '))
       expect(sample.table!.sets[0]!.transfers.some(({ state }) => state === 'up')).toBe(true)
       return status

@@ -5,12 +5,11 @@ import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { attentionOf } from '@ringset/operations/doctor/cluster-checks.ts'
-import { serviceOf } from '@ringset/operations/doctor/service-checks.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { NodeLinks } from '@ringset/sdk/backend/node-links.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import { healthOf } from '@ringset/server/services/health/health.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import type { Handler, ServeOptions } from '../../../src/sdk/backend/handlers/handler-api.ts'
 import { CommandLine } from '../../support/command-line.ts'
@@ -85,8 +84,8 @@ it('a new version gets no user until it is promoted, and a service that is gone 
   expect(await answersTo('shop.get')).toEqual(['new'])
   await Promise.all([old.close(), next.close()])
   expect(await answersTo('shop.get')).toEqual(['NO_HANDLER'])
-  expect(serviceOf(await sample()).level).toBe('impaired')
-  expect(attentionOf(await sample()).problems.join()).toContain('shop.get has no instance')
+  expect(healthOf(await sample()).service.level).toBe('impaired')
+  expect(healthOf(await sample()).problems.join()).toContain('shop.get has no instance')
 })
 
 it('the users of an instance whose handlers hang are served by another one', async () => {
@@ -154,6 +153,6 @@ it('an HTTP endpoint gets signed requests, and its answers become results and er
   expect(await ask('proxy', users[1])).toBe('user1')
   // The gateway learns the result of a check with the next offer.
   await expect
-    .poll(async () => attentionOf(await sample()).warnings.join(), soon)
+    .poll(async () => healthOf(await sample()).warnings.join(), soon)
     .toContain('e1 fails its health check')
 })

@@ -2,7 +2,7 @@ import * as z from 'zod'
 import { collection } from './declaration.ts'
 
 const storedAlert = z.object({
-  /** As in cluster-configs/monitoring/alerts.yml, without `Ringset`. */
+  /** The code of its health check. */
   name: z.string(),
   subject: z.string(),
   severity: z.enum(['warning', 'critical']),

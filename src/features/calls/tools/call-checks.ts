@@ -1,6 +1,7 @@
 import { reasonOf } from '@ringset/core/base/errors.ts'
-import { type Finding, fail, ok, warn } from '@ringset/operations/doctor/finding.ts'
+import { fail, ok, warn } from '@ringset/operations/doctor/finding.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { probeTurn } from './turn-probe.ts'
 
 const check = 'calls'

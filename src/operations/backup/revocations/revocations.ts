@@ -141,7 +141,9 @@ export class RevocationReplay {
     }
     for (const history of [...histories, ...(await readNodeFolders(folders, onFailure))]) {
       if (this.#add(history) || !areRequired) continue
-      throw new RingsetError('WRONG_CLUSTER', `${history.source} is not related to this cluster`)
+      throw new RingsetError('WRONG_CLUSTER', `${history.source} is not related to this cluster`, {
+        remedy: 'Name a backup or a data directory of the same cluster.'
+      })
     }
   }
 

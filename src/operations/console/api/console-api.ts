@@ -12,7 +12,7 @@ import type {
   RelayView,
   SinkView
 } from '@ringset/server/services/control/service-views.ts'
-import type { DiskOutlook, Finding } from '../../doctor/finding.ts'
+import type { DiskOutlook, Finding } from '@ringset/server/services/health/finding.ts'
 import type { Action, ApiAction, Fault, Issue } from './orders.ts'
 
 /** Every call has this header, so a browser sends none from another site without asking first. */

@@ -175,6 +175,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "NODE_UNKNOWN": (103, False, False, "The cluster has no node of that name.", "`ringset status` lists the nodes."),
     "DISK_FAILED": (104, True, False, "The disk of the data folder is full, or a read or write failed. The process stops.", "Free space on the disk, or replace the disk if it fails. Then start the node again."),
     "DATA_DAMAGED": (105, False, False, "Checksum verification of the data folder failed.", "Start the node again: the leader repairs the data. If the node does not start because no other replica exists, restore its `db` folder from a backup. In all other cases move the folder of the node away, but do not delete it. See docs/operate/troubleshooting.md."),
+    "DATA_GONE": (1040, False, False, "The database directory was deleted, replaced or unmounted.", "Mount the directory again, move it back, or restore a backup. See docs/operate/troubleshooting.md."),
     "ROW_VERSION_UNKNOWN": (187, False, False, "A stored row has a version that this release cannot read.", "A newer release wrote the row, on this node or on the node that sent it. Upgrade this node to the newest release in the cluster."),
     "DATA_LOCKED": (106, False, False, "Another process or client has locked the data.", "First stop that process or close that client."),
     "NO_DESCRIPTORS": (108, True, False, "The process has reached its limit of open file descriptors.", "Raise the limit (`ulimit -n`, or LimitNOFILE in a systemd unit), then start the node again."),

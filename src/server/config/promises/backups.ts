@@ -30,7 +30,7 @@ export interface BackupFacts {
 }
 
 /** A day, and time for a late start and for the backup itself. */
-const ageMaxMs = 26 * 3_600_000
+export const ageMaxMs = 26 * 3_600_000
 /** A plan cannot see whether a folder is mounted, so it counts less than a bucket. */
 const strengths = { none: 0, machine: 1, folder: 2, remote: 3 }
 const placeRemedy =

@@ -12,7 +12,6 @@ import { revocationCalls } from '../backup/revocation-calls.ts'
 import { drillCalls } from '../faults/drill-calls.ts'
 import type { History } from '../monitor/history.ts'
 import type { NodeParts } from '../node-parts.ts'
-import type { ProcessMeter } from '../observe/process-meter.ts'
 import type { NodeRoles } from '../roles.ts'
 import type { EventExports } from '../services/event-exports.ts'
 import { measureSettings } from './deleting-settings.ts'
@@ -22,7 +21,7 @@ import { eventCalls } from './event-calls.ts'
 import { explainGateways } from './explain-gateways.ts'
 import { GroupOperator } from './group-operator.ts'
 import { KeptTables } from './kept-tables.ts'
-import { NodeReport, type Steering } from './node-report.ts'
+import type { NodeReport, Steering } from './node-report.ts'
 import type { RouteHandler } from './route-handler.ts'
 import { measureSlots } from './slot-sizes.ts'
 import { TableHandler } from './table-handler.ts'
@@ -45,10 +44,9 @@ export function nodeControlSource(
   parts: NodeParts,
   roles: NodeRoles,
   { routes, backups, exports, history, database, context }: NodeServices,
-  meter: ProcessMeter,
+  report: NodeReport,
   steering: Steering
 ): ControlSource {
-  const report = new NodeReport(parts, roles, meter, steering)
   const tables = new KeptTables(parts.keeper)
   parts.network.onTable = arrival => tables.arrived(arrival)
   const drains = new DrainHandler(parts, roles.transfers)

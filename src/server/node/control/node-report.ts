@@ -6,6 +6,7 @@ import { clientPorts, entriesOf, relayAddresses } from '#config/node-ports.ts'
 import { homeZoneOf } from '#config/rules/zone-rules.ts'
 import type { NodeSight, NodeStatus } from '#services/control/control-source.ts'
 import { handlerStatus } from '../monitor/handler-metrics.ts'
+import type { History } from '../monitor/history.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { ProcessMeter } from '../observe/process-meter.ts'
 import { emptyReport } from '../promises/promise-watch.ts'
@@ -28,10 +29,18 @@ export class NodeReport {
   readonly #parts: NodeParts
   readonly #roles: NodeRoles
   readonly #meter: ProcessMeter
+  readonly #history: History
   readonly #steering: Steering
   readonly #startedMs: number
 
-  constructor(parts: NodeParts, roles: NodeRoles, meter: ProcessMeter, steering: Steering) {
+  constructor(
+    parts: NodeParts,
+    roles: NodeRoles,
+    meter: ProcessMeter,
+    history: History,
+    steering: Steering
+  ) {
+    this.#history = history
     this.#parts = parts
     this.#roles = roles
     this.#meter = meter
@@ -74,13 +83,19 @@ export class NodeReport {
       entries: entriesOf(config, node),
       publicUrl: config.entry.publicUrl ?? '',
       process: this.#process(),
-      metrics: { ...this.#parts.metrics.snapshot(), ...this.#parts.forecast.metrics() },
+      metrics: {
+        ...this.#parts.metrics.snapshot(),
+        ...this.#parts.forecast.metrics(),
+        ...this.#history.metrics(),
+        node_isolated: Number(this.#parts.isolation.check())
+      },
       peerAddress: hostPort(node.host, node.peerPort),
       wallMs: clock.wallMs(),
       tableHash: view.contentHash,
       secretIds: this.#parts.secrets.secretIds(),
       authorityIds: this.#parts.secrets.authorityIds(),
       shortages: this.#parts.shortages.check(),
+      ...this.#parts.network.backends(),
       limits: this.#parts.metrics.limitedCallers.report(),
       ...(isBrief ? emptyReport : this.#parts.promises.report())
     }
@@ -131,7 +146,9 @@ export class NodeReport {
         id: config.id,
         set: config.set,
         state: role.departure.state,
+        isCutOff: role.departure.cutOff,
         connections: role.connections,
+        connectionsLimit: counts.value('transfer_connections_limit'),
         authenticated: role.connections,
         sends: counts.value('transfer_sends_total'),
         acks: counts.value('transfer_acks_total'),

@@ -1,11 +1,19 @@
 import type { ResponseOf } from '#services/control/control-source.ts'
-import { ackBoundsMs, historyPoints, historyStepMs } from '#services/control/history.ts'
+import {
+  ackBoundsMs,
+  ackQuantileMs,
+  historyPoints,
+  historyStepMs
+} from '#services/control/history.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { readHost } from '../observe/host-meter.ts'
 import type { NodeRoles } from '../roles.ts'
 
 type Point = ResponseOf<'readHistory'>['points'][number]
 type Figures = Record<string, number>
+
+/** The health checks judge the load by its mean over two minutes. */
+const recentPoints = 24
 
 /** Figure → the counter whose rate it is. */
 const counters = {
@@ -51,6 +59,23 @@ export class History {
     this.#before = { atMs, totals }
     if (this.#points.push({ atMs: step * historyStepMs, values }) > historyPoints) {
       this.#points.shift()
+    }
+  }
+
+  /** The recent load and its watermarks, as metrics for the health checks. */
+  metrics(): Figures {
+    const { cpuPercent, memoryPercent } = this.#parts.config.watermarks
+    const means: Figures = {}
+    for (const { values } of this.#points.slice(-recentPoints)) {
+      for (const name in values) means[name] = (means[name] ?? 0) + values[name]! / recentPoints
+    }
+    return {
+      recent_ack_p99_ms: ackQuantileMs(means, 0.99) ?? 0,
+      recent_shed_rate: means.shed ?? 0,
+      recent_cpu_ratio: means.cpuShare ?? 0,
+      recent_memory_ratio: means.memoryShare ?? 0,
+      cpu_watermark_ratio: cpuPercent / 100,
+      memory_watermark_ratio: memoryPercent / 100
     }
   }
 

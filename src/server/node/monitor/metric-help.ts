@@ -8,6 +8,7 @@ const coreHelp: Readonly<Record<string, string>> = {
   build_info: 'Always 1. The label has the version of the program.',
   cluster_version_info: 'Always 1. The label has the cluster version.',
   upgrade_unfinalized_ms: 'How long the node has waited for its upgrade to be finalized; else 0.',
+  health_finding: '1 for each finding of a health check, by its code, severity and subject.',
   ready: '1 if /readyz responds with 200.',
   time_ms: 'The clock of the node, since 1970.',
   table_epoch: 'Epoch of the routing table of the node.',

@@ -3,6 +3,7 @@ import { clusterVersionOf } from '@ringset/core/protocol/table/feature-level.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import type { ReplicaApi } from '@ringset/core/raft'
+import type { Finding } from '#services/health/finding.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { Exposition, type Labels } from '../observe/exposition.ts'
 import { readHost } from '../observe/host-meter.ts'
@@ -23,7 +24,7 @@ export function nodeMetrics(
   parts: NodeParts,
   roles: NodeRoles | undefined,
   exports: EventExports | undefined,
-  isReady: boolean
+  { isReady, findings }: { isReady: boolean; findings: readonly Finding[] }
 ): string {
   const { config, node, clock, keeper, metrics } = parts
   const out = new Exposition(
@@ -37,6 +38,7 @@ export function nodeMetrics(
   out.gauge('time_ms', clock.wallMs())
   out.gauge('table_epoch', epoch)
   out.gauge('zone_drained', isDrained(table, node.id), { zone: node.zone })
+  addFindings(out, findings)
   addProcess(out)
   addHost(out, parts)
   addShortages(out, parts)
@@ -57,6 +59,13 @@ export function nodeMetrics(
   addRecorded(out, metrics.values(), roles === undefined ? [] : scopesOf(roles))
   for (const [name, buckets] of metrics.distributions()) out.histogram(name, buckets)
   return out.text()
+}
+
+function addFindings(out: Exposition, findings: readonly Finding[]): void {
+  const distinct = new Map(findings.map(one => [`${one.code} ${one.subject}`, one]))
+  for (const { code = '', severity = '', subject = '' } of distinct.values()) {
+    out.gauge('health_finding', 1, { code, severity, subject })
+  }
 }
 
 export function addProcess(out: Exposition): void {

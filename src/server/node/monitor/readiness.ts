@@ -1,7 +1,6 @@
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { isDrained } from '@ringset/core/protocol/table/zones.ts'
-import type { Shortage } from '#services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 
@@ -21,12 +20,7 @@ export class Readiness {
    *
    * @param gateway only this one counts, for the load balancer of its set.
    */
-  reasons(
-    view: TableView,
-    { routers, transfers }: NodeRoles,
-    shortages: readonly Shortage[],
-    gateway?: string
-  ): string[] {
+  reasons(view: TableView, { routers, transfers }: NodeRoles, gateway?: string): string[] {
     if (view.epoch === 0) return ['the node has no routing table']
     const reasons: string[] = []
     const asked = transfers.filter(({ config }) => config.id === (gateway ?? config.id))
@@ -36,7 +30,6 @@ export class Readiness {
     }
     if (gateway !== undefined) return asked.length > 0 ? reasons : ['the node has no such gateway']
     if (this.#yieldsHttp(view.table!)) reasons.push(`zone ${this.#parts.node.zone} is drained`)
-    for (const { isHung, text } of shortages) if (isHung) reasons.push(`the node ${text}`)
     for (const { setId, replica, role } of routers) {
       if (this.#joined.has(setId) || !role.listed() || view.set(setId)?.state === 'lost') continue
       const { leader, quarantined } = replica.status()

@@ -18,7 +18,8 @@ export interface NodePlace {
 export interface NodeSample extends NodePlace {
   readonly status: NodeStatus | undefined
   readonly error: ErrorCode | undefined
-  /** The wall clock of this process when `status` arrived. */
+  /** The wall clock of this process when it asked for `status`, and when that arrived. */
+  readonly sentAtMs?: number
   readonly receivedAtMs?: number
 }
 
@@ -277,6 +278,7 @@ export class ClusterControl {
   /** Asks all known addresses of a node at once. */
   async #sampleNode(id: string, isBrief: boolean): Promise<NodeSample> {
     const clients = this.#clients.get(id)!
+    const sentAtMs = Date.now()
     try {
       const asked = clients.map(async client => ({ client, status: await client.status(isBrief) }))
       const { client, status } = await Promise.any(asked)
@@ -286,6 +288,7 @@ export class ClusterControl {
         controlAddress: client.address,
         status,
         error: undefined,
+        sentAtMs,
         receivedAtMs: Date.now()
       }
     } catch (all) {

@@ -1,9 +1,9 @@
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
+import { healthOf } from '../health/health.ts'
 import type { ClusterSample, NodeSample } from './cluster-control.ts'
 import { clusterStatus } from './cluster-status.ts'
-import { problemsOf } from './problems.ts'
 
 const table: RoutingTable = {
   clusterId: '0000000000aa',
@@ -111,7 +111,7 @@ describe('cluster status', () => {
       const roles = { transfers, logics: [{ id: 'l', set: 's1' }] }
       const status = statusWith({ nodeId: 'n2', state: 'running', ...roles })
       const running = sample({ ...node('n2', []), status })
-      const problems = problemsOf(clusterStatus({ ...running, table: { ...table, sets } }))
+      const problems = healthOf({ ...running, table: { ...table, sets } }).problems
       return problems.filter(text => text.includes('down in the routing table'))
     }
     const logic = 'logic l on n2 runs, but is down in the routing table'

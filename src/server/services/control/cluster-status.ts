@@ -23,6 +23,9 @@ import { handlerFigureViews, handlerViews } from './handler-views.ts'
 import { type StoppedGroup, stoppedGroups, stoppedText } from './histories.ts'
 import type { HandlerFigureView, HandlerView, RelayView, SinkView } from './service-views.ts'
 
+/** A replica that lacks more entries is behind. Arbiters log few, and each is a routing table. */
+export const behindEntriesMax = { router: 1_000, arbiter: 20 } as const
+
 export interface GroupView {
   /** Node id of the leader; null while there is none. */
   readonly leader: string | null
@@ -54,6 +57,8 @@ export interface ReplicaView {
   readonly applied: number
   /** Present if the replica runs, but its leader has had no response from it recently. */
   readonly isolated?: true
+  /** Present if the replica runs, but lacks many committed entries. */
+  readonly isBehind?: true
   /** Present for a leading arbiter that makes no changes, because nodes have a newer table. */
   readonly stateLost?: true
 }
@@ -67,6 +72,8 @@ export interface TransferView {
   readonly sends: number
   readonly acks: number
   readonly pushes: number
+  /** Present if it sends its clients away, because it cannot reach its set. */
+  readonly isCutOff?: true
   /** Present if it runs and should serve, but is down in the routing table. */
   readonly downInTable?: true
 }
@@ -267,7 +274,7 @@ export function listedSets({ sets }: Pick<ClusterStatus, 'sets'>): SetView[] {
   return sets.filter(({ state }) => state !== 'unlisted')
 }
 
-export function relayViews({ nodes }: ClusterSample): RelayView[] {
+function relayViews({ nodes }: ClusterSample): RelayView[] {
   const uses = nodes
     .flatMap(({ status }) => status?.transfers ?? [])
     .flatMap(({ id: gateway, relays }) => relays.map(use => ({ gateway, ...use })))
@@ -461,6 +468,7 @@ function transferViews(
     sends: own.sends,
     acks: own.acks,
     pushes: own.pushes,
+    ...(own.isCutOff && { isCutOff: true as const }),
     ...(own.state === 'up' ? tableMark(entry?.transfers, own.id) : {})
   }))
   const silent = (entry?.transfers ?? []).filter(({ id }) => !views.some(view => view.id === id))
@@ -521,7 +529,10 @@ function groupView(
     const view = { id, node: status.nodeId, role: roleOf(own), voter, match: matchOf(own), applied }
     const isolated = raft?.peers.some(peer => peer.replica === id && !peer.active)
     const stateLost = 'stateLost' in member && member.stateLost
-    return [{ ...view, ...(isolated && { isolated }), ...(stateLost && { stateLost }) }]
+    const lag = (raft?.commit ?? 0) - view.match
+    const isBehind = lag > behindEntriesMax['set' in member ? 'router' : 'arbiter']
+    const marks = { ...(isolated && { isolated }), ...(isBehind && { isBehind }) }
+    return [{ ...view, ...marks, ...(stateLost && { stateLost }) }]
   })
   for (const entry of known) {
     const { replicaId: id, nodeId: node } = entry
@@ -587,7 +598,7 @@ export function diskShareOf(metrics: NodeStatus['metrics'] = {}): number | undef
   return sizeBytes ? 1 - freeBytes / sizeBytes : undefined
 }
 
-export function scrubView(metrics: NodeStatus['metrics'] | undefined): ScrubView | null {
+function scrubView(metrics: NodeStatus['metrics'] | undefined): ScrubView | null {
   const damagedFiles = metrics?.storage_damaged_files
   if (damagedFiles === undefined) return null
   return {

@@ -89,7 +89,8 @@ function checkOwner(node: string, found: Identity | undefined): void {
   if (found === undefined || found.node === node) return
   throw new RingsetError('WRONG_CLUSTER', 'the data folder belongs to another node', {
     node,
-    found: found.node
+    found: found.node,
+    remedy: 'Check `--data`, the id of the node and `cluster.name`.'
   })
 }
 

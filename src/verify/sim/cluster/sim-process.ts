@@ -97,6 +97,8 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   life = 0
   keeper: TableKeeper = createTableKeeper()
   readonly roles = new Map<EndpointId, Role>()
+  /** The gauges of each gateway, by its id. */
+  readonly gauges = new Map<string, Record<string, number>>()
   #ticks: TickPlan
   replicas: HostedReplica[] = []
   marks = new LifeMarks()

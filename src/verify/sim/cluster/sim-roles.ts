@@ -229,7 +229,13 @@ function addTransfer(process: NodeProcess, plan: PlanOf<'transfer'>, identity: I
   const gate = gates.open(process, plan.id)
   const { tampering } = process.world
   const links = tampering.links?.(gate, process) ?? gate
-  const role = new Transfer(env, links, verifierOf(process), {
+  const gauges: Record<string, number> = {}
+  process.gauges.set(plan.id, gauges)
+  const gauge = (name: string, value: number): void => {
+    gauges[name] = value
+  }
+  const metered = { ...env, metrics: { ...env.metrics, gauge } }
+  const role = new Transfer(metered, links, verifierOf(process), {
     ...identity,
     id: plan.id,
     setId: plan.set,

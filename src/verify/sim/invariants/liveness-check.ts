@@ -16,10 +16,13 @@ import { isFailure } from '../history.ts'
 import { pick } from '../swarm.ts'
 import type { SimDevice } from '../users/sim-device.ts'
 import type { World } from '../world.ts'
+import { headlineMismatch } from './headline-check.ts'
 import { SimFailure } from './invariants.ts'
 
 const pollMs = 100
 const roundMs = 2_000
+/** The headline may lag by this time. A delivery counts as delayed after 30 s. */
+const headlineLagMs = 60_000
 const retryAfterMs = 500
 const heartbeatAnswerMs = 10_000
 const readDeadlineMs = 10_000
@@ -29,7 +32,7 @@ const dialMs = { refused: 2_000, silent: 10_000 }
 /**
  * Injects permanent faults, lets all users work until the leases from before have expired, and
  * applies the liveness rule. Call it when each set has a leader, and no slot moves.
- * @throws SimFailure `liveness`
+ * @throws SimFailure `liveness`, or `headline` if `ringset status` would misreport the result.
  */
 export function checkLiveness(world: World, frozen: Faults): LivenessResult {
   const { kernel, nodes, swarm } = world
@@ -59,8 +62,15 @@ export function checkLiveness(world: World, frozen: Faults): LivenessResult {
   const result = judgeLiveness(layout, [faults], probes.waits, timeouts)
   if (result.unmasked.length > 0) world.counted('partial_partition_unmasked')
   const [worst] = result.overdue
-  if (worst === undefined) return result
-  throw new SimFailure('liveness', `${overdueText(worst)}; faults: ${JSON.stringify(frozen)}`)
+  const cause = `faults: ${JSON.stringify(frozen)}`
+  if (worst !== undefined) throw new SimFailure('liveness', `${overdueText(worst)}; ${cause}`)
+  for (let lagMs = 0; ; lagMs += roundMs) {
+    const mismatch = headlineMismatch(world, probes.waits)
+    if (mismatch === undefined) return result
+    if (lagMs >= headlineLagMs) throw new SimFailure('headline', `${mismatch}; ${cause}`)
+    probes.startRound()
+    probes.run(roundMs)
+  }
 }
 
 function layoutOf(world: World, view: TableView): Layout {

@@ -29,6 +29,11 @@ export const operationErrors = {
     'Checksum verification of the data folder failed.',
     'Start the node again: the leader repairs the data. If the node does not start because no other replica exists, restore its `db` folder from a backup. In all other cases move the folder of the node away, but do not delete it. See docs/operate/troubleshooting.md.'
   ),
+  DATA_GONE: refusal(
+    1040,
+    'The database directory was deleted, replaced or unmounted.',
+    'Mount the directory again, move it back, or restore a backup. See docs/operate/troubleshooting.md.'
+  ),
   ROW_VERSION_UNKNOWN: refusal(
     187,
     'A stored row has a version that this release cannot read.',

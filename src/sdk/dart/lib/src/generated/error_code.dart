@@ -538,6 +538,9 @@ extension type const ErrorCode(String name) {
   /// Checksum verification of the data folder failed.
   static const dataDamaged = ErrorCode('DATA_DAMAGED');
 
+  /// The database directory was deleted, replaced or unmounted.
+  static const dataGone = ErrorCode('DATA_GONE');
+
   /// A stored row has a version that this release cannot read.
   static const rowVersionUnknown = ErrorCode('ROW_VERSION_UNKNOWN');
 

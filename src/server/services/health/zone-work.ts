@@ -1,12 +1,12 @@
 import { counted } from '@ringset/core/base/counted.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { ClusterSample } from '../control/cluster-control.ts'
 import {
   type ClusterStatus,
   clusterStatus,
   type GroupView,
   listedSets,
   type SetView
-} from '@ringset/server/services/control/cluster-status.ts'
+} from '../control/cluster-status.ts'
 
 /** The sets that serve users. */
 export function livingSets(status: ClusterStatus): SetView[] {
@@ -14,8 +14,12 @@ export function livingSets(status: ClusterStatus): SetView[] {
 }
 
 /** The Raft groups that need a leader, with their names for messages. */
-export function groupsOf(status: ClusterStatus): { name: string; view: GroupView }[] {
-  const sets = livingSets(status).map(({ id, router }) => ({ name: `set ${id}`, view: router }))
+export function groupsOf(status: ClusterStatus): { name: string; set?: string; view: GroupView }[] {
+  const sets = livingSets(status).map(({ id, router }) => ({
+    name: `set ${id}`,
+    set: id,
+    view: router
+  }))
   return [{ name: 'the arbiters', view: status.arbiter }, ...sets]
 }
 

@@ -1,40 +1,8 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import { visibleJson } from '@ringset/core/base/visible-json.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
-import type { Shortage } from '@ringset/server/services/control/control-source.ts'
-import { type Finding, fail, ok, orOk, warn } from './finding.ts'
-
-/* What slows requests down: a resource that a node is short of, or a rate limit on their caller. */
-
-export const shortageRemedies = {
-  disk: 'check the disk with `iostat -x` and the kernel log, and move other programs off it, or use a faster one',
-  processor:
-    'give the node more CPU time: raise its quota, move other programs away, or use a larger machine',
-  link: 'transfers continue at this rate; if it is unexpected, check the network between the two machines',
-  detour:
-    'check the firewall, routes and MTU between the two machines; traffic returns to the direct link once it is stable'
-} as const
-
-const hungRemedy =
-  'read the kernel log; if the disk does not recover, replace the machine (docs/operate/machines.md)'
-
-export type Resource = keyof typeof shortageRemedies
-
-/** The shortages of all nodes. Each text is a sentence without a capital letter and a full stop. */
-export function shortagesIn({ nodes }: ClusterSample): (Shortage & { readonly node: string })[] {
-  return nodes.flatMap(({ id, status }) =>
-    (status?.shortages ?? []).map(it => ({ ...it, node: id, text: `node ${id} ${it.text}` }))
-  )
-}
-
-/** No finding in a healthy cluster. */
-export function shortageChecks(sample: ClusterSample): Finding[] {
-  return shortagesIn(sample).map(({ resource, text, isHung }) =>
-    isHung
-      ? fail('resources', text, hungRemedy)
-      : warn('resources', text, shortageRemedies[resource as Resource] ?? '')
-  )
-}
+import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { ok, orOk, warn } from './finding.ts'
 
 /**
  * One finding for each limit that has acted at a node. A delay is the normal work of a limit, so

@@ -1,14 +1,15 @@
-import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { expect, it } from 'vitest'
-import { nodeKeys } from './security-checks.ts'
+import type { NodeStatus } from '../control/control-source.ts'
+import { healthOf } from './health.ts'
+import { securityChecks } from './security-checks.ts'
 
 function findingsOf(...reports: Partial<NodeStatus>[]) {
   const nodes = reports.map((report, i) => {
-    const status = statusWith(report)
+    const status = statusWith({ ...report, nodeId: `m${i + 1}` })
     return { id: `m${i + 1}`, controlAddress: '', status, error: undefined }
   })
-  return nodeKeys({ atMs: 0, nodes, table: undefined })
+  return healthOf({ atMs: 0, nodes, table: undefined }, securityChecks).findings
 }
 
 it('names the nodes whose secrets differ', () => {
@@ -33,10 +34,31 @@ it('warns before a certificate expires', () => {
 })
 
 it.each([
-  [20, 'ok'],
+  [20, undefined],
   [3, 'warn'],
   [-1, 'fail']
 ])('a public certificate with %d days left: %s', (days, level) => {
   const metrics = { public_certificate_expires_ms: Date.now() + days * 86_400_000 }
-  expect(findingsOf({ metrics })).toMatchObject([{ level }])
+  expect(findingsOf({ metrics })).toMatchObject(level ? [{ level }] : [])
+})
+
+it('reports a failing sign-in service and a refused certificate', () => {
+  expect(
+    findingsOf({ metrics: { entry_sign_in_failing: 1, certificate_refused: 1 } })
+  ).toMatchObject([
+    { code: 'SignInFailing', level: 'fail', impact: 'refusals' },
+    { code: 'KeyFileInvalid', level: 'fail' }
+  ])
+})
+
+it.each([
+  [true, 1],
+  [false, 0]
+])('the old certificate of a renewed back end is in use: %s', (isConnected, count) => {
+  const endingIn = (days: number) => ({
+    backendCertificates: [
+      { name: 'shop', expiresAtMs: Date.now() + days * 86_400_000, isConnected }
+    ]
+  })
+  expect(findingsOf(endingIn(3), endingIn(3), endingIn(90))).toHaveLength(count)
 })

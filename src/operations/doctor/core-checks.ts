@@ -6,7 +6,8 @@ import type {
 } from '@ringset/server/services/control/cluster-control.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { type ClusterPoint, historyStepMs } from '@ringset/server/services/control/history.ts'
-import { type Finding, orOk, warn } from '../finding.ts'
+import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { orOk, warn } from './finding.ts'
 
 const recentMinutes = 5
 /** Shorter bursts, such as the reconnects after a restart, need no more processes. */

@@ -3,12 +3,11 @@ import { Tally } from '@ringset/core/base/collections/tally.ts'
 import { counted } from '@ringset/core/base/counted.ts'
 import type { HandlerOutcome } from '@ringset/core/protocol/handlers/handler-outcomes.ts'
 import { serviceOfHandler } from '@ringset/core/protocol/table/handlers/rejected-versions.ts'
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
-import { handlerFigureViews, handlerViews } from '@ringset/server/services/control/handler-views.ts'
-import type { HandlerFigureView } from '@ringset/server/services/control/service-views.ts'
-import { type Finding, fail, orOk, warn } from '../finding.ts'
+import type { ClusterSample } from '../control/cluster-control.ts'
+import { handlerFigureViews, handlerViews } from '../control/handler-views.ts'
+import type { HandlerFigureView } from '../control/service-views.ts'
+import { type CheckBody, type Facts, topic } from './check.ts'
 
-const check = 'handlers'
 /** A handler is impaired from this number and this share of its recent requests. */
 const errorsMin = { count: 5, share: 0.05 } as const
 /** One key can create thousands of handlers, and each problem becomes a stored alert. */
@@ -17,7 +16,7 @@ const problemsMax = 100
 const restartsMin = 3
 const failures: readonly HandlerOutcome[] = ['failed', 'timeout', 'lost']
 
-export interface HandlerProblem {
+interface HandlerProblem {
   readonly kind: 'gone' | 'failing' | 'saturated' | 'rejected' | 'degraded' | 'restarting'
   /** The handler or the service, with its tenant and version if they matter. */
   readonly subject: string
@@ -30,19 +29,6 @@ export interface HandlerProblem {
   /** What to do, if the usual remedy of its kind does not apply. */
   readonly remedy?: string
 }
-
-export const handlerRemedies = {
-  gone: 'start its instances. If the handler is retired: ringset grey forget NAME',
-  failing:
-    'read the logs of its instances. If a new version fails: ringset grey undo VERSION. The gateways log `handler_user_paused` for a user who crashes instances',
-  saturated:
-    'start more instances, raise their `concurrency`, or find what makes them slow. Restart instances whose handlers hang',
-  rejected:
-    'start the stable version, and stop the rejected one. To accept it after all: ringset grey promote VERSION',
-  degraded:
-    'start or repair the instances. If fewer are intended, state their number in `handlers.services`',
-  restarting: 'read the log of the instance, and that of its supervisor'
-} as const
 
 const downRemedy =
   'repair its endpoints. If they run, look for a request that blocks or crashes them: the gateways log `handler_user_paused`'
@@ -160,22 +146,83 @@ const instanceTexts = {
   silent: ['does not respond', 'look for a handler that blocks it, and for a frozen machine']
 } as const
 
-/** Checks the handlers. A cluster without handlers has no finding. */
-export function handlerChecks(sample: ClusterSample): Finding[] {
-  const instances = handlerViews(sample)
-  const found = [
-    ...handlerProblems(sample).map(({ kind, text, hasErrors, remedy }) =>
-      (hasErrors ? fail : warn)(check, text, remedy ?? handlerRemedies[kind])
-    ),
-    ...instances.flatMap(({ instance, state, problem }) => {
-      if (state === 'up' || state === 'draining') return []
-      const [text, remedy] = instanceTexts[state]
-      const effect = state === 'recovering' ? '' : '; others get its users'
-      return [
-        warn(check, `instance ${instance} ${text}${problem ? `: ${problem}` : effect}`, remedy)
-      ]
-    })
-  ]
-  if (instances.length === 0) return found
-  return orOk(found, check, `${counted(instances.length, 'instance')}, all healthy`)
+/** All checks share one pass over the handlers. */
+const problemsByFacts = new WeakMap<Facts, HandlerProblem[]>()
+
+function problems(
+  kind: HandlerProblem['kind'],
+  hasErrors: boolean
+): Pick<CheckBody, 'find' | 'impact'> {
+  const find = (facts: Facts) => {
+    const all = problemsByFacts.get(facts) ?? handlerProblems(facts)
+    problemsByFacts.set(facts, all)
+    return all
+      .filter(problem => problem.kind === kind && problem.hasErrors === hasErrors)
+      .map(({ subject, text, remedy }) => ({ subject, text, remedy }))
+  }
+  return hasErrors ? { find, impact: 'handlers' } : { find }
 }
+
+const startRemedy = 'start its instances. If the handler is retired: ringset grey forget NAME'
+
+export const handlerChecks = topic('handlers', {
+  HandlerGone: {
+    severity: 'critical',
+    alertMinutes: 1,
+    remedy: startRemedy,
+    ...problems('gone', true)
+  },
+  // Nobody calls it. If its instances have crashed or are declared, it is also degraded.
+  HandlerStopped: {
+    severity: 'notice',
+    alertMinutes: 5,
+    remedy: startRemedy,
+    ...problems('gone', false)
+  },
+  HandlerFailing: {
+    severity: 'critical',
+    alertMinutes: 2,
+    remedy:
+      'read the logs of its instances. If a new version fails: ringset grey undo VERSION. The gateways log `handler_user_paused` for a user who crashes instances',
+    ...problems('failing', true)
+  },
+  HandlerSaturated: {
+    severity: 'degraded',
+    alertMinutes: 2,
+    remedy:
+      'start more instances, raise their `concurrency`, or find what makes them slow. Restart instances whose handlers hang',
+    ...problems('saturated', true)
+  },
+  HandlerDegraded: {
+    severity: 'warning',
+    alertMinutes: 2,
+    remedy:
+      'start or repair the instances. If fewer are intended, state their number in `handlers.services`',
+    ...problems('degraded', false)
+  },
+  HandlerRestarting: {
+    severity: 'warning',
+    alertMinutes: 0,
+    remedy: 'read the log of the instance, and that of its supervisor',
+    ...problems('restarting', false)
+  },
+  HandlerRejectedVersion: {
+    severity: 'warning',
+    alertMinutes: 1,
+    remedy:
+      'start the stable version, and stop the rejected one. To accept it after all: ringset grey promote VERSION',
+    ...problems('rejected', false)
+  },
+  HandlerInstanceUnhealthy: {
+    severity: 'warning',
+    remedy: 'read its log',
+    find: ({ status: { handlers = [] } }) =>
+      handlers.flatMap(({ instance, state, problem }) => {
+        if (state === 'up' || state === 'draining') return []
+        const [words, remedy] = instanceTexts[state]
+        const effect = state === 'recovering' ? '' : '; others get its users'
+        const text = `instance ${instance} ${words}${problem ? `: ${problem}` : effect}`
+        return { subject: instance, text, remedy }
+      })
+  }
+})

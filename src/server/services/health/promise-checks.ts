@@ -1,17 +1,47 @@
-import { groupName } from '@ringset/server/config/promises/losses.ts'
-import { judge, promiseNames, weakenings } from '@ringset/server/config/promises/promises.ts'
-import { advice, ownSupervisor } from '@ringset/server/config/promises/supervisors.ts'
-import { backupFactsOf } from '@ringset/server/services/control/backup-facts.ts'
-import type {
-  ClusterControl,
-  ClusterSample
-} from '@ringset/server/services/control/cluster-control.ts'
-import { clusterStatus, type ReplicaView } from '@ringset/server/services/control/cluster-status.ts'
-import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
-import { type Finding, fail, type Level } from './finding.ts'
+import { timeUnits } from '@ringset/core/base/units/units.ts'
+import { ageMaxMs } from '#config/promises/backups.ts'
+import { groupName } from '#config/promises/losses.ts'
+import { judge, promiseNames, weakenings } from '#config/promises/promises.ts'
+import { advice, ownSupervisor } from '#config/promises/supervisors.ts'
+import { backupFactsOf } from '../control/backup-facts.ts'
+import type { ClusterControl, ClusterSample } from '../control/cluster-control.ts'
+import { clusterStatus, type ReplicaView } from '../control/cluster-status.ts'
+import type { NodeStatus } from '../control/control-source.ts'
+import { type Facts, ofCluster, topic } from './check.ts'
+import type { Finding, Level } from './finding.ts'
 
 /** A text names at most this many nodes. Further nodes are only counted. */
 const namedMax = 4
+
+const casesAt = (wanted: Level) => (facts: Facts) =>
+  promiseFindings(facts)
+    .filter(({ level }) => level === wanted)
+    .map(({ check, text, remedy }) => ({ topic: check, subject: check, text, remedy }))
+
+const askDoctor = 'run `ringset doctor`, which has the remedy for this guarantee'
+
+/** Whether a deployment meets its guarantees. */
+export const promiseChecks = topic('backups', {
+  PromiseBroken: {
+    severity: 'critical',
+    alertMinutes: 15,
+    remedy: askDoctor,
+    find: casesAt('fail')
+  },
+  PromiseNotMade: { severity: 'warning', remedy: askDoctor, find: casesAt('warn') },
+  // Unlike the guarantee, it also applies to a cluster without scheduled backups.
+  BackupTooOld: {
+    severity: 'notice',
+    alertMinutes: 0,
+    remedy: 'create a backup, and check the job that should have done so',
+    find: ({ reports }) => {
+      const seconds = reports.map(it => it.metrics.backup_last_success_timestamp_seconds ?? 0)
+      const isDue = reports.some(({ uptimeMs }) => uptimeMs > timeUnits.h)
+      const isOld = Date.now() - 1_000 * Math.max(...seconds) >= ageMaxMs
+      return ofCluster(isDue && isOld && 'no backup has ended in the last 26 hours')
+    }
+  }
+})
 
 /** The commands for the supervisor of these nodes, or else for that of this process. */
 export function adviceFor({ nodes }: Pick<ClusterSample, 'nodes'>) {
@@ -25,7 +55,7 @@ export async function refreshPromises(control: ClusterControl, { nodes }: Cluste
 }
 
 /** The verdicts of all nodes. A promise is kept if no node finds it broken. */
-export function promiseChecks(sample: ClusterSample): Finding[] {
+export function promiseFindings(sample: ClusterSample): Finding[] {
   const all = sample.nodes.flatMap(({ status }) => status ?? [])
   return promiseNames.flatMap(name => {
     if (name === 'backups') {
@@ -96,7 +126,7 @@ function differentFiles(sample: ClusterSample): Finding[] {
   )
   if (others.length === 0) return []
   const text = `the configuration file of ${nodeList(others.map(({ id }) => id))} differs from that of ${known[0]!.id}`
-  return [fail('configuration', text, adviceFor(sample).install)]
+  return [{ check: 'configuration', level: 'fail', text, remedy: adviceFor(sample).install }]
 }
 
 export function nodeList(ids: readonly string[]): string {

@@ -1,5 +1,5 @@
-import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { expect, it } from 'vitest'
+import type { ClusterSample } from '../control/cluster-control.ts'
 import { handlerProblems } from './handler-checks.ts'
 
 it('examines many handlers in linear time, and reports a bounded number', () => {

@@ -1,0 +1,104 @@
+import { readCredential } from '#config/secrets.ts'
+import type { ClusterControl } from '#services/control/cluster-control.ts'
+import type { Check } from '#services/health/check.ts'
+import type { Finding } from '#services/health/finding.ts'
+import { checksOf, healthOf } from '#services/health/health.ts'
+import type { NodeReport } from '../control/node-report.ts'
+import type { NodeParts } from '../node-parts.ts'
+
+/** Only this many nodes apply the cluster-wide checks, because each of them asks all nodes. */
+const collectorsMax = 3
+/** The monitor port has no authentication, so these intervals bound the work that it can cause. */
+const intervalsMs = { own: 250, cluster: 5_000 } as const
+/** Prometheus also treats a sample of this age as stale. */
+const staleMs = 300_000
+
+/** Applies the health checks for `/readyz` and `/metrics`. It does nothing unless it is asked. */
+export class HealthWatch {
+  readonly #parts: NodeParts
+  readonly #report: NodeReport
+  readonly #checks: readonly Check[]
+  #own = { atMs: Number.NEGATIVE_INFINITY, findings: [] as readonly Finding[] }
+  #cluster = this.#own
+  #connected: { readonly control: ClusterControl; readonly credential: unknown } | undefined
+  #isCollecting = false
+  #isClosed = false
+
+  constructor(parts: NodeParts, report: NodeReport) {
+    this.#parts = parts
+    this.#report = report
+    this.#checks = checksOf(parts.features)
+  }
+
+  /** The texts of the findings that make the node, or each of its gateways, unready. */
+  unreadiness(isForGateway: boolean): string[] {
+    return this.#ownFindings().flatMap(({ code, text }) => {
+      const { unready } = this.#checks.find(check => check.code === code)!
+      return unready === 'gateways' || (unready && !isForGateway) ? text : []
+    })
+  }
+
+  /** A scrape must not wait for other nodes, so it gets what the previous scrape has collected. */
+  findings(): Finding[] {
+    const ageMs = performance.now() - this.#cluster.atMs
+    if (ageMs >= intervalsMs.cluster && this.#isCollector()) void this.#collect()
+    return [...this.#ownFindings(), ...(ageMs < staleMs ? this.#cluster.findings : [])]
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#connected?.control.close()
+  }
+
+  #ownFindings(): readonly Finding[] {
+    const atMs = performance.now()
+    if (atMs - this.#own.atMs < intervalsMs.own) return this.#own.findings
+    const status = this.#report.status(true)
+    const nodes = [{ id: status.nodeId, controlAddress: '', status, error: undefined }]
+    const checks = this.#checks.filter(({ scope }) => scope === 'node')
+    const { findings } = healthOf({ atMs, nodes, table: this.#parts.keeper.view().table }, checks)
+    this.#own = { atMs, findings }
+    return findings
+  }
+
+  /** Arbiters are preferred, because they are spread over the failure domains. */
+  #isCollector(): boolean {
+    const { config, node, keeper } = this.#parts
+    const arbiters = new Set(keeper.view().table?.arbiters.map(({ nodeId }) => nodeId))
+    return config.nodes
+      .filter(({ monitorPort }) => monitorPort !== undefined)
+      .sort((a, b) => Number(arbiters.has(b.id)) - Number(arbiters.has(a.id)))
+      .slice(0, collectorsMax)
+      .some(({ id }) => id === node.id)
+  }
+
+  async #collect(): Promise<void> {
+    if (this.#isCollecting) return
+    this.#isCollecting = true
+    const checks = this.#checks.filter(({ scope = 'cluster' }) => scope === 'cluster')
+    let { findings } = this.#cluster
+    try {
+      const sample = await (await this.#control())?.sample()
+      if (sample?.nodes.some(({ status }) => status)) findings = healthOf(sample, checks).findings
+    } catch (error) {
+      this.#parts.log.error('monitor_failed', { error })
+    }
+    this.#cluster = { atMs: performance.now(), findings }
+    this.#isCollecting = false
+  }
+
+  /** Connects again after the certificate of the node has changed. */
+  async #control(): Promise<ClusterControl | undefined> {
+    const { ClusterControl } = await import('#services/control/cluster-control.ts')
+    const { secrets } = this.#parts
+    if (this.#isClosed) return undefined
+    if (this.#connected?.credential !== secrets.credential.value) {
+      const credential = readCredential(secrets.credentialFile)
+      const { nodes } = this.#report.status(true)
+      const control = new ClusterControl({ nodes, credential, follow: true })
+      this.#connected?.control.close()
+      this.#connected = { control, credential: secrets.credential.value }
+    }
+    return this.#connected.control
+  }
+}

@@ -1,0 +1,309 @@
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
+import type { NodeSample } from '../control/cluster-control.ts'
+import type { GroupView, ReplicaView } from '../control/cluster-status.ts'
+import { type Case, type Check, type Facts, ofCluster, perNode, topic } from './check.ts'
+import { adviceFor } from './promise-checks.ts'
+import { groupsOf, livingSets, workIn } from './zone-work.ts'
+
+/** A set is impaired from this number and this share of recent requests that were not served. */
+const unservedMin = { count: 5, share: 0.05 } as const
+/** In five minutes. A rolling restart causes fewer. */
+const electionsMin = 10
+const deliveryLateMs = 30_000
+const checkResources = 'check the CPUs, the disks and the network of its nodes with `ringset top`'
+
+export const nodeChecks = topic('nodes', {
+  NodeDown: {
+    severity: 'degraded',
+    alertMinutes: 1,
+    scope: 'observer',
+    remedy: 'read its log, and start it; if its machine is lost, replace it',
+    find: facts =>
+      facts.nodes
+        .filter(({ status }) => status?.state !== 'running')
+        .map(node => ({ subject: node.id, ...absenceOf(node, facts) }))
+  },
+  NodeIsolated: {
+    severity: 'degraded',
+    alertMinutes: 0.5,
+    unready: 'gateways',
+    remedy: 'start the other machines; if they run, check the network and the firewall of this one',
+    ...perNode(({ metrics }) => metrics.node_isolated && 'is isolated: it reaches no other machine')
+  }
+})
+
+function absenceOf({ id, controlAddress, status, error }: NodeSample, facts: Facts) {
+  if (status) return { text: `node ${id} is ${status.state}`, remedy: 'wait and rerun the check' }
+  if (error === 'UNAUTHENTICATED') {
+    const remedy =
+      'compare authority and expiry with `ringset pki show` on both machines, and check that no other cluster uses the port'
+    return { text: `node ${id} at ${controlAddress} does not match the credential`, remedy }
+  }
+  if (error === 'WRONG_NODE') {
+    const text = `a process other than node ${id} uses ${controlAddress}`
+    return { text, remedy: `find it with \`ss -ltnp\`, stop it, and start node ${id}` }
+  }
+  if (error === 'NODE_UNKNOWN') {
+    const text = `node ${id} is in the routing table, but no node that responds has contact with it`
+    return { text, remedy: 'start it, or remove its replicas' }
+  }
+  const log = error === 'TIMEOUT' ? 'its log for `shortage_began`, its CPU quota' : 'its log'
+  const start = facts.reports.some(({ supervised }) => supervised)
+    ? `${adviceFor(facts).startNode}; if its machine is lost, replace it (docs/operate/machines.md)`
+    : `if it does not run: ringset node start ${id}; if it is paused: ringset node resume ${id}`
+  const remedy = `check ${log} and the network path to ${controlAddress}; ${start}`
+  return { text: `node ${id} is unreachable`, remedy }
+}
+
+/** All groups except lost and fenced ones, which have their own checks. */
+export const activeGroups = ({ status }: Facts) =>
+  groupsOf(status).filter(({ view }) => view.stopped === undefined)
+
+const reportOf = ({ reports }: Facts, id: string | null) => reports.find(it => it.nodeId === id)
+
+/** The Raft states that a node reports for a set, or for the arbiters. */
+function raftOf(facts: Facts, node: string | null, set: string | undefined) {
+  const { arbiters = [], routers = [] } = reportOf(facts, node) ?? {}
+  return (set ? routers.filter(one => one.set === set) : arbiters).flatMap(({ raft }) => raft ?? [])
+}
+
+const leaders = topic('leaders', {
+  NoLeader: {
+    severity: 'critical',
+    impact: 'outage',
+    alertMinutes: 0.5,
+    scope: 'observer',
+    remedy: 'start a majority of its replicas, or repair the network between them',
+    find: facts =>
+      activeGroups(facts).flatMap(({ name, set, view }) => {
+        if (view.leader !== null) return []
+        const down = view.replicas.flatMap(({ role, node }) => (role === 'unreachable' ? node : []))
+        const remedy =
+          down.length > 0
+            ? `start ${down.join(', ')}; if their data is lost: ringset recover`
+            : 'if this lasts, check the network between its nodes; if their data is lost: ringset recover'
+        return { subject: name, text: `${name}: no leader`, remedy, sets: set ? [set] : [] }
+      })
+  },
+  RepeatedElections: {
+    severity: 'warning',
+    alertMinutes: 0,
+    remedy: checkResources,
+    find: facts =>
+      activeGroups(facts).flatMap(({ name, set, view }) => {
+        const rafts = view.replicas.flatMap(({ node }) => raftOf(facts, node, set))
+        const count = Math.max(...rafts.map(({ recentElections = 0 }) => recentElections))
+        const text = `${name}: ${count} elections in five minutes`
+        return count >= electionsMin ? { subject: name, text } : []
+      })
+  }
+})
+
+/** @param judge returns the words that follow the name of the replica, or a falsy value. */
+const perReplica =
+  (
+    judge: (
+      replica: ReplicaView,
+      group: { set?: string; view: GroupView },
+      facts: Facts
+    ) => string | false | undefined
+  ) =>
+  (facts: Facts): Case[] =>
+    activeGroups(facts).flatMap(group =>
+      group.view.replicas.flatMap(replica => {
+        const subject = `${group.name}: replica ${replica.id} on ${replica.node}`
+        const words = judge(replica, group, facts)
+        return words ? { subject, text: `${subject} ${words}` } : []
+      })
+    )
+
+const replicas = topic('replicas', {
+  ReplicaUnreachable: {
+    severity: 'degraded',
+    alertMinutes: 5,
+    scope: 'node',
+    remedy: 'check its node and the network to its leader, and search their logs for `link_failed`',
+    find: perReplica(({ id, node, role }, { set, view }, facts) => {
+      // NodeDown or ReplicaNotConfigured names the cause.
+      if (role === 'unreachable' && facts.nodes.some(other => other.id === node)) return false
+      const peers = raftOf(facts, view.leader, set).flatMap(({ peers }) => peers)
+      if (!peers.some(({ replica, active }) => replica === id && !active)) return false
+      const [cause] = reportOf(facts, node)?.shortages ?? []
+      return `has no contact with its leader${cause ? `, probably because it ${cause.text}` : ''}`
+    })
+  },
+  ReplicaNotConfigured: {
+    severity: 'degraded',
+    alertMinutes: 5,
+    remedy: 'add the role to the configuration and restart the node, or remove the replica',
+    find: perReplica(
+      ({ role, node }, _, facts) =>
+        role === 'unreachable' &&
+        reportOf(facts, node)?.state === 'running' &&
+        'is missing in the configuration of its node'
+    )
+  },
+  ReplicaInQuarantine: {
+    severity: 'degraded',
+    alertMinutes: 5,
+    remedy: 'a leader repairs it; until then do not stop other replicas, and check its disk',
+    find: perReplica(({ role, voter }) => voter && role === 'quarantined' && 'is in quarantine')
+  },
+  ReplicaBehind: {
+    severity: 'degraded',
+    alertMinutes: 5,
+    remedy: 'if it does not catch up, check its disk and its network',
+    find: perReplica(
+      ({ voter, isBehind, isolated, match }, { view }) =>
+        voter && isBehind && !isolated && `is ${view.commit - match} entries behind`
+    )
+  }
+})
+
+const withoutRole = (role: 'transfers' | 'logics', name: string) => (facts: Facts) =>
+  livingSets(facts.status)
+    .filter(set => set[role].every(view => view.state === 'unreachable' || 'isCutOff' in view))
+    .map(({ id }) => ({ subject: id, text: `set ${id}: no ${name} is up`, sets: [id] }))
+
+const service = topic('service', {
+  NoRoutingTable: {
+    severity: 'critical',
+    impact: 'outage',
+    alertMinutes: 5,
+    remedy: 'start a majority of the arbiters',
+    find: ({ table }) => ofCluster(table === undefined && 'no node has a routing table yet')
+  },
+  NoGateway: {
+    severity: 'critical',
+    impact: 'outage',
+    alertMinutes: 1,
+    scope: 'observer',
+    remedy: 'start a node with a gateway of this set, or repair its network',
+    find: withoutRole('transfers', 'gateway')
+  },
+  NoLogic: {
+    severity: 'critical',
+    impact: 'outage',
+    scope: 'observer',
+    remedy: 'start a node with a logic service of this set',
+    find: withoutRole('logics', 'logic')
+  },
+  UsersNotServed: {
+    severity: 'critical',
+    impact: 'delays',
+    alertMinutes: 1,
+    remedy: checkResources,
+    find: ({ status, reports }) =>
+      status.sets.flatMap(({ id }) => {
+        // A gateway that has sent all its clients away still retries requests of its own.
+        const gateways = reports
+          .flatMap(({ transfers }) => transfers)
+          .filter(({ set, isCutOff, connections }) => set === id && (!isCutOff || connections > 0))
+        const all = gateways.reduce((sum, { recentRequests = 0 }) => sum + recentRequests, 0)
+        const unserved = gateways.reduce((sum, { recentUnserved = 0 }) => sum + recentUnserved, 0)
+        const text = `set ${id}: ${unserved} of ${all} requests in the last 15 s failed or took over 2 s`
+        const isImpaired = unserved >= Math.max(unservedMin.count, all * unservedMin.share)
+        return isImpaired ? { subject: id, text, sets: [id] } : []
+      })
+  },
+  DeliveryDelayed: {
+    severity: 'critical',
+    impact: 'delays',
+    alertMinutes: 1,
+    remedy: 'check the receiving set, and the network between the two leaders',
+    ...perNode(({ routers }) =>
+      routers.flatMap(({ set, channels }) =>
+        channels.flatMap(({ targetSet, ageMs }) => {
+          const subject = `${set} to ${targetSet}`
+          const text = `messages from set ${subject} have waited for over 30 s`
+          return ageMs > deliveryLateMs ? { subject, text, sets: [targetSet] } : []
+        })
+      )
+    )
+  }
+})
+
+const processes = topic('processes', {
+  RoleDownInTable: {
+    severity: 'degraded',
+    alertMinutes: 5,
+    remedy:
+      'check the network between the node and the arbiters. If its log has announcer.refused with code 71, another process has used the same id: stop that one, and restart this node',
+    find: facts =>
+      livingSets(facts.status)
+        .flatMap(({ transfers, logics }) => Object.entries({ gateway: transfers, logic: logics }))
+        .flatMap(([role, views]) =>
+          views.flatMap(({ id, node, downInTable }) => {
+            const text = `${role} ${id} on ${node} runs, but is down in the routing table`
+            const isRunning = reportOf(facts, node)?.state === 'running'
+            return downInTable && isRunning ? { subject: id, text } : []
+          })
+        )
+  }
+})
+
+const gateways = topic('gateways', {
+  ZoneDrained: {
+    severity: 'warning',
+    remedy: 'when it is repaired: ringset zone undrain ZONE',
+    find: facts =>
+      (facts.table?.drainedZones ?? []).map(({ zone, nodes }) => {
+        const left = workIn(facts, nodes).join('; ')
+        const text = `zone ${zone} is drained${left && `, but ${left}`}`
+        const remedy = `when it is repaired: ringset zone undrain ${zone}`
+        return { topic: 'zones', subject: zone, text, remedy }
+      })
+  },
+  GatewayCutOff: {
+    severity: 'warning',
+    alertMinutes: 2,
+    remedy: 'check the network between its node and the other nodes of its set',
+    ...perNode(({ transfers }) =>
+      transfers.flatMap(({ id, set, isCutOff }) =>
+        isCutOff ? { subject: id, text: `gateway ${id} cannot reach set ${set}` } : []
+      )
+    )
+  },
+  GatewayDraining: {
+    severity: 'warning',
+    remedy: 'if no operator or drill is working on it: ringset transfer undrain ID',
+    find: ({ status, table }) =>
+      livingSets(status)
+        .flatMap(({ transfers }) => transfers)
+        .filter(
+          ({ state, node, isCutOff }) =>
+            state === 'draining' && !isCutOff && !isDrained(table, node)
+        )
+        .map(({ id }) => ({
+          subject: id,
+          text: `gateway ${id} is draining and accepts no clients`,
+          remedy: `if no operator or drill is working on it: ringset transfer undrain ${id}`
+        }))
+  }
+})
+
+const relays = topic('relays', {
+  // Only a warning, because its clients connect directly.
+  RelayUnlinked: {
+    severity: 'warning',
+    alertMinutes: 5,
+    remedy:
+      'check that it runs, and that it can reach the `relayPort` of each gateway; `relay_link_failed` in its log has the reason',
+    find: ({ status: { relays = [] } }) =>
+      relays.flatMap(({ id, linked, unlinked }) => {
+        const which = linked.length === 0 ? 'any gateway' : unlinked.join(', ')
+        return which ? { subject: id, text: `relay ${id} has no link to ${which}` } : []
+      })
+  }
+})
+
+/** Whether the nodes, groups and gateways do their work. */
+export const availabilityChecks: Check[] = [
+  leaders,
+  service,
+  nodeChecks,
+  replicas,
+  processes,
+  gateways,
+  relays
+].flat()

@@ -1,0 +1,83 @@
+import type { ClusterSample } from '../control/cluster-control.ts'
+import type { ClusterStatus } from '../control/cluster-status.ts'
+import type { NodeStatus } from '../control/control-source.ts'
+import type { Impact, Severity } from './finding.ts'
+
+/** The input of all checks. */
+export interface Facts extends ClusterSample {
+  readonly status: ClusterStatus
+  /** The reports of the nodes that respond. */
+  readonly reports: readonly NodeStatus[]
+}
+
+/** One occurrence of the condition of a check. */
+export interface Case {
+  /** The node, set or other part. It becomes a metric label, so it must not name a user. */
+  readonly subject: string
+  /** A sentence without a capital letter and a full stop. */
+  readonly text: string
+  /** Replaces the remedy of the check with one that fits this situation. */
+  readonly remedy?: string | undefined
+  /** The sets whose users feel the impact. Default: all. */
+  readonly sets?: readonly string[]
+  /** Replaces the topic of the check. */
+  readonly topic?: string
+}
+
+/** The declaration of a health check. */
+export interface Check {
+  /** A stable name. Its Prometheus alert has the prefix `Ringset`. */
+  readonly code: string
+  /** The heading under which `ringset doctor` lists it. */
+  readonly topic: string
+  readonly severity: Severity
+  /** Default: users notice nothing. */
+  readonly impact?: Impact
+  /** An alert fires when a case has lasted this long. Default: no alert. */
+  readonly alertMinutes?: number
+  /** Fails `/readyz` of the node; `gateways` also fails it per gateway. Needs the scope `node`. */
+  readonly unready?: 'node' | 'gateways'
+  /**
+   * Who reports it to Prometheus. `node`: each node, from its own report. `cluster` (default): the
+   * nodes that collect all reports. `observer`: no node, because a node cannot tell whether the
+   * fault is its own; alerts.yml has a handwritten rule.
+   */
+  readonly scope?: 'node' | 'cluster' | 'observer'
+  readonly remedy: string
+  find(facts: Facts): readonly Case[]
+}
+
+export type CheckBody = Omit<Check, 'code' | 'topic'>
+
+/** Declares the checks of a topic, by code. */
+export function topic(name: string, checks: Readonly<Record<string, CheckBody>>): Check[] {
+  return Object.entries(checks).map(([code, body]) => ({ code, topic: name, ...body }))
+}
+
+/**
+ * The condition of a check that judges each node by its own report.
+ * @param judge returns cases, the words that follow "node ID", or a falsy value if all is well.
+ */
+export function perNode(
+  judge: (report: NodeStatus) => readonly Case[] | string | false | 0 | undefined
+): Pick<Check, 'scope' | 'find'> {
+  const casesOf = (report: NodeStatus): readonly Case[] => {
+    const found = judge(report) || []
+    const subject = report.nodeId
+    return typeof found === 'string' ? [{ subject, text: `node ${subject} ${found}` }] : found
+  }
+  return { scope: 'node', find: ({ reports }) => reports.flatMap(casesOf) }
+}
+
+/** A case about the whole cluster, or none if `text` is falsy. */
+export function ofCluster(text: string | false | 0 | undefined): Case[] {
+  return text ? [{ subject: 'cluster', text }] : []
+}
+
+/** The severity label of the alert of a check. */
+export function alertSeverity({ severity }: Check): 'critical' | 'warning' {
+  return severity === 'critical' ? severity : 'warning'
+}
+
+/** A text or a remedy as a sentence of its own. */
+export const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`

@@ -1,0 +1,197 @@
+import { timeUnits } from '@ringset/core/base/units/units.ts'
+import { modeTexts } from '@ringset/core/protocol/table/lineage.ts'
+import type { ClusterStatus } from '../control/cluster-status.ts'
+import { fenceText } from '../control/histories.ts'
+import { type Check, ofCluster, perNode, topic } from './check.ts'
+
+/** Counters of broken invariants. */
+const mustBeZero = ['table_conflicts_total', 'router_misrouted_total']
+const rerun = 'rerun the interrupted `ringset restore` or `ringset recover`'
+const heldBack =
+  'it calls no sink or push service, and changes neither the archive nor a shared file store'
+
+/** Whether the stored data, the routing table and the settings are intact and current. */
+export const dataChecks: Check[] = [
+  topic('lost-sets', {
+    SetLost: {
+      severity: 'critical',
+      impact: 'outage',
+      alertMinutes: 1,
+      remedy: 'to continue the recovery, run: ringset recover',
+      find: ({ status }) =>
+        status.sets.flatMap(({ id, state, slots, router }) => {
+          if (state !== 'lost') return []
+          const silent = router.replicas.find(({ role }) => role === 'unreachable' && slots > 0)
+          const text = `set ${id} is lost and still owns ${slots} slots`
+          const remedy = silent && `start ${silent.node}, then run: ringset recover`
+          return { subject: id, text, remedy, sets: [id] }
+        })
+    }
+  }),
+  topic('fenced', {
+    SetFenced: {
+      severity: 'critical',
+      impact: 'outage',
+      alertMinutes: 0,
+      remedy: 'put its newest data directories back, or run `ringset recover`',
+      find: ({ status }) =>
+        fencedGroups(status).map(({ id, text, remedy }) => {
+          return { subject: id || 'arbiters', text, remedy, sets: id ? [id] : [] }
+        })
+    }
+  }),
+  topic('access', {
+    AccessClosed: {
+      severity: 'critical',
+      impact: 'outage',
+      alertMinutes: 0,
+      remedy: rerun,
+      find: ({ status: { closed } }) =>
+        ofCluster(closed === 'cluster' && 'the cluster is closed to users after a restore')
+    },
+    SlotsClosed: {
+      severity: 'critical',
+      impact: 'refusals',
+      alertMinutes: 0,
+      remedy: rerun,
+      find: ({ status: { closed } }) =>
+        ofCluster(closed === 'slots' && 'recovered slots are closed to their users')
+    }
+  }),
+  topic('mode', {
+    TrialCluster: {
+      severity: 'warning',
+      remedy: 'for production, run `ringset restore` without --trial',
+      find: ({ status: { mode } }) =>
+        ofCluster(mode === 'trial' && `${modeTexts[mode]}: ${heldBack}`)
+    },
+    ClusterReplaced: {
+      severity: 'critical',
+      alertMinutes: 5,
+      remedy:
+        'send its users to the other cluster and stop it, or run `ringset restore --stores-only` here',
+      find: ({ status: { mode } }) =>
+        ofCluster(mode !== 'trial' && mode !== 'production' && `${modeTexts[mode]}: ${heldBack}`)
+    }
+  }),
+  topic('invariants', {
+    InvariantViolated: {
+      severity: 'critical',
+      alertMinutes: 0,
+      remedy: 'keep the data and the logs, and see docs/operate/troubleshooting.md',
+      ...perNode(({ metrics }) => {
+        const name = mustBeZero.find(name => metrics[name])
+        return name && `has seen inconsistent routing: ${name} is ${metrics[name]}`
+      })
+    },
+    ArbiterStateLost: {
+      severity: 'critical',
+      alertMinutes: 0,
+      remedy: 'put the newest data directories of the arbiters back, or run `ringset recover`',
+      find: ({ status: { arbiter } }) => {
+        const isLost = !arbiter.stopped && arbiter.replicas.some(({ stateLost }) => stateLost)
+        return ofCluster(isLost && 'the arbiters: nodes have a newer routing table than their log')
+      }
+    }
+  }),
+  topic('tables', {
+    SeveralClusters: {
+      severity: 'critical',
+      alertMinutes: 1,
+      remedy:
+        'use separate folders, ports and secrets for each cluster; if a node has the `table.bin` of another cluster, stop it, delete the file and start it',
+      find: ({ reports }) => {
+        const ids = [...new Set(reports.flatMap(({ clusterId }) => clusterId || []))]
+        return ofCluster(ids.length > 1 && `nodes belong to several clusters: ${ids.join(', ')}`)
+      }
+    },
+    ArbiterMoved: {
+      severity: 'degraded',
+      alertMinutes: 5,
+      remedy: 'check that its node reaches the leader of the arbiters',
+      find: ({ reports, table }) =>
+        (table?.arbiters ?? []).flatMap(({ replicaId, nodeId, address }) => {
+          const actual = reports.find(report => report.nodeId === nodeId)?.peerAddress || address
+          const text = `arbiter ${replicaId} is at ${actual}, but the routing table has ${address}`
+          return actual === address ? [] : { topic: 'addresses', subject: nodeId, text }
+        })
+    }
+  }),
+  topic('damage', {
+    DataGone: {
+      severity: 'critical',
+      impact: 'outage',
+      alertMinutes: 0,
+      unready: 'node',
+      remedy:
+        'do not stop the node: its open files are the only copy. Make room in its data folder, and it saves them; `storage_rescue_failed` in its log has the reason',
+      ...perNode(({ nodeId: subject, metrics, routers }) => {
+        const text = `the database of node ${subject} was deleted, and is not saved yet`
+        return (
+          metrics.storage_rescue_pending && [{ subject, text, sets: routers.map(it => it.set) }]
+        )
+      })
+    },
+    DataDamaged: {
+      severity: 'critical',
+      alertMinutes: 0,
+      remedy:
+        'check the disk. The repair starts half a minute after all other replicas of its groups are healthy; a group of one or two replicas first needs another one (docs/operate/troubleshooting.md)',
+      ...perNode(({ metrics }) => metrics.storage_repair_pending && 'has a damaged database file')
+    },
+    DataRepaired: {
+      severity: 'notice',
+      remedy: 'check for a failing disk: smartctl, kernel log',
+      ...perNode(
+        ({ metrics: { storage_repair_pending: pending, storage_damaged_files: count } }) =>
+          !pending && count && `had ${count} damaged files, all repaired`
+      )
+    }
+  }),
+  topic('settings', {
+    SettingsRefused: {
+      severity: 'warning',
+      alertMinutes: 5,
+      remedy: '`settings_refused` in its log has the reason; correct its file or the settings',
+      ...perNode(
+        ({ metrics: { settings_refused_version: version } }) =>
+          version && `refuses version ${version} of the settings`
+      )
+    }
+  }),
+  topic('versions', {
+    UpgradeNotFinalized: {
+      severity: 'warning',
+      alertMinutes: 0,
+      remedy: 'run `ringset upgrade --finalize`, or roll the upgrade back',
+      find: ({ reports }) =>
+        ofCluster(
+          reports.some(({ metrics }) => (metrics.upgrade_unfinalized_ms ?? 0) > 14 * timeUnits.d) &&
+            'an upgrade has not been finalized for two weeks'
+        )
+    }
+  })
+].flat()
+
+/**
+ * The groups that do not serve because replicas have gone back in time, each with a description and
+ * its remedy. The `id` of the arbiters is empty.
+ */
+export function fencedGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter' | 'sets'>) {
+  const arbiters = { id: '', state: '', router: arbiter, fence: undefined }
+  return [arbiters, ...sets].flatMap(({ id, state, router, fence }) => {
+    if (state === 'resuming') {
+      const remedy =
+        'it needs a majority of its nodes and all other sets; to wait for it, run: ringset recover'
+      return { id, text: `set ${id} is resuming`, remedy }
+    }
+    const text = router.stopped?.text ?? (fence && state === 'fenced' && fenceText(id, fence))
+    if (!text) return []
+    // The nodes' table may also be from arbiters that ran on older folders for a while.
+    const remedy =
+      id === '' && router.stopped?.cause === 'outdated'
+        ? 'if they have their newest folders, or those are lost, run: ringset recover'
+        : 'put the newest folders back if nobody has worked on the older ones, or run: ringset recover'
+    return { id, text, remedy }
+  })
+}

@@ -1,0 +1,168 @@
+import { sizeUnits } from '@ringset/core/base/units/units.ts'
+import { diskShareOf } from '../control/cluster-status.ts'
+import type { NodeStatus } from '../control/control-source.ts'
+import { type Check, perNode, topic } from './check.ts'
+import { diskOutlooks, outlookText } from './disk-outlooks.ts'
+
+/** The share of its connection limit above which a gateway is nearly full. */
+export const connectionsWatermark = 0.8
+const slowAckMs = 500
+
+export const mebibytes = (bytes: number): string => `${Math.round(bytes / sizeUnits.MiB)} MiB`
+
+const shortage = (resource: string, isHung = false) =>
+  perNode(({ nodeId, shortages }) =>
+    shortages
+      .filter(it => it.resource === resource && it.isHung === isHung)
+      .map(({ peer, text }) => ({
+        subject: nodeId + (peer && ` to ${peer}`),
+        text: `node ${nodeId} ${text}`
+      }))
+  )
+
+const resources = topic('resources', {
+  DiskHangs: {
+    severity: 'critical',
+    alertMinutes: 0.5,
+    unready: 'node',
+    remedy:
+      'read the kernel log; if the disk does not recover, replace the machine (docs/operate/machines.md)',
+    ...shortage('disk', true)
+  },
+  SlowDisk: {
+    severity: 'warning',
+    alertMinutes: 2,
+    remedy:
+      'check the disk with `iostat -x` and the kernel log, and move other programs off it, or use a faster one',
+    ...shortage('disk')
+  },
+  ProcessStarved: {
+    severity: 'warning',
+    alertMinutes: 2,
+    remedy:
+      'give the node more CPU time: raise its quota, move other programs away, or use a larger machine',
+    ...shortage('processor')
+  },
+  SlowLink: {
+    severity: 'warning',
+    alertMinutes: 2,
+    remedy:
+      'transfers continue at this rate; if it is unexpected, check the network between the two machines',
+    ...shortage('link')
+  },
+  BrokenLink: {
+    severity: 'warning',
+    alertMinutes: 2,
+    remedy:
+      'check the firewall, routes and MTU between the two machines; traffic returns to the direct link once it is stable',
+    ...shortage('detour')
+  },
+  BackendDetour: {
+    severity: 'warning',
+    alertMinutes: 2,
+    remedy: 'check the firewall, routes and MTU between the back end and the peer port of the node',
+    ...perNode(({ nodeId, backendDetours }) =>
+      backendDetours.map(({ name, host, target }) => ({
+        subject: `${name} to ${target}`,
+        text: `back end ${name} at ${host} has a broken link to ${target}: traffic takes a detour through ${nodeId}`
+      }))
+    )
+  }
+})
+
+const watermark = (resource: string, name: string) =>
+  perNode(({ metrics }) => {
+    const share = metrics[`recent_${resource}_ratio`] ?? 0
+    const isAbove = share > (metrics[`${resource}_watermark_ratio`] ?? 1)
+    return isAbove && `is on a machine with ${Math.floor(100 * share)} % ${name} usage`
+  })
+
+const capacity = topic('capacity', {
+  SlowAcknowledgements: {
+    severity: 'notice',
+    alertMinutes: 5,
+    remedy: 'compare disk writes and event loop delay; add a set if load is the cause',
+    ...perNode(
+      ({ metrics: { recent_ack_p99_ms: p99Ms = 0 } }) =>
+        p99Ms > slowAckMs && 'needs over half a second for more than 1 % of its messages'
+    )
+  },
+  GatewayNearLimit: {
+    severity: 'warning',
+    alertMinutes: 5,
+    remedy: 'add a gateway, or raise `limits.connectionsPerTransfer` and the limit of open files',
+    ...perNode(({ transfers }) =>
+      transfers.flatMap(({ id, connections, connectionsLimit: limit }) => {
+        const text = `gateway ${id} has ${connections} of at most ${limit} connections`
+        return limit > 0 && connections > connectionsWatermark * limit ? { subject: id, text } : []
+      })
+    )
+  },
+  GatewayOverloaded: {
+    severity: 'notice',
+    alertMinutes: 5,
+    remedy: 'add a set, or a gateway if its process uses a whole core',
+    ...perNode(({ metrics }) => metrics.recent_shed_rate && 'refuses messages because of overload')
+  },
+  MemoryAboveWatermark: {
+    severity: 'notice',
+    alertMinutes: 10,
+    remedy: 'add memory, or lower `storage.cacheBytes`',
+    ...watermark('memory', 'memory')
+  },
+  CpuAboveWatermark: {
+    severity: 'notice',
+    alertMinutes: 10,
+    remedy: 'move other programs away, or add a machine',
+    ...watermark('cpu', 'CPU')
+  }
+})
+
+function spaceText({ nodeId, metrics }: NodeStatus): string {
+  const { disk_free_bytes: freeBytes = 0, disk_reserve_bytes: reserveBytes = 0 } = metrics
+  return `${mebibytes(freeBytes)} free at node ${nodeId}, but storage.reserveBytes is ${mebibytes(reserveBytes)}`
+}
+
+const disks = topic('node-disks', {
+  DiskNearlyFull: {
+    severity: 'critical',
+    impact: 'delays',
+    alertMinutes: 1,
+    remedy: 'free disk space: below the reserve, routers reject messages',
+    ...perNode(report => {
+      const { nodeId: subject, metrics, routers } = report
+      const sets = routers.flatMap(({ set, raft }) => (raft?.role === 'leader' ? set : []))
+      return metrics.disk_nearly_full && [{ subject, text: spaceText(report), sets }]
+    })
+  },
+  DiskAboveWatermark: {
+    severity: 'warning',
+    alertMinutes: 5,
+    remedy: 'free some space, enlarge the disk, or add a set',
+    ...perNode(report => {
+      const { nodeId: subject, metrics } = report
+      const { disk_free_bytes: freeBytes, disk_reserve_bytes: reserveBytes = 0 } = metrics
+      if (freeBytes === undefined || metrics.disk_nearly_full) return false
+      if (freeBytes < 2 * reserveBytes) return [{ subject, text: spaceText(report) }]
+      const share = diskShareOf(metrics) ?? 0
+      const text = `the disk of node ${subject} is ${Math.floor(share * 100)} % full`
+      return share > (metrics.disk_watermark_ratio ?? 1) && [{ subject, text }]
+    })
+  }
+})
+
+const forecast = topic('disk-forecast', {
+  DiskFillsUp: {
+    severity: 'warning',
+    alertMinutes: 60,
+    remedy: 'set or shorten `retention.maxAgeMs`, enlarge the disk, or add a set on other machines',
+    find: facts =>
+      diskOutlooks(facts).flatMap(outlook => {
+        const text = `${outlookText(outlook)}: it grows by ${mebibytes(outlook.growthBytesPerDay ?? 0)} a day`
+        return outlook.isUrgent ? { subject: outlook.node, text } : []
+      })
+  }
+})
+
+/** Whether disks, CPUs, memory and links suffice. */
+export const resourceChecks: Check[] = [resources, capacity, disks, forecast].flat()

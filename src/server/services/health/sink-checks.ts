@@ -1,0 +1,105 @@
+import { counted } from '@ringset/core/base/counted.ts'
+import type { SinkView } from '../control/service-views.ts'
+import { type Check, type CheckBody, ofCluster, topic } from './check.ts'
+
+/** A refill can end before anyone looks, so its cause is reported for this time. */
+const reportsRefillMs = 3_600_000
+
+/**
+ * A warning about a sink. Only a cluster in production calls its sinks.
+ * @param judge returns the words that follow the name of the sink, or false.
+ */
+const perSink = (remedy: string, judge: (sink: SinkView) => string | false): CheckBody => ({
+  severity: 'warning',
+  alertMinutes: 5,
+  remedy,
+  find: ({ status: { mode, sinks } }) =>
+    sinks.flatMap(sink => {
+      const words = mode === 'production' && judge(sink)
+      const text = `sink ${sink.id} ${words}`
+      return words ? { subject: sink.id, text, remedy: remedy.replaceAll('SINK', sink.id) } : []
+    })
+})
+
+const backlog = ({ waiting, lagMs }: SinkView): string =>
+  `waiting: ${counted(waiting, 'event')}, for ${Math.round(lagMs / 1_000)} s`
+
+const sinks = topic('sinks', {
+  SinkPaused: perSink(
+    'run `ringset events resume SINK`',
+    sink => sink.state === 'paused' && `is paused; ${backlog(sink)}`
+  ),
+  // One check for both states, so that a receiver that alternates between them raises the alert.
+  SinkBehind: perSink(
+    'repair a failing receiver, and check it with `ringset events test SINK`. For a slow one, raise `concurrency` of the sink. If `ringset events attempts` shows none, start a node with a logic of each set, and give all nodes the same `events.sinks`',
+    sink =>
+      sink.state === 'failing'
+        ? `fails: ${sink.error}; ${backlog(sink)}`
+        : sink.state === 'behind' && `is behind; ${backlog(sink)}`
+  ),
+  SinkMisconfigured: perSink(
+    'correct the receiver, and check it with `ringset events test SINK`',
+    ({ state, warning }) =>
+      state !== 'failing' && state !== 'paused' && warning && `has failed its check: ${warning}`
+  ),
+  SinkRefusesEvents: perSink(
+    'see `ringset events refused SINK`, correct the receiver, and run `ringset events resend SINK`',
+    ({ setAside }) => setAside > 0 && `has refused ${counted(setAside, 'event')}`
+  ),
+  SinkMissedEvents: perSink(
+    'recover what the history still has; `ringset events replay SINK` clears this warning',
+    ({ missed }) =>
+      missed > 0 &&
+      `has missed ${counted(missed, 'event')}: older than events.backlogMs, or of deleted messages`
+  )
+})
+
+const archive = topic('archive', {
+  ArchiveRemoved: {
+    severity: 'warning',
+    alertMinutes: 5,
+    remedy: 'put its sink back, or remove the archive as described in docs/operate/archive.md',
+    find: ({ status: { archive } }) =>
+      ofCluster(
+        archive?.isRemoved &&
+          'the configuration lacks the archive: its messages cannot be read, and none expire'
+      )
+  },
+  ArchiveDown: {
+    severity: 'warning',
+    alertMinutes: 5,
+    remedy:
+      'check the address of the sink, and then the database; `ringset archive status` names the remedy',
+    find: ({ status: { archive } }) =>
+      ofCluster(archive?.error && `the archive cannot be used: ${archive.error}`)
+  },
+  ArchiveRefilled: {
+    severity: 'warning',
+    alertMinutes: 0,
+    remedy:
+      'run `ringset archive status`. Expected after taking the archive back; otherwise find the cause',
+    find: ({ status }) => {
+      const { refilling = 0, behindAtMs = 0 } = status.archive ?? {}
+      if (!behindAtMs || (refilling === 0 && Date.now() - behindAtMs >= reportsRefillMs)) return []
+      const left = refilling > 0 && `${counted(refilling, 'slot')} left to refill`
+      const at = new Date(behindAtMs).toISOString()
+      return ofCluster(
+        `the archive had lost rows at ${at}; ${left || 'it has what the routers had'}`
+      )
+    }
+  },
+  ArchiveLostRows: {
+    severity: 'critical',
+    alertMinutes: 0,
+    remedy:
+      'check that the sink has the right address. `ringset archive status` names the messages, and `ringset archive refill BACKUP` puts them back',
+    find: ({ status: { archive } }) =>
+      ofCluster(
+        archive?.missing &&
+          `the archive lacks ${counted(archive.missing, 'message')} that the routers no longer have, so expiry has stopped`
+      )
+  }
+})
+
+/** Whether the archive and the other sinks get all events. */
+export const sinkChecks: Check[] = [archive, sinks].flat()
