@@ -766,6 +766,20 @@ routerScript.push(
   step('expireKeys', {
     beforeMs: entryWallMs + 1_000 * (routerScript.length - 1),
     buckets: [`${notes}/${unseen}/`]
+  }),
+  step('keyedGroupChange', {
+    ...ofRevoked,
+    session: `group/${unseen}`,
+    epoch: 7,
+    owners: [],
+    targetSets: [],
+    uid: unseen,
+    id: 3,
+    change: { ...blankChange, action: 'create' },
+    membersMax: 9,
+    largeAbove: 8,
+    digest: 77,
+    keysMax: 300
   })
 )
 

@@ -18,6 +18,7 @@ export class RingsetError extends Error {
 
   /** `not-done` when the request certainly had no effect, else `unknown`. */
   get outcome(): 'not-done' | 'unknown' {
+    if (this.facts.hasEffect === false) return 'not-done'
     return this.facts.hasEffect === true ? 'unknown' : errorCodes[this.code].outcome
   }
 
@@ -28,7 +29,7 @@ export class RingsetError extends Error {
 }
 
 /** These depend on the state of the caller's own client, not on the request. */
-const endedClient: readonly ErrorCode[] = ['CLIENT_CLOSED', 'NOT_CONNECTED']
+const endedClient: readonly ErrorCode[] = ['CANCELLED', 'CLIENT_CLOSED', 'NOT_CONNECTED']
 
 /** Whether a request certainly had no effect, and a retry would be refused too. */
 export function isFinalRefusal(error: unknown): error is RingsetError {

@@ -3,6 +3,8 @@ import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import type { RetentionPolicy } from '@ringset/core/protocol/packets/retention-kinds.ts'
 import { isGroup, isUid, p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
 import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { changeIds } from '@ringset/sdk/backend/calls/backend-group.ts'
+import { GroupHandle } from '@ringset/sdk/client/groups/group.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import { ErasedUsers } from './erased-users.ts'
 import { ImportPart, partKey } from './import-part.ts'
@@ -151,8 +153,13 @@ class Preparation {
       part === 0 ? [name, other, unique] : [other, `${other}-${part}`, `${unique}-${part}`]
     for (const chosen of names) {
       if (!isUid(prefix + chosen) || directory.prefixOf(prefix + chosen) !== prefix) continue
-      // With the key, the retry of a creation also reports a change.
-      const group = asBackend().group(prefix + chosen, { key: partKey(this.#origin, part) })
+      // With a stable id, the retry of a creation also reports a change. It sends no digest,
+      // because a later export may have other members.
+      const identify = changeIds(partKey(this.#origin, part))
+      const group = new GroupHandle(prefix + chosen, (kind, fields) => {
+        const payload = { ...fields, uid: '', id: identify(fields).id }
+        return asBackend().request(prefix + chosen, kind, payload as never) as never
+      })
       const settings = {
         title: chosen === request.name ? title : `${title} (${source})`,
         description,

@@ -70,6 +70,8 @@ export interface AppendOptions extends MemberPlace {
    */
   readonly deviceId?: string
   readonly clientMsgId?: number
+  /** Keeps a `clientMsgId` of 2^52 or more as long as a `key`. The server API uses this. */
+  readonly hasKey?: boolean
 }
 
 /** For values that another function checks. */
@@ -95,6 +97,7 @@ const appendFields = rules.fields({
   notice: rules.optional(rules.flag),
   uncounted: rules.optional(rules.flag),
   deferred: rules.optional(rules.flag),
+  hasKey: rules.optional(rules.flag),
   deviceId: rules.optional(rules.text(hardLimits.deviceIdBytes)),
   clientMsgId: rules.optional(rules.integer(0))
 })
@@ -171,7 +174,7 @@ export class AppendIdentity {
     }
     if (deviceId !== undefined && clientMsgId !== undefined) {
       // The application may retry calls that have ended.
-      return { ...place, deviceId, clientMsgId, minWindow: defaultWindow }
+      return { ...place, deviceId, clientMsgId, hasKey: checked.hasKey, minWindow: defaultWindow }
     }
     const missing = deviceId === undefined ? 'deviceId' : 'clientMsgId'
     throw rules.invalid(

@@ -20,6 +20,7 @@ export type * from '../client/groups/group-api.ts'
 export type { RoomMessage, RoomSent } from '../client/rooms/room-api.ts'
 export type { AppendOptions, EditOptions, ReactionOptions, RecallOptions } from './append.ts'
 export type { PublishOptions, RoomChange, RoomInfo, RoomSettings } from './backend-rooms.ts'
+export type { AppendAllOptions, AppendResult, AppendStream } from './calls/append-stream.ts'
 export type { GroupOptions } from './calls/backend-group.ts'
 export { allAnswered, type ItemResult } from './calls/batches.ts'
 export type { TracedCall } from './calls/call.ts'
@@ -33,7 +34,6 @@ export {
 } from './handlers/handler-api.ts'
 export type { LogicClientEvents } from './known-nodes.ts'
 export {
-  type AppendResult,
   LogicClient,
   type NumberRange,
   type UserRoute,

@@ -1,4 +1,5 @@
 import { tracingChannel } from 'node:diagnostics_channel'
+import { PassThrough } from 'node:stream'
 import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { answer } from '@ringset/core/protocol/packets/packet.ts'
@@ -130,6 +131,12 @@ describe('a method of a client whose cluster does not answer', () => {
     )
     expect(new Set(traced)).toEqual(new Set([method.replace('appendAll', 'append')]))
   })
+})
+
+it('ends a stream whose source is idle when it is closed', async () => {
+  const client = new LogicClient({ addresses: ['127.0.0.1:9'], credential })
+  const next = client.appendAll(new PassThrough({ objectMode: true })).next()
+  await Promise.all([expect(next).rejects.toMatchObject({ code: 'CANCELLED' }), client.close()])
 })
 
 it('gets a newer table from a node that no call needs, and reports each change', async () => {

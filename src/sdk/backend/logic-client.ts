@@ -36,7 +36,6 @@ import type {
 import { readHistory } from '../client/receiving/received-message.ts'
 import type { RoomSent } from '../client/rooms/room-api.ts'
 import { roomName } from '../client/rooms/room-arguments.ts'
-import { pipeline } from '../client/sending/pipeline.ts'
 import {
   AppendIdentity,
   type AppendOptions,
@@ -45,9 +44,10 @@ import {
   type RecallOptions
 } from './append.ts'
 import * as rooms from './backend-rooms.ts'
+import { type AppendAllOptions, type AppendStream, appendStream } from './calls/append-stream.ts'
 import { backendGroup, type GroupOptions } from './calls/backend-group.ts'
 import { type ItemResult, readBatch } from './calls/batches.ts'
-import { type Answer, type BackendLink, type Call, CallPath } from './calls/call.ts'
+import { type Answer, type BackendLink, type Call, CallPath, closedError } from './calls/call.ts'
 import { freshId48 } from './fresh-ids.ts'
 import type { Handler, ServeOptions } from './handlers/handler-api.ts'
 import type { LogicClientEvents } from './known-nodes.ts'
@@ -67,11 +67,6 @@ export interface NumberRange {
   readonly first: number
   readonly count: number
 }
-
-/** The result of one message of `appendAll`. */
-export type AppendResult =
-  | { readonly message: AppendOptions; readonly sent: Sent; readonly error?: undefined }
-  | { readonly message: AppendOptions; readonly sent?: undefined; readonly error: RingsetError }
 
 export interface UserRoutes {
   readonly uid: string
@@ -114,6 +109,7 @@ export class BackendCalls {
   readonly #users: UserChanges
   readonly #identity = new AppendIdentity()
   readonly #appends: OrderedAppends
+  readonly #closing = new AbortController()
   /** For the services of this package, which keep their data in records. */
   readonly recordPort: Pick<UserDataCalls, 'call'> & { wallMs(): number } = {
     call: (...request) => this.path.run('records', undefined, call => call.request(...request)),
@@ -144,6 +140,30 @@ export class BackendCalls {
     return this.path.run('append', options, call =>
       this.#store(call, this.#identity.message(message))
     )
+  }
+
+  /**
+   * Appends any number of messages with bounded memory, and yields their results in order. It reads
+   * at most 1,000 messages ahead. The first result with an `error` is the last, and the iteration
+   * then throws that error; a replay from there keeps each session in order. Leaving the loop stops
+   * the sending. After an abort or `close`, the iteration throws CANCELLED.
+   * @example
+   * ```ts
+   * const messages = ['ann', 'bob'].map(to => ({ uid: 'shop', to, body: 'Sale', key: 'sale-7' }))
+   * await logic.appendAll(messages)
+   * ```
+   */
+  appendAll(
+    messages: Iterable<AppendOptions> | AsyncIterable<AppendOptions>,
+    options: AppendAllOptions = {}
+  ): AppendStream {
+    return appendStream(messages, options, this.#closing.signal, (given, options, onFailure) => {
+      const message = this.#identity.message(given)
+      return this.path.run('append', options, call => {
+        call.onFailure = onFailure
+        return this.#store(call, message)
+      })
+    })
   }
 
   /**
@@ -205,7 +225,8 @@ export class BackendCalls {
   /**
    * The operations on a group: with the permissions of the user `uid`, or else with all. `join` and
    * `leave` need a user. With `key`, the same sequence of changes takes effect once, even if
-   * several processes make it. Throws BAD_SESSION.
+   * several processes make it, and a different one rejects with MESSAGE_ID_REUSED. Throws
+   * BAD_SESSION.
    */
   group(name: string, options: GroupOptions = {}): Group {
     return backendGroup(this.#link, this.path, name, options)
@@ -499,6 +520,7 @@ export class BackendCalls {
   /** Sends no more of the messages that wait for earlier ones. */
   protected stopSending(): void {
     this.#appends.close()
+    this.#closing.abort(closedError())
   }
 
   /** `kick`, `signOut`, `ban` or `unban`, with both of their results. */
@@ -579,29 +601,6 @@ export class LogicClient extends BackendCalls {
       const { setId: set, slotEpoch } = view.owner(slot)!
       return { epoch: view.epoch, slot, slotEpoch, set, leader: this.#links.nodes.leaderOf(set) }
     })
-  }
-
-  /**
-   * Appends any number of messages with bounded memory, and yields their results in order. It reads
-   * at most 1,000 messages ahead. A failed message has an `error`, and does not stop later ones.
-   * `timeoutMs` applies to each message. After an abort, the iteration throws CANCELLED.
-   * @example
-   * ```ts
-   * const messages = ['ann', 'bob'].map(to => ({ uid: 'shop', to, body: 'Sale', key: 'sale-7' }))
-   * for await (const { error } of logic.appendAll(messages)) if (error) throw error
-   * ```
-   */
-  appendAll(
-    messages: Iterable<AppendOptions> | AsyncIterable<AppendOptions>,
-    options: CallOptions = {}
-  ): AsyncIterableIterator<AppendResult> {
-    const { signal } = callOptions(options, 'appendAll.options')
-    const append = (message: AppendOptions): Promise<AppendResult> =>
-      this.append(message, options).then(
-        sent => ({ message, sent }),
-        error => ({ message, error })
-      )
-    return pipeline('appendAll.messages', messages, append, signal)
   }
 
   /** Adds a listener, and returns a function that removes it. */

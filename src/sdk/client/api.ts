@@ -540,7 +540,8 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
 
   /**
    * Sends many messages and yields their results in the same order. Takes further drafts only while
-   * fewer than 1,000 wait. A refused message does not end the loop.
+   * fewer than 1,000 wait. A refused message does not end the loop. Leaving the loop cancels the
+   * messages that still wait.
    */
   sendAll(
     drafts: Iterable<Draft> | AsyncIterable<Draft>,

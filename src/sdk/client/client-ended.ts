@@ -22,6 +22,12 @@ export function aborted(signal: AbortSignal): RingsetError {
   return new RingsetError('CANCELLED', 'the call was aborted', {}, signal.reason)
 }
 
+/** For the start of a call, when it certainly has had no effect. Throws CANCELLED. */
+export function refuseIfAborted(signal: AbortSignal | undefined): void {
+  if (!signal?.aborted) return
+  throw new RingsetError('CANCELLED', 'the call was aborted', { hasEffect: false }, signal.reason)
+}
+
 export function asRingsetError(error: unknown): RingsetError {
   return error instanceof RingsetError
     ? error

@@ -211,7 +211,8 @@ export interface CallOptions {
 export interface SendOptions extends CallOptions {
   /**
    * Idempotency key, at most 1,024 bytes: calls with the same key, from any run or device of the
-   * user, send one message. The cluster remembers the last 255 keys of a user in a session.
+   * user, send one message. The cluster remembers the keys of a user in a session for
+   * `limits.idempotencyWindowMs`, by default a day.
    */
   readonly key?: string | undefined
   /** Default: `text` for a string, `bytes` for a Uint8Array. Not for structured content. */

@@ -157,13 +157,16 @@ describe('the server API', () => {
     expect(await codeOf('send-message', { group: 'news', text: 'no sender' })).toBe('BAD_UID')
   })
 
-  it('refuses a batch whose keys the routers could forget before a retry', async () => {
-    const to = (uid: string) => Array(100).fill({ from: 'shop', to: uid, text: 'x' })
-    const messages = [...to('uma'), { from: 'shop', session: 'p2p/shop/uma', text: 'x' }]
-    expect((await post('send-messages', { messages }, admin, 'long')).status).toBe(400)
-    expect(await textsOf({ uid: 'uma', to: 'shop' })).toEqual([])
-    const wide = { messages: [...to('uma'), ...to('udo')] }
-    expect((await call('send-messages', wide, admin, 'wide')).failed).toBe(0)
+  it.each(['key', 'clientId'])('recognizes 256 replayed messages by their %s', async field => {
+    const messages = Array.from({ length: 257 }, (_, i) => ({
+      from: 'shop',
+      to: 'uma',
+      text: 'x',
+      [field]: field === 'key' ? `k${i}` : i + 1
+    }))
+    const { results, failed } = await call('send-messages', { messages })
+    const replayed = await call('send-messages', { messages: messages.slice(1) })
+    expect([failed, replayed.results]).toEqual([0, results.slice(1)])
   })
 
   it('marks a notice in an export, and answers a search without words with 400', async () => {

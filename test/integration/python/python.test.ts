@@ -40,6 +40,11 @@ describe('the logic client for Python', () => {
     expect(stderr).toMatch(/Ran 8 tests.*OK/s)
   })
 
+  it('queues a burst for as long as its set makes progress', async () => {
+    const { stderr } = await python(join(root, 'test/integration/python/bursts_test.py'))
+    expect(stderr).toMatch(/Ran 3 tests.*OK/s)
+  })
+
   it('has correct types', async () => {
     const cache = join(root, 'node_modules/.cache/mypy')
     const files = [join(pythonPackage, 'ringset'), join(root, 'docs/examples/drill-backend.py')]

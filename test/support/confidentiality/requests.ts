@@ -200,7 +200,8 @@ const plainFields = new Set(
   sdkVersion environment rotates deviceKey deviceName ifNew isSaved hours link url download hasVideo
   number hasEncoder hasFailed pieces received action generation feed sdp showsText type
   disposition expires reader deviceClass poller passive typing clientId knownChecksum
-  deferred localTime timeZone ringSeconds maxDurationSeconds days until format`.split(/\s+/)
+  deferred localTime timeZone ringSeconds maxDurationSeconds days until format allowPartial
+  digest`.split(/\s+/)
 )
 
 /** The holder of such a secret is no outsider, so the requests have a wrong one or none. */

@@ -25,12 +25,19 @@ const fewUsers = list(uid, groupLimits.readByMembers)
 export const groupKinds = {
   /**
    * `id`: random, and the same in each retry. `msgid`: of the event, or the newest one if nothing
-   * has `changed`; 0 if the user may not read that message.
+   * has `changed`; 0 if the user may not read that message. `digest`: present if `id` stands for
+   * an idempotency key. The sender hashes the change itself, because a logic may rewrite it.
    */
   ...request(
     'GROUP_CHANGE',
     128,
-    struct({ uid, session, id: id48(), change: groupChange }),
+    struct({
+      uid,
+      session,
+      id: id48(),
+      change: groupChange,
+      digest: added(optional(id48()), undefined)
+    }),
     struct({ msgid: uint(), changed: bool() }),
     fromUsers
   ),

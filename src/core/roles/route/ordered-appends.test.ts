@@ -71,6 +71,14 @@ describe('the appends of a back end to one session', () => {
     expect(harness.ends).toEqual(['NO_LEADER', ...Array(511).fill('TIMEOUT'), 'OVERLOADED'])
   })
 
+  it('report a final refusal after OUT_OF_ORDER, unless an attempt had no answer', () => {
+    const { requests, ends } = new Harness(3)
+    requests[1]!.onDone(new RingsetError('OUT_OF_ORDER', '', { doubtful: false }))
+    requests[2]!.onDone(new RingsetError('OUT_OF_ORDER', '', { doubtful: true }))
+    for (const i of [0, 3, 4]) requests[i]!.onDone(new RingsetError('TOO_MANY_KEYS'))
+    expect(ends).toEqual(['TOO_MANY_KEYS', 'TOO_MANY_KEYS', 'CANCELLED'])
+  })
+
   it('all end when the client is closed', () => {
     const harness = new Harness(600)
     harness.appends.close()

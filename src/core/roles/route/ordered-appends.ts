@@ -1,5 +1,5 @@
 import { getOrInsert } from '#base/collections/lookup.ts'
-import { RingsetError } from '#base/errors.ts'
+import { isFinalRefusal, RingsetError } from '#base/errors.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { parseSession } from '#protocol/session.ts'
 import { forwardedRefusal } from './message-refusal.ts'
@@ -18,6 +18,8 @@ class Append extends OrderedMessage {
   readonly deadlineAtMs: number
   readonly onDone: (result: RouteResult<'APPEND'>) => void
   signal: RequestOptions<'APPEND'>['signal']
+  /** An earlier attempt had no answer, and may still be stored. */
+  maybeDone = false
   /** The next call that waits for the window. */
   next: Append | undefined
 
@@ -125,8 +127,13 @@ export class OrderedAppends {
       signal: append.signal,
       onDone: result => {
         if (!(result instanceof RingsetError)) this.#finish(queue, append, result)
-        else if (result.code === 'OUT_OF_ORDER') queue.window.failed(append, 'due')
-        else this.#finish(queue, append, forwardedRefusal(result, isRetry))
+        else if (result.code === 'OUT_OF_ORDER') {
+          append.maybeDone ||= result.facts.doubtful === true
+          queue.window.failed(append, 'due')
+        } else {
+          const maybeDone = isFinalRefusal(result) ? append.maybeDone : isRetry
+          this.#finish(queue, append, forwardedRefusal(result, maybeDone))
+        }
         this.#pump(queue)
       }
     })

@@ -456,7 +456,8 @@ export class RouteClient {
     if (!isRetriedInTransit(code) || (pending.spansSlots && slotRefusals.has(code))) {
       if (code === 'OUT_OF_ORDER') this.#noteLeader(pending, from, received)
       const doubtful = carriesMessage(pending.kind) && pending.maybeDone
-      this.#finish(pending, refusal(new RingsetError(code, text, { retryAfterMs }), doubtful))
+      const facts = code === 'OUT_OF_ORDER' ? { retryAfterMs, doubtful } : { retryAfterMs }
+      this.#finish(pending, refusal(new RingsetError(code, text, facts), doubtful))
       return
     }
     if (pending.phase !== 'sent' || from !== pending.sentTo) {

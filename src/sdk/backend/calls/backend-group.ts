@@ -4,7 +4,7 @@ import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { groupSession } from '@ringset/core/protocol/session.ts'
 import { findReaders } from '@ringset/core/roles/route'
-import { type GroupCall, GroupHandle, type GroupKind } from '../../client/groups/group.ts'
+import { type GroupCall, GroupHandle } from '../../client/groups/group.ts'
 import type { Group } from '../../client/groups/group-api.ts'
 import type { CallOptions } from '../../client/message-api.ts'
 import { idOfKey } from '../../client/sending/message-key.ts'
@@ -62,7 +62,7 @@ export function backendGroup(
   const sendIn =
     (call: Call): GroupCall =>
     (kind, request) => {
-      const payload = { ...request, uid, ...identify(kind) } as never
+      const payload = { ...request, uid, ...identify(request) } as never
       if (kind === 'READ_BY') return readersOf(link, call, name, payload) as never
       return call.request(name, kind, payload) as never
     }
@@ -92,11 +92,21 @@ function readersOf(
   )
 }
 
-/** Gives the changes of a group the same ids in each sequence of calls with this key. */
-export function changeIds(key: string | undefined): (kind: GroupKind) => { id?: number } {
+/**
+ * Gives the changes of a group the same ids in each sequence of calls with this key, and the digest
+ * by which a router detects a reused key. Other requests get neither.
+ */
+export function changeIds(
+  key: string | undefined
+): (request: object) => { id?: number; digest?: number } {
   let changes = 0
-  return kind =>
-    key === undefined || kind !== 'GROUP_CHANGE'
-      ? {}
-      : { id: idOfKey(`${changes++}/${key}`) % 2 ** 48 }
+  return ({ change }: Partial<PayloadOf<'GROUP_CHANGE'>>) => {
+    if (key === undefined || change === undefined) return {}
+    const { action, uids, role, untilMs, invite } = change
+    const settings = Object.entries(change.settings).filter(([, value]) => value !== undefined)
+    const content = [action, uids.toSorted(), settings.sort(), role, untilMs, invite]
+    return { id: hash48(`${changes++}/${key}`), digest: hash48(JSON.stringify(content)) }
+  }
 }
+
+const hash48 = (text: string): number => idOfKey(text) % 2 ** 48

@@ -17,11 +17,15 @@ class World {
   perTick = Number.POSITIVE_INFINITY
   downSet = ''
   sealedSlot = -1
+  /** If set, this text is refused, and the order of a single session is enforced. */
+  refusedText: string | undefined
+  readonly stored: string[] = []
   readonly sent: Packet[] = []
   readonly calls: BackendCalls
   readonly route: RouteClient
   readonly #inbox: [to: string, Packet][] = []
   #msgid = 0
+  #position = 0
 
   constructor() {
     const env: RouteEnv = {
@@ -81,6 +85,13 @@ class World {
   #answer(to: string, request: Packet): Packet {
     const refuse = (code: ErrorCode) => answer(request, 'ERROR', errorPayload(code))
     if (request.slot === this.sealedSlot) return refuse('SLOT_SEALED')
+    if (request.kind === 'APPEND' && this.refusedText !== undefined) {
+      const { order, body } = request.payload
+      if (order!.after > this.#position) return refuse('OUT_OF_ORDER')
+      if (`${body}` === this.refusedText) return refuse('TOO_MANY_KEYS')
+      this.#position = order!.position
+      this.stored.push(`${body}`)
+    }
     if (request.kind !== 'LOOKUP')
       return answer(request, 'APPEND_OK', { msgid: ++this.#msgid, duplicate: false, atMs: 1 })
     const { uids } = request.payload
@@ -195,4 +206,51 @@ describe('a batch', () => {
     expect(await failed()).toEqual([])
     expect(world.sent.length).toBeGreaterThan(6)
   })
+})
+
+describe('appendAll', () => {
+  const notes = (count: number) => names(count).map(body => ({ uid: ofS1, to: ofS1, body }))
+  const outcomeOf = (stream: PromiseLike<number>) =>
+    within(
+      500,
+      Promise.resolve(stream).catch(error => error.code)
+    )
+
+  it('sends all messages when it is awaited', async () => {
+    expect(await outcomeOf(world.calls.appendAll(notes(3)))).toBe(3)
+    expect(world.sent).toHaveLength(3)
+  })
+
+  it.each([5, 127, 128])('stores nothing after the refused message %i', async position => {
+    world.refusedText = `user-${position}`
+    expect(await outcomeOf(world.calls.appendAll(notes(300)))).toBe('TOO_MANY_KEYS')
+    expect(world.stored).toEqual(names(position))
+  })
+
+  it('sends only the messages before an invalid one', async () => {
+    const messages = [...notes(2), null as never, ...notes(2)]
+    expect(await outcomeOf(world.calls.appendAll(messages))).toBe('INVALID_ARGUMENT')
+    expect(world.sent).toHaveLength(2)
+  })
+
+  it('skips a refused message with continueOnError, and still reports it', async () => {
+    world.refusedText = 'user-1'
+    const stream = world.calls.appendAll(notes(3), { continueOnError: true })
+    expect(await outcomeOf(stream)).toBe('TOO_MANY_KEYS')
+    expect(world.stored).toEqual(['user-0', 'user-2'])
+  })
+
+  it('sends nothing after its reader has left', async () => {
+    const stream = world.calls.appendAll(notes(900))
+    await within(10, stream.next())
+    await stream.return!()
+    const { length } = world.sent
+    await vi.advanceTimersByTimeAsync(500)
+    expect(world.sent).toHaveLength(length)
+  })
+})
+
+it('reports that a call with an aborted signal had no effect', async () => {
+  const kicked = world.calls.kick(ofS1, { signal: AbortSignal.abort() })
+  await expect(kicked).rejects.toMatchObject({ code: 'CANCELLED', outcome: 'not-done' })
 })

@@ -17,7 +17,7 @@ import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { WorkMeter } from '@ringset/core/protocol/work/work.ts'
 import type { RequestOptions, RouteClient, RouteEnv } from '@ringset/core/roles/route'
 import { callOptions } from '../../client/client-arguments.ts'
-import { aborted } from '../../client/client-ended.ts'
+import { aborted, refuseIfAborted } from '../../client/client-ended.ts'
 import type { CallOptions } from '../../client/message-api.ts'
 import { onAbort, unlessAborted } from '../../client/promises.ts'
 import type { Backlog, RoutingKey } from './backlog.ts'
@@ -82,7 +82,7 @@ export class CallPath {
   async #run<T>(method: string, given: unknown, body: (call: Call) => Promise<T>): Promise<T> {
     const options: CallOptions = given === undefined ? {} : callOptions(given, `${method}.options`)
     const { signal } = options
-    if (signal?.aborted) throw aborted(signal)
+    refuseIfAborted(signal)
     if (this.#calls >= maxCalls) {
       throw new RingsetError('OVERLOADED', `${maxCalls} calls are in progress`)
     }
@@ -98,6 +98,8 @@ export class CallPath {
 /** One call of a method. It may consist of several requests. */
 export class Call {
   readonly signal: AbortSignal | undefined
+  /** Runs as soon as a request fails, before the requests that wait behind it can be sent. */
+  onFailure: ((error: unknown) => void) | undefined
   readonly #link: BackendLink
   readonly #deadlineAtMs: number | undefined
 
@@ -166,6 +168,7 @@ export class Call {
         unwatch()
       }
       const fail = (error: unknown): void => {
+        if (!signal.aborted) this.onFailure?.(error)
         end()
         withdraw?.()
         reject(error)
@@ -180,6 +183,7 @@ export class Call {
         startedMs = clockStartMs()
         const onDone: RequestOptions<K>['onDone'] = result => {
           const isError = result instanceof RingsetError
+          if (isError && !signal.aborted) this.onFailure?.(result)
           end()
           if (isError) reject(result)
           else resolve((result as { payload: unknown }).payload as Answer<K>)

@@ -17,7 +17,7 @@ it('reads at most 1,000 items ahead, and closes the source when its reader leave
   const slow = (item: number) => new Promise(resolve => setImmediate(resolve, item))
   let taken = 0
   let ahead = 0
-  for await (const item of pipeline('items', endless(), slow, undefined)) {
+  for await (const item of pipeline('items', endless(), slow, [])) {
     ahead = Math.max(ahead, read - taken)
     if (item !== taken || ++taken === 5_000) break
   }
@@ -28,7 +28,7 @@ it('reads at most 1,000 items ahead, and closes the source when its reader leave
 it('yields results and notices an abort while the source is idle', async () => {
   const queue = new PassThrough({ objectMode: true })
   const stop = new AbortController()
-  const results = pipeline('items', queue, echo, stop.signal)
+  const results = pipeline('items', queue, echo, [stop.signal])
   queue.write('first')
   expect(await results.next()).toMatchObject({ value: 'first' })
   const next = results.next()
@@ -41,7 +41,7 @@ it('yields the results of sent items before an error of the source', async () =>
     yield 1
     throw new Error('broken')
   }
-  const results = pipeline('items', broken(), echo, undefined)
+  const results = pipeline('items', broken(), echo, [])
   expect(await results.next()).toMatchObject({ value: 1 })
   await expect(results.next()).rejects.toThrow('broken')
 })

@@ -1,5 +1,5 @@
 import { invalid } from '@ringset/core/protocol/arguments.ts'
-import { aborted } from '../client-ended.ts'
+import { refuseIfAborted } from '../client-ended.ts'
 import { onAbort } from '../promises.ts'
 
 /** Limit of messages whose result the application has not taken yet. */
@@ -8,35 +8,40 @@ const openMax = 1_000
 export type Source<T> = Iterable<T> | AsyncIterable<T>
 
 /**
+ * Sends one item, and must not reject. `halt` makes it the last one: later items are aborted at
+ * once, and the pipeline throws the error after this item's result.
+ */
+type Send<T, R> = (item: T, signal: AbortSignal, halt: (error: unknown) => void) => Promise<R>
+
+/**
  * Sends the items of a source concurrently, and yields their results in order. It reads at most
  * `openMax` items ahead. Results do not wait for the source, because a queue may deliver more only
  * after earlier items were acknowledged.
  *
  * After an abort or an error of the source, it yields the results of the items that it has sent,
- * and then throws.
+ * and then throws. If its reader leaves, it aborts them.
  * @param name of the source, for errors.
- * @param send must not reject.
  */
 export function pipeline<T, R>(
   name: string,
   source: Source<T>,
-  send: (item: T) => Promise<R>,
-  signal: AbortSignal | undefined
+  send: Send<T, R>,
+  signals: readonly (AbortSignal | undefined)[]
 ): AsyncGenerator<R, undefined> {
   const given = source as Partial<Iterable<T> & AsyncIterable<T>> | undefined
   if (!given?.[Symbol.asyncIterator] && !given?.[Symbol.iterator]) {
     throw invalid(name, 'an iterable of messages', source)
   }
-  return results(source, send, signal)
+  return results(source, send, signals)
 }
 
 async function* results<T, R>(
   source: Source<T>,
-  send: (item: T) => Promise<R>,
-  signal: AbortSignal | undefined
+  send: Send<T, R>,
+  signals: readonly (AbortSignal | undefined)[]
 ): AsyncGenerator<R, undefined> {
-  if (signal?.aborted) throw aborted(signal)
-  const open: Promise<R>[] = []
+  for (const signal of signals) refuseIfAborted(signal)
+  const open: { readonly stop: AbortController; result?: Promise<R> }[] = []
   let outcome: { readonly error?: unknown } | undefined
   // The reader waits only while `open` is full, and this generator only while it is empty.
   let wake = (): void => {}
@@ -48,16 +53,29 @@ async function* results<T, R>(
     outcome ??= how
     wake()
   }
+  const start = (item: T): void => {
+    const entry: (typeof open)[number] = { stop: new AbortController() }
+    open.push(entry)
+    entry.result = send(item, entry.stop.signal, error => {
+      if (entry.stop.signal.aborted) return
+      outcome = { error }
+      for (const { stop } of open.splice(open.indexOf(entry) + 1)) stop.abort(error)
+    })
+  }
+  const abort = (error?: Error): void => {
+    end({ error })
+    for (const { stop } of open) stop.abort(error?.cause)
+  }
   const read = async (): Promise<void> => {
     for await (const item of source) {
       if (outcome) return
-      open.push(send(item))
+      start(item)
       wake()
       if (open.length >= openMax) await change()
       if (outcome) return
     }
   }
-  const unwatch = onAbort(signal, error => end({ error }))
+  const unwatch = signals.map(signal => onAbort(signal, abort))
   read().then(
     () => end({}),
     error => end({ error })
@@ -66,15 +84,15 @@ async function* results<T, R>(
     while (open.length > 0 || !outcome) {
       if (open.length === 0) await change()
       else {
-        yield await open[0]!
-        void open.shift()
+        yield await open[0]!.result!
+        open.shift()
         wake()
       }
     }
     if ('error' in outcome) throw outcome.error
     return undefined
   } finally {
-    end({})
-    unwatch()
+    abort()
+    for (const stopWatching of unwatch) stopWatching()
   }
 }

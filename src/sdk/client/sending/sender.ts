@@ -15,7 +15,7 @@ import type {
   Sent
 } from '../api.ts'
 import { callOptions } from '../client-arguments.ts'
-import { aborted, notSent } from '../client-ended.ts'
+import { notSent, refuseIfAborted } from '../client-ended.ts'
 import type { Emitter } from '../emitter.ts'
 import { onAbort } from '../promises.ts'
 import { DecodedBody } from '../receiving/received-message.ts'
@@ -34,14 +34,14 @@ export function sendAll(
   given: CallOptions
 ): AsyncGenerator<DraftResult, undefined> {
   const options = callOptions(given, 'sendAll.options')
-  const send = (draft: Draft): Promise<DraftResult> => {
+  const send = (draft: Draft, signal: AbortSignal): Promise<DraftResult> => {
     const { body, key, type, ...recipient } = draft
-    return client.send(recipient, body, { ...options, key, type }).then(
+    return client.send(recipient, body, { ...options, signal, key, type }).then(
       sent => ({ draft, sent }),
       (error: RingsetError) => ({ draft, error })
     )
   }
-  return pipeline('sendAll.drafts', drafts, send, options.signal)
+  return pipeline('sendAll.drafts', drafts, send, [options.signal])
 }
 
 /** Checked arguments of `send`. */
@@ -152,7 +152,7 @@ export class Sender {
   ): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#ended !== undefined) throw notSent(this.#ended)
-      if (signal?.aborted) throw aborted(signal)
+      refuseIfAborted(signal)
       const onDone = (result: SendResult): void => {
         stopWatching?.()
         if (result instanceof RingsetError) reject(result)
@@ -220,7 +220,7 @@ export class Sender {
   #itemFor(request: SendRequest, id: number | undefined): OwnMessage {
     const { session, type, body, key, signal, timeoutMs } = request
     if (this.#ended !== undefined) throw notSent(this.#ended)
-    if (signal?.aborted) throw aborted(signal)
+    refuseIfAborted(signal)
     const { clock } = this.#options
     const clientMsgId = key === undefined ? (id ?? this.#newId()) : idOfKey(key)
     const atMs = Math.max(clock.wallMs(), this.#lastAtMs + 0.001)

@@ -7,7 +7,7 @@ from typing import TypeVar
 
 from .errors import RingsetError
 from .packets import Kind
-from .routing import SLOT_REFUSALS, Routing
+from .routing import SLOT_REFUSALS, Deadline, Routing
 from .table import Table
 from .wire import Reader, texts
 
@@ -55,7 +55,7 @@ async def read_batch(
     kind: Kind,
     keys: dict[str, str],
     read: Callable[[Reader], dict[str, T]],
-    deadline: float,
+    deadline: Deadline,
 ) -> Batch[T]:
     """`keys` has the routing key of each name.
 
@@ -81,7 +81,7 @@ async def read_batch(
                 results.update(dict.fromkeys(names, error))
 
     async def read_names(names: Iterable[str], slots_max: float) -> None:
-        table = await routing.ready(deadline)
+        table = await routing.ready(deadline.at)
         requests = _requests(table, {name: keys[name] for name in names}, slots_max)
         await asyncio.gather(*map(read_slots, requests))
 

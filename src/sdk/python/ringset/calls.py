@@ -17,7 +17,7 @@ from .errors import RingsetError
 from .handlers import Handlers
 from .instance import Instance, Options
 from .packets import Device, Kind, Order
-from .routing import Route, Routing
+from .routing import Deadline, Route, Routing
 from .sessions import FIRST_KEY_ID, checked, checked_uid, id_of_key, routing_key
 from .wire import Reader
 
@@ -85,10 +85,10 @@ class Calls:
         self._turns: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
 
     async def ready(self, timeout_s: float | None) -> None:
-        await self._routing.ready(self._deadline(timeout_s))
+        await self._routing.ready(self._deadline(timeout_s).at)
 
     async def serve(self, handlers: Handlers, options: Options, timeout_s: float | None) -> None:
-        deadline = self._deadline(timeout_s)
+        deadline = self._deadline(timeout_s).at
         table = await self._routing.ready(deadline)
         if self.instance:
             raise RingsetError("INVALID_ARGUMENT", "this client already serves handlers")
@@ -118,7 +118,7 @@ class Calls:
         await self._routing.close()
 
     async def route(self, uid: str, timeout_s: float | None) -> Route:
-        table = await self._routing.ready(self._deadline(timeout_s))
+        table = await self._routing.ready(self._deadline(timeout_s).at)
         return self._routing.route(table, checked_uid(uid))
 
     async def append(
@@ -137,7 +137,7 @@ class Calls:
             raise RingsetError("INVALID_ARGUMENT", "the key must be str")
         key_id = None if key is None else id_of_key(checked(key, _KEY_BYTES))
         checked_uid(uid)
-        async with self._turn(session, deadline):
+        async with self._turn(session, deadline) as deadline:
             if self._identity is None or not self._identity.has_ids:
                 self._identity = _Identity()
             identity = self._identity
@@ -180,22 +180,20 @@ class Calls:
         return await read_batch(self._routing, kind, keys, read, self._deadline(timeout_s))
 
     @asynccontextmanager
-    async def _turn(self, session: str, deadline: float) -> AsyncIterator[None]:
+    async def _turn(self, session: str, deadline: Deadline) -> AsyncIterator[Deadline]:
         """Waits for the earlier messages of a session, which may have later deadlines."""
-        turn = self._turns.setdefault(session, asyncio.Lock())
+        queue = self._turns.setdefault(session, asyncio.Lock())
         try:
-            async with asyncio.timeout_at(deadline):
-                await turn.acquire()
+            async with self._routing.turn(queue, routing_key(session), deadline) as renewed:
+                yield renewed
         except TimeoutError:
             raise RingsetError("OVERLOADED", "earlier messages of the session are open") from None
-        try:
-            yield
-        finally:
-            turn.release()
 
-    def _deadline(self, timeout_s: float | None) -> float:
-        left_s = self._timeout_s if timeout_s is None else checked_timeout(timeout_s)
-        return asyncio.get_running_loop().time() + left_s
+    def _deadline(self, timeout_s: float | None) -> Deadline:
+        now = asyncio.get_running_loop().time()
+        if timeout_s is None:
+            return Deadline(now + self._timeout_s, renewal_s=self._timeout_s)
+        return Deadline(now + checked_timeout(timeout_s))
 
 
 def checked_timeout(timeout_s: float) -> float:

@@ -5,8 +5,8 @@ import itertools
 import random
 import secrets
 from collections import defaultdict
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field, replace
 from typing import Protocol
 
@@ -54,6 +54,14 @@ class Route:
     """The node of the last known leader."""
 
 
+@dataclass(frozen=True)
+class Deadline:
+    at: float
+    """By the clock of the event loop."""
+    renewal_s: float = 0
+    """While the call waits its turn, each answer of its set leaves it this much time."""
+
+
 @dataclass
 class Request:
     key: str
@@ -78,6 +86,10 @@ class Request:
     failed: set[Router] = field(default_factory=set)
     """The replicas that have failed it since its last pause."""
     woken: asyncio.Event = field(default_factory=asyncio.Event)
+
+    @property
+    def is_open(self) -> bool:
+        return self.answer is None and _now() < self.deadline
 
 
 class Listener(Protocol):
@@ -104,6 +116,7 @@ class Routing:
         self._leaders: dict[str, Hint] = {}
         self._pending: dict[int, Request] = {}
         self._windows = defaultdict[str, asyncio.Semaphore](lambda: asyncio.Semaphore(_WINDOW))
+        self._served_at = defaultdict[str, float](float)
         self._failures: dict[str, RingsetError] = {}
         self._decided = asyncio.Event()
         self._links_changed = asyncio.Event()
@@ -137,22 +150,72 @@ class Routing:
         nodes = (each.node_id for each in table.routers[owner.set_id] if each.replica_id == leader)
         return Route(table.epoch, slot, owner.slot_epoch, owner.set_id, next(nodes, None))
 
+    def _set_of(self, key: str) -> str:
+        return self.table.owners[self.table.slot_of(key)].set_id if self.table else ""
+
+    @asynccontextmanager
+    async def turn(
+        self, queue: asyncio.Lock | asyncio.Semaphore, key: str, deadline: Deadline
+    ) -> AsyncIterator[Deadline]:
+        """Holds a place in a queue, and yields the renewed deadline. Raises TimeoutError.
+
+        A burst thus completes as long as its set makes progress, and fails together if it is down.
+        """
+        loop = asyncio.get_running_loop()
+
+        def due_at() -> float:
+            return max(deadline.at, self._served_at[self._set_of(key)] + deadline.renewal_s)
+
+        timer: asyncio.TimerHandle
+
+        def check() -> None:
+            nonlocal timer
+            if due_at() > _now():
+                timer = loop.call_at(due_at(), check)
+            else:
+                timeout.reschedule(_now())
+
+        async with asyncio.timeout(None) as timeout:
+            timer = loop.call_at(deadline.at, check)
+            try:
+                await queue.acquire()
+            finally:
+                timer.cancel()
+        try:
+            yield replace(deadline, at=due_at())
+        finally:
+            queue.release()
+
+    async def _ask_set(self, request: Request, table: Table, deadline: Deadline) -> None:
+        """Retries a request until it has an answer or has expired, or its slot has moved."""
+        set_id = self._set_of(request.key)
+        # A pause also holds its place, so that the window limits the retries.
+        async with self.turn(self._windows[set_id], request.key, deadline) as renewed:
+            request.deadline = renewed.at
+            async with asyncio.timeout_at(renewed.at):
+                while request.is_open and self._set_of(request.key) == set_id:
+                    try:
+                        await self._step(request, self.table or table)
+                    except RingsetError:
+                        # A final refusal is progress too.
+                        self._served_at[set_id] = _now()
+                        raise
+            if request.answer is not None:
+                self._served_at[set_id] = _now()
+
     async def call(
-        self, key: str, kind: Kind, payload: bytes, deadline: float, spans_slots: bool = False
+        self, key: str, kind: Kind, payload: bytes, deadline: Deadline, spans_slots: bool = False
     ) -> Reader:
         self._require_certificate()
-        table = await self.ready(deadline)
-        request = Request(key, kind, payload, deadline, spans_slots, sequence=next(self._sequences))
+        table = await self.ready(deadline.at)
+        sequence = next(self._sequences)
+        request = Request(key, kind, payload, deadline.at, spans_slots, sequence=sequence)
         self.counters.requests += 1
         self._pending[request.sequence] = request
         try:
             with suppress(TimeoutError):
-                async with asyncio.timeout_at(deadline):
-                    while request.answer is None and _now() < deadline:
-                        table = self.table or table
-                        # A pause also holds its place, so that the window limits the retries.
-                        async with self._windows[table.owners[table.slot_of(key)].set_id]:
-                            await self._step(request, self.table or table)
+                while request.is_open:
+                    await self._ask_set(request, table, replace(deadline, at=request.deadline))
         finally:
             del self._pending[request.sequence]
         if request.answer is not None:

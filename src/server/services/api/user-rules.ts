@@ -115,7 +115,9 @@ export function checkAsUser(
     throw new RingsetError('FORBIDDEN', `with this ${secret}, ${field} must be ${uid}`)
   }
   // Bots may send without a key.
-  const hasKey = (idempotencyKey ?? Reflect.get(request, 'clientId')) !== undefined
+  const hasKey =
+    (idempotencyKey ?? Reflect.get(request, 'clientId') ?? Reflect.get(request, 'key')) !==
+    undefined
   if (principal === 'user' && method.localName === 'sendMessage' && !hasKey) {
     const text = 'a message needs the header Idempotency-Key, with the same value in each retry'
     throw new RingsetError('BAD_REQUEST', text)

@@ -5,6 +5,7 @@ import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
 import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
 import { searchLimits } from '@ringset/core/protocol/packets/user-data-kinds.ts'
 import { checkUid, namesOfSession } from '@ringset/core/protocol/session.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
 import { emojiRule } from '@ringset/sdk/client/conversations/amendments.ts'
@@ -36,21 +37,24 @@ function bodyOf({ text, content, data }: Pick<SendRequest, 'text' | 'content' | 
   return oneOf<unknown>({ text, content, data }) as Body
 }
 
-async function send(request: SendRequest, { actor }: Call, key: string | undefined) {
-  const { from: uid, notice, clientId, deferred = false } = request
+async function send(request: SendRequest, { actor, caller }: Call, callKey: string | undefined) {
+  const { from: uid, notice, clientId, key = callKey, deferred = false } = request
   const message = { uid, session: sessionAt(uid, request), body: bodyOf(request), notice, deferred }
   if (clientId !== undefined) {
+    oneOf({ clientId, key: request.key })
     // Routers treat these ids as keys, which belong to the user and not to a device.
     const clientMsgId = firstKeyId + inRange('clientId', clientId, 1, firstKeyId - 1)
-    return await actor.append({ ...message, deviceId: 'api', clientMsgId })
+    // A user's device generates an id for every message, and never replays it late.
+    const hasKey = caller.actsAs === undefined || caller.bot !== undefined
+    return await actor.append({ ...message, deviceId: 'api', clientMsgId, hasKey })
   }
   return await actor.append(key === undefined ? message : { ...message, key })
 }
 
 /**
- * Limit of the messages of one sender to one conversation in a batch with an `Idempotency-Key`.
- * Routers remember only that sender's last 255 values of `clientId`, and before cluster version 4.0
- * as many keys. The rest is for other calls before the retry.
+ * Limit of the messages of one sender to one conversation in a batch with keys, before cluster
+ * version 4.0. Routers then remember only that sender's last 255 keys. The rest is for other calls
+ * before the retry.
  */
 const keyedBatchItems = 100
 
@@ -65,8 +69,8 @@ function checkRepeatable(messages: readonly SendRequest[]): void {
     if (count > keyedBatchItems) {
       throw new RingsetError(
         'BAD_REQUEST',
-        `with an Idempotency-Key, a batch has at most ${keyedBatchItems} messages of one sender ` +
-          `to ${session}; divide it, and complete each part before the next`
+        `until the upgrade is finalized, a batch with keys has at most ${keyedBatchItems} ` +
+          `messages of one sender to ${session}; complete each part before the next`
       )
     }
   }
@@ -140,8 +144,10 @@ export const messageMethods = {
     names: ({ messages }) => messages.flatMap(names),
     authors: ({ messages }) => messages.map(({ from }) => from),
     async run({ messages }, call) {
-      const hasKeys = call.idempotency !== undefined || messages.some(one => one.clientId)
-      if (hasKeys) checkRepeatable(messages)
+      const hasKeys =
+        call.idempotency !== undefined || messages.some(one => one.clientId ?? one.key)
+      if (hasKeys && !hasLevel(call.table().table, featureLevels.keptKeys))
+        checkRepeatable(messages)
       const results = await Promise.all(
         messages.map((message, i) =>
           send(message, call, call.idempotency && `${call.idempotency.id}/${i}`).then(

@@ -7,7 +7,6 @@ import { issuedGuestOrigin } from '@ringset/core/protocol/table/access/credentia
 import { signToken } from '@ringset/net/clients/cluster-tokens.ts'
 import { apiOrigin, operatorOrigin } from '@ringset/net/clients/token.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { isRetired, refuseRetired } from '../../foundation/users/retired-uids.ts'
@@ -18,6 +17,7 @@ import { type Call, inRange, type Methods, ownsItem, requireIsolation } from '..
 import { checkUser } from '../mistaken-uids.ts'
 import { namePage } from '../name-pages.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
+import { problemOf } from '../problem.ts'
 import { roleGuard } from './account-methods.ts'
 
 const ttlSecondsMax = 31_536_000
@@ -120,13 +120,18 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
   }
 }
 
-async function usersOf({ asBackend }: Call, uids: readonly string[]) {
-  return allAnswered(await asBackend().lookup(uids)).map(({ uid, routes, bannedSinceMs }) => ({
-    uid,
-    online: routes.length > 0,
-    devices: routes.map(route => ({ ...route, deviceClass: route.class })),
-    bannedSinceMs: bannedSinceMs || undefined
-  }))
+async function usersOf({ asBackend }: Call, uids: readonly string[], allowsPartial = false) {
+  return (await asBackend().lookup(uids)).map(({ uid, routes = [], bannedSinceMs, error }) => {
+    // A caller that does not expect `problem` would take the user for offline and not banned.
+    if (error && !allowsPartial) throw error
+    return {
+      uid,
+      online: routes.length > 0,
+      devices: routes.map(route => ({ ...route, deviceClass: route.class })),
+      bannedSinceMs: bannedSinceMs || undefined,
+      problem: error && problemOf(error)
+    }
+  })
 }
 
 /**
@@ -188,7 +193,9 @@ export const userMethods = {
   },
   getUsers: {
     names: ({ uids }) => uids,
-    run: async ({ uids }, call) => ({ users: await usersOf(call, uids) })
+    run: async ({ uids, allowPartial }, call) => ({
+      users: await usersOf(call, uids, allowPartial)
+    })
   },
   listUsers: {
     names: () => [],

@@ -69,7 +69,7 @@ export class UserCalls {
   group(name: string, { key }: Own<GroupOptions> = {}): Group {
     const identify = changeIds(key)
     const call: GroupCall = (kind, request) =>
-      this.request(name, kind, { ...request, ...identify(kind) } as never) as never
+      this.request(name, kind, { ...request, ...identify(request) } as never) as never
     return new GroupHandle(name, call)
   }
 

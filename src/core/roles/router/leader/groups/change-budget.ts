@@ -1,11 +1,10 @@
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { Limiter } from '#limits/limiter.ts'
-import { firstKeyId } from '#protocol/message-key.ts'
 import { encodeGroupEvent, groupLimits } from '#protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { workOfValue } from '#protocol/work/work.ts'
 import type { RouterLimits } from '../../limits.ts'
-import { changeSender } from '../../state/commands/group-commands.ts'
+import { ChangeIds } from '../../state/groups/change-ids.ts'
 import { decide } from '../../state/groups/group-rules.ts'
 import { isPresent } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
@@ -42,10 +41,11 @@ export class ChangeBudget {
   }
 
   /** Refuses a change of a user or a back end if the tenant of the group has reached its quota. */
-  tenantRefusal({ uid, session, id, change }: PayloadOf<'GROUP_CHANGE'>): ErrorCode | undefined {
+  tenantRefusal(payload: PayloadOf<'GROUP_CHANGE'>): ErrorCode | undefined {
+    const { session, change } = payload
     if (freeActions.has(change.action) || !this.#limits.retention.quotas?.length) return undefined
     const isDemotion = change.action === 'role' && change.role === 'member'
-    if (isDemotion || this.#isRetry(uid, session, id)) return undefined
+    if (isDemotion || this.#isRetry(payload)) return undefined
     const { slot } = sessionRowOf(this.#parts, session)
     // Moderation must go on, and the deactivation of an owner gives the group to another member.
     const atQuota = ['role', 'mute', 'update'].includes(change.action) ? 'rationed' : 'refused'
@@ -53,20 +53,19 @@ export class ChangeBudget {
     return isExceeded ? 'STORAGE_QUOTA_EXCEEDED' : undefined
   }
 
-  #isRetry(uid: string, session: string, id: number): boolean {
+  #isRetry(payload: PayloadOf<'GROUP_CHANGE'>): boolean {
     const { machine, rows } = this.#parts
-    const sent = machine.dedup.get(rows, sessionRowOf(this.#parts, session), changeSender(uid))
-    return machine.dedup.find(sent, firstKeyId + id) > 0
+    return (
+      new ChangeIds(machine, rows, sessionRowOf(this.#parts, payload.session), payload).find() !== 0
+    )
   }
 
   /**
    * Counts a change, or returns its refusal. Call `giveBack` if it has had no effect.
    * @param isSettled no command of the group is being logged, so its rows predict the result.
    */
-  take(
-    { uid, session, id, change }: PayloadOf<'GROUP_CHANGE'>,
-    isSettled: boolean
-  ): ErrorCode | { giveBack(): void } {
+  take(payload: PayloadOf<'GROUP_CHANGE'>, isSettled: boolean): ErrorCode | { giveBack(): void } {
+    const { uid, session, change } = payload
     const {
       env,
       machine: { groups },
@@ -78,7 +77,7 @@ export class ChangeBudget {
     }
     if (uid === '' || freeActions.has(change.action)) return { giveBack }
     const group = sessionRowOf(this.#parts, session)
-    if (this.#isRetry(uid, session, id)) return { giveBack }
+    if (this.#isRetry(payload)) return { giveBack }
     const request = { uid, change, wallMs: env.wallMs(), membersMax: groupLimits.members }
     if (isSettled && typeof decide({ groups, rows, group }, request) !== 'object')
       return { giveBack }

@@ -6,7 +6,7 @@ import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import { checkUid, isGroup, parseSession } from '#protocol/session.ts'
 import { isClosedTo } from '#protocol/table/access/access-rules.ts'
-import { hasLevel } from '#protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { AppendRouting } from '../../state/commands/append.ts'
 import { commandError, isCommandError } from '../../state/commands/command.ts'
@@ -150,7 +150,9 @@ export class GroupRequests {
     }
     const routing = { slot, slotEpoch, targetSets, ...this.#placement(slots) }
     const sizes = { membersMax: groupLimits.members, largeAbove: this.#limits.largeGroupAbove }
-    writeCommand(writer, 'largeGroupChange', { ...routing, ...payload, ...sizes })
+    const fields = { ...routing, ...payload, ...sizes, keysMax: this.#limits.idempotencyKeys }
+    const keepsKeys = hasLevel(env.table().table, featureLevels.keptKeys)
+    writeCommand(writer, keepsKeys ? 'keyedGroupChange' : 'largeGroupChange', fields)
     this.#proposals.own(result => {
       this.#end(session, unapplied)
       const changed = !isCommandError(result) && (result as { changed: boolean }).changed

@@ -11,17 +11,13 @@ import {
 import { name, type ReadState, session, uid } from '#protocol/packets/layouts.ts'
 import { messageKinds } from '#protocol/packets/message-header.ts'
 import { isGroup } from '#protocol/session.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import { slotOfKey } from '#protocol/table/slot-of.ts'
+import { ChangeIds } from '../groups/change-ids.ts'
 import { introductionId } from '../groups/group-copies.ts'
 import { type GroupRows, restatedPart } from '../groups/group-events.ts'
 import { reserveName, updateListing } from '../groups/group-records.ts'
-import {
-  type ChangeRequest,
-  decide,
-  isBeingRestated,
-  retryLater,
-  updateOutsiders
-} from '../groups/group-rules.ts'
+import { decide, isBeingRestated, retryLater, updateOutsiders } from '../groups/group-rules.ts'
 import { isPresent, type Member, mayRead } from '../groups/member.ts'
 import { unpack } from '../groups/packed-members.ts'
 import type { Replacement } from '../groups/replaced-buckets.ts'
@@ -29,7 +25,6 @@ import { GroupParticipant } from '../participants/group-participant.ts'
 import { readStateOf } from '../participants/participant.ts'
 import { watchGroupChange } from '../revocations/session-revocations.ts'
 import type { RouterState } from '../router-state.ts'
-import { keyWindow } from '../sessions/dedup.ts'
 import { emptyState } from '../sessions/session-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { getMessage } from '../sessions/timelines.ts'
@@ -59,12 +54,6 @@ interface ChangeResult {
   readonly changed: boolean
 }
 
-/**
- * The name under which `Dedup` stores the changes of a user. Neither a device nor the stream of a
- * back end has such a name.
- */
-export const changeSender = (uid: string): string => `\0g${Buffer.from(uid).toString('latin1')}`
-
 const changeFields = {
   ...owned,
   ...placement,
@@ -75,6 +64,12 @@ const changeFields = {
   change: groupChange
 }
 const changeLayout = struct(changeFields)
+const largeChangeFields = { ...changeFields, membersMax: uint(), largeAbove: uint() }
+const keyedChangeLayout = struct({
+  ...largeChangeFields,
+  digest: optional(id48()),
+  keysMax: uint()
+})
 
 /** One command examines the slots of this many members. */
 const introducedPerEntry = 1_024
@@ -105,7 +100,16 @@ export const groupCommands = {
   largeGroupChange: ownerCommand({
     number: 38,
     names: namesIn.session,
-    layout: struct({ ...changeFields, membersMax: uint(), largeAbove: uint() }),
+    layout: struct(largeChangeFields),
+    apply: changeGroup
+  }),
+
+  /** Like `largeGroupChange`, but it keeps idempotency keys for a time: see `ChangeIds`. */
+  keyedGroupChange: ownerCommand({
+    number: 155,
+    level: featureLevels.keptKeys,
+    names: namesIn.session,
+    layout: keyedChangeLayout,
     apply: changeGroup
   }),
 
@@ -259,8 +263,7 @@ export const groupCommands = {
 
 function changeGroup(
   state: RouterState,
-  fields: ValueOf<typeof changeLayout> &
-    Pick<ChangeRequest, 'membersMax'> & { largeAbove?: number },
+  fields: ValueOf<typeof changeLayout> & Partial<ValueOf<typeof keyedChangeLayout>>,
   entry: AppliedEntry
 ): ChangeResult | CommandError {
   const {
@@ -274,17 +277,19 @@ function changeGroup(
     change,
     largeAbove = Infinity
   } = fields
-  const { groups, copies, dedup, sessions } = state
+  const { groups, copies, sessions } = state
   const { rows, wallMs } = entry
   const row = sessions.get(rows, slot, session)
   const clientMsgId = firstKeyId + id
-  const seen = dedup.get(rows, row, changeSender(uid))
-  const before = dedup.find(seen, clientMsgId)
+  const ids = new ChangeIds(state, rows, row, fields)
+  const before = ids.find()
+  if (typeof before === 'string') return commandError(before)
   const at = { groups, rows, group: row }
   if (before > 0) return resultFor(at, uid, repeatedResult(entry, row, before, clientMsgId))
   const request = { ...fields, wallMs }
   const event = decide(at, request)
   if (typeof event === 'string') return commandError(event)
+  if (ids.isFull(fields.keysMax)) return commandError('TOO_MANY_KEYS')
   if (event !== undefined && groups.info(rows, row).isLarge) {
     beginEra(state, entry, row, targetSets)
     if (isBeingRestated(at)) return commandError(retryLater)
@@ -316,8 +321,7 @@ function changeGroup(
   if (setsListing(change, event)) updateListing(state, entry, row)
   // The id is stored even if nothing has changed, because a late retry must not undo what has
   // happened since.
-  dedup.add(seen, clientMsgId, row.latest, keyWindow)
-  dedup.save(seen)
+  ids.add(entry)
   return resultFor(at, uid, { msgid: row.latest, changed })
 }
 

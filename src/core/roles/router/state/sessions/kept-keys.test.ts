@@ -2,6 +2,7 @@ import { twoSetTable } from '@ringset/test/support/router-table.ts'
 import { UserWorld } from '@ringset/test/support/user-world.ts'
 import { expect, it } from 'vitest'
 import { firstKeyId } from '#protocol/message-key.ts'
+import { blankChange } from '#protocol/packets/group-layouts.ts'
 import { parseSession } from '#protocol/session.ts'
 import { compileTable } from '#protocol/table/compile-table.ts'
 import { oldestLevel } from '#protocol/table/feature-level.ts'
@@ -96,4 +97,40 @@ it.each([
   expect(sendAll([1, 2, 1], { hasKey })).toEqual([1, 2, 1])
   world.pass(1_000)
   expect(rowsOf('s1')).toEqual([])
+})
+
+function setUpGroup(...options: Parameters<typeof setUp>) {
+  const { world, ann, bob } = setUp(...options)
+  const change = (action: 'create' | 'add' | 'remove', id: number, digest?: number) => {
+    const request = { uid: ann, session: 'group/team', id, digest }
+    const result = world.request('GROUP_CHANGE', {
+      ...request,
+      change: { ...blankChange, action, uids: [bob] }
+    })
+    return typeof result === 'string' ? result : result.msgid
+  }
+  change('create', 1_000)
+  return { world, change, isMember: () => world.send(bob, 'group/team', 'hi') !== 'NOT_MEMBER' }
+}
+
+it('does not restore a removed member when many group changes are replayed', () => {
+  const { change, isMember } = setUpGroup()
+  for (const id of batch) change('add', id, 7)
+  change('remove', 1_001)
+  for (const id of batch) change('add', id, 7)
+  // A client of version 3.0 sends no digest.
+  change('add', 1)
+  expect(isMember()).toBe(false)
+})
+
+it('never reports a different group change under a used key as done', () => {
+  const { world, change, isMember } = setUpGroup({ idempotencyWindowMs: 5_000, idempotencyKeys: 1 })
+  change('add', 1, 7)
+  expect(change('remove', 1, 8)).toBe('MESSAGE_ID_REUSED')
+  expect(change('remove', 2, 8)).toBe('TOO_MANY_KEYS')
+  world.pass(15_000)
+  expect(change('remove', 1, 8)).toBe(2)
+  world.pass(15_000)
+  expect(change('add', 1, 7)).toBe(1)
+  expect(isMember()).toBe(false)
 })

@@ -16,7 +16,7 @@
  */
 
 import { ByteReader } from '#base/bytes.ts'
-import { list, struct, uint, type ValueOf } from '#base/fields.ts'
+import { id48, list, optional, struct, uint, type ValueOf } from '#base/fields.ts'
 import { escapeUid } from '#protocol/session.ts'
 import { rowContent } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
@@ -32,8 +32,8 @@ const bucketFields = struct({
   /** Only the root has these two: the number of keys in the tree, and its deepest level. */
   count: uint(),
   depth: uint(),
-  /** In the order of their arrival. */
-  keys: list(struct({ id: uint(), msgid: uint(), atMs: uint() }))
+  /** In arrival order. Only a group change has a `digest`, since it may store no message. */
+  keys: list(struct({ id: uint(), msgid: uint(), atMs: uint(), digest: optional(id48()) }))
 })
 type Bucket = ValueOf<typeof bucketFields>
 type KeptKey = Bucket['keys'][number]
@@ -75,14 +75,18 @@ export class KeptKeys {
 
   /** The msgid of the message with this key; 0 if the key is unknown. */
   find(rows: RowReader, at: SessionRef, uid: string, id: number): number {
+    return this.get(rows, at, uid, id)?.msgid ?? 0
+  }
+
+  get(rows: RowReader, at: SessionRef, uid: string, id: number): KeptKey | undefined {
     const rootId = rootOf(at, uid)
     const { depth } = this.#buckets.ofSlot(rows, at.slot, rootId)
     for (let level = 0; level <= depth; level++) {
       const { keys } = this.#buckets.ofSlot(rows, at.slot, rootId + pathOf(id, level))
       const found = keys.find(key => key.id === id)
-      if (found !== undefined) return found.msgid
+      if (found !== undefined) return found
     }
-    return 0
+    return undefined
   }
 
   /** Adds a key that `find` does not know. */

@@ -1,0 +1,75 @@
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import * as rules from '@ringset/core/protocol/arguments.ts'
+import type { Sent } from '../../client/api.ts'
+import { callOptions } from '../../client/client-arguments.ts'
+import type { CallOptions } from '../../client/message-api.ts'
+import { pipeline, type Source } from '../../client/sending/pipeline.ts'
+import type { AppendOptions } from '../append.ts'
+
+/** The result of one message of `appendAll`. */
+export type AppendResult =
+  | { readonly message: AppendOptions; readonly sent: Sent; readonly error?: undefined }
+  | { readonly message: AppendOptions; readonly sent?: undefined; readonly error: RingsetError }
+
+/** The options of `appendAll`. `timeoutMs` applies to each message. */
+export interface AppendAllOptions extends CallOptions {
+  /** Keeps sending after a failed message, whose replay is then stored after later ones. */
+  readonly continueOnError?: boolean | undefined
+}
+
+/**
+ * Iterate it for the result of each message, or await it for their number. Awaiting rejects with
+ * the first error. Nothing is sent before either begins.
+ */
+export type AppendStream = AsyncIterableIterator<AppendResult> & PromiseLike<number>
+
+type OnFailure = (error: unknown) => void
+
+/**
+ * See `LogicClient.appendAll`.
+ *
+ * A router stores a message only after the predecessor that it names. So nothing overtakes a failed
+ * message, provided that its successors are aborted before they are resent without that name.
+ * @param append must therefore call `onFailure` synchronously.
+ */
+export function appendStream(
+  messages: Source<AppendOptions>,
+  { continueOnError = false, ...options }: AppendAllOptions,
+  closed: AbortSignal,
+  append: (message: AppendOptions, options: CallOptions, onFailure?: OnFailure) => Promise<Sent>
+): AppendStream {
+  const { signal, timeoutMs } = callOptions(options, 'appendAll.options')
+  rules.flag(continueOnError, 'appendAll.options.continueOnError')
+  const send = async (
+    message: AppendOptions,
+    signal: AbortSignal,
+    halt: OnFailure
+  ): Promise<AppendResult> => {
+    const onFailure = continueOnError ? undefined : halt
+    try {
+      return { message, sent: await append(message, { signal, timeoutMs }, onFailure) }
+    } catch (error) {
+      // It may have failed before it made a request.
+      onFailure?.(error)
+      return { message, error: error as RingsetError }
+    }
+  }
+  const results = pipeline('appendAll.messages', messages, send, [signal, closed])
+  let drained: Promise<number> | undefined
+  const then: AppendStream['then'] = (resolve, reject) => {
+    drained ??= drain(results)
+    return drained.then(resolve, reject)
+  }
+  return Object.assign(results, { then })
+}
+
+async function drain(results: AsyncIterable<AppendResult>): Promise<number> {
+  let count = 0
+  let firstError: RingsetError | undefined
+  for await (const { error } of results) {
+    count++
+    firstError ??= error
+  }
+  if (firstError) throw firstError
+  return count
+}
