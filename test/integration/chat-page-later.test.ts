@@ -101,7 +101,7 @@ it('a message is scheduled, changed and cancelled', async () => {
 })
 
 it('a lost answer schedules one message, which its conversation shows and can send now', async () => {
-  const path = '**/v1/scheduled/messages'
+  const path = '**/v1/schedule-message'
   const context = phone.page.context()
   await context.route(path, route =>
     route

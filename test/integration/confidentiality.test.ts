@@ -149,7 +149,7 @@ const mayJoin = ({ caller, place }: Scene): boolean =>
   !['removed', 'guest'].includes(caller.relation)
 
 const readingRoutes =
-  /^GET |\/(profiles|profile-picture|find-\w+|streams|commands|list|sync|groups-with-guests)$/
+  /^GET |\/(profiles|profile-picture|find-\w+|streams|commands|list(-guests|-scheduled|-team-links)?|sync|groups-with-guests)$/
 const changingKinds = /^(SEND|ROOM_SEND|GROUP_CHANGE|RETENTION|SETTINGS|PRIVACY|VISIBILITY)$/
 
 function onlyReads(operation: Operation): boolean {

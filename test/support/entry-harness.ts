@@ -69,6 +69,7 @@ export class EntryHarness {
     const tokenKeys = { value: this.tokenKeys, onChange: () => {} }
     const log = { ...silentLog, info: this.#record, warn: this.#record, error: this.#record }
     const server = await startEntryServer({
+      callMethod: async (call, name, request) => ({ call, name, request }),
       at: { host: '127.0.0.1', port: this.port },
       certificate,
       pages: { origins, loopback: parsed.signIn === 'demo', entryPoints: [] },

@@ -1,4 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { checkUid, namesOfSession } from '@ringset/core/protocol/session.ts'
 import {
   type Call,
@@ -15,7 +16,12 @@ import { Schedule, type Visibility } from './schedule.ts'
  * The id of a new item. Each retry of a call with an `Idempotency-Key` has the same id, at any
  * server.
  */
-function newId({ idempotency }: Call): string {
+function newId({ caller, idempotency }: Call, chosen: string | undefined): string {
+  if (chosen !== undefined) {
+    // By guessing ids, a key could find items outside its tenant.
+    if (caller.actsAs && /^[\w-]{1,64}$/.test(chosen)) return chosen
+    throw new RingsetError('BAD_REQUEST', 'only a user can choose an id, of 1 to 64 of A-Za-z0-9_-')
+  }
   const seed = idempotency?.contentId ?? randomBytes(16)
   return createHash('sha256').update(seed).digest('hex').slice(0, 24)
 }
@@ -41,18 +47,22 @@ export const scheduleMethods = {
       checkUid(from)
       const message = { session: sessionAt(from, request), body: oneOf<unknown>({ text, content }) }
       const draft = { ...message, atMs, localTime, timeZone, kind: 'message' } as const
-      return await new Schedule(call, call.caller.signInId).add(from, newId(call), draft)
+      return await new Schedule(call, call.caller.signInId).add(
+        from,
+        newId(call, request.id),
+        draft
+      )
     }
   },
   createReminder: {
     users,
     audit: { of: 'people', title: ({ uid }) => `Set a reminder for ${uid}` },
     names: ({ uid, about }) => [uid, ...(about ? namesOfSession(about.session) : [])],
-    async run({ uid, text: body, about, atMs, localTime, timeZone }, call) {
+    async run({ uid, id, text: body, about, atMs, localTime, timeZone }, call) {
       checkUid(uid)
       const draft = { body, atMs, localTime, timeZone, kind: 'reminder' } as const
       const ref = about && { session: about.session, msgid: about.msgid }
-      return await new Schedule(call).add(uid, newId(call), { ...draft, about: ref })
+      return await new Schedule(call).add(uid, newId(call, id), { ...draft, about: ref })
     }
   },
   listScheduled: {

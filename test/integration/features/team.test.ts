@@ -299,3 +299,38 @@ describe('a tenant that is removed', () => {
     expect(await joinAs(next.code, 'ada')).toMatchObject({ uid: 'co-ada' })
   })
 })
+
+describe('the methods at the entry point', () => {
+  it('refuse the fields that only the server API accepts', async () => {
+    for (const [path, request] of [
+      ['admin/invite-account', { uid: 'eve', role: 'administrator' }],
+      ['admin/invite', { user: 'eve', role: 'administrator' }],
+      ['admin/invite-account', { uid: 'eve', ttl_seconds: 5 }],
+      ['admin/create-team-link', { limit: 1, prefix: 'acme-' }],
+      ['list-scheduled', { uid: 'viewer' }]
+    ] as const) {
+      expect((await call(path, request, root)).code, path).toBe('BAD_REQUEST')
+    }
+  })
+
+  it('keep the paths and answers of version 3.0', async () => {
+    const read = async (path: string) =>
+      (await get(`${url}/v1/${path}`, { authorization: `Bearer ${root}` })).body
+    const item = { id: 'a', session: 'group/all', atMs: Date.now() + 3_600_000 }
+    await call('scheduled/messages', { ...item, text: 'one' }, root)
+    await call('schedule-message', { ...item, text: 'a retry' }, root)
+    await call('scheduled/change', { id: 'a', content: { text: 'two' } }, root)
+    await call('scheduled/reminders', { id: 'b', atMs: item.atMs }, root)
+    expect(await call('scheduled/cancel', { id: 'b' }, root)).toEqual({})
+    expect(await read('scheduled')).toEqual([
+      { ...item, kind: 'message', state: 'waiting', content: { text: 'two' } }
+    ])
+
+    const { id } = await call('admin/team-links', { limit: 1, ttlSeconds: 60 }, root)
+    const foreign = await api.createTeamLink({ limit: 1, prefix: 'acme-' })
+    const listed = JSON.stringify(await read('admin/team-links'))
+    expect([listed.includes(id), listed.includes(foreign.id)]).toEqual([true, false])
+    expect(await call('admin/team-links/revoke', { id }, root)).toEqual({})
+    expect(await call('admin/guests/list', {}, root)).toMatchObject({ guests: [] })
+  })
+})

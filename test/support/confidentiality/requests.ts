@@ -143,7 +143,9 @@ const values: Readonly<Record<string, Values>> = {
   'POST /v1/link-preview.url': always('http://127.0.0.1:1/'),
   'POST /v1/add-preview.link': always('https://example.org/'),
   'DELETE /v1/devices/{id}.id': ({ world }) => [world.ids.signIn],
-  'POST /v1/admin/team-links/revoke.id': ({ world }) => [world.ids.teamLink],
+  'POST /v1/admin/invite-account.uid': always(victim),
+  'POST /v1/admin/invite-guest.uid': always(victim),
+  'POST /v1/admin/revoke-team-link.id': ({ world }) => [world.ids.teamLink],
   'POST /v1/webhooks/remove.id': ({ place }) => [place.webhookId],
   'PUT /v1/push/subscriptions/{deviceId}.endpoint': ({ world, caller }) => [
     world.push.subscription(caller.uid).endpoint
@@ -157,10 +159,10 @@ const values: Readonly<Record<string, Values>> = {
       ({ place }) => [place.callId]
     ])
   ),
-  'POST /v1/scheduled/messages.id': () => [`${++lastNumber}`],
-  'POST /v1/scheduled/reminders.id': () => [`${++lastNumber}`],
-  'POST /v1/scheduled/change.id': ({ world }) => [world.ids.changed],
-  'POST /v1/scheduled/cancel.id': ({ world }) => [world.ids.cancelled],
+  'POST /v1/schedule-message.id': () => [`${++lastNumber}`],
+  'POST /v1/create-reminder.id': () => [`${++lastNumber}`],
+  'POST /v1/update-scheduled.id': ({ world }) => [world.ids.changed],
+  'POST /v1/cancel-scheduled.id': ({ world }) => [world.ids.cancelled],
   'GET /console/api/user.name': always(victim),
   'GET /console/api/group.name': named,
   'GET /console/api/group-members.name': ({ place }) => [`group=${place.name}`],
@@ -265,8 +267,9 @@ export function requestsOf(operation: Operation, scene: Scene): Record<string, u
     plain[field] = first ?? (isOmitted ? undefined : (others.shift() ?? plainValue(fieldShape)))
     variations.push(...others.map((value): [string, unknown] => [field, value]))
   }
+  const isMethod = operation.family === 'api' || /schedule/.test(operation.name)
   const without = (request: Record<string, unknown>, kept?: string) => {
-    for (const all of operation.family === 'api' ? alternatives : []) {
+    for (const all of isMethod ? alternatives : []) {
       const chosen = all.includes(kept ?? '') ? kept : all.find(one => request[one] !== undefined)
       for (const other of all) if (other !== chosen && other in request) request[other] = undefined
     }

@@ -106,16 +106,16 @@ export class Team {
    * @param user a user name, or an e-mail address. That gets the link if the cluster can send mail.
    */
   invite(user: string, name?: string): Promise<PersonalLink> {
-    return this.#client.request('POST', 'admin/invite', {
-      body: { user, name },
+    return this.#client.request('POST', 'admin/invite-account', {
+      body: { uid: user, name },
       timeoutMs: inviteMs
     })
   }
 
   /** Like `invite`, for a guest. Rejects with ACCOUNT_EXISTS, NOT_MEMBER and NOT_ADMIN. */
   inviteGuest(user: string, access: GuestAccess, name?: string): Promise<PersonalLink> {
-    return this.#client.request('POST', 'admin/guests/invite', {
-      body: { user, name, ...access },
+    return this.#client.request('POST', 'admin/invite-guest', {
+      body: { uid: user, name, ...access },
       timeoutMs: inviteMs
     })
   }
@@ -124,8 +124,12 @@ export class Team {
    * Up to 50 guests, by uid.
    * @param after `next` of the previous page, which may have been empty.
    */
-  guests(after?: string): Promise<{ guests: Guest[]; next?: string; isPartial: boolean }> {
-    return this.#client.request('POST', 'admin/guests/list', { body: { after }, idempotent: true })
+  async guests(after?: string): Promise<{ guests: Guest[]; next?: string; isPartial: boolean }> {
+    const { nextPageToken: next, ...page } = await this.#list<{ guests: Guest[] }>(
+      'admin/list-guests',
+      { pageToken: after }
+    )
+    return { ...page, ...(next && { next }) }
   }
 
   /**
@@ -134,7 +138,7 @@ export class Team {
    */
   updateGuest(uid: string, change: Partial<GuestAccess>): Promise<unknown> {
     const request = { body: { uid, ...change }, idempotent: true }
-    return this.#client.request('POST', 'admin/guests/update', request)
+    return this.#client.request('POST', 'admin/update-guest', request)
   }
 
   /**
@@ -143,12 +147,12 @@ export class Team {
    */
   demoteMember(uid: string, access: GuestAccess): Promise<unknown> {
     const request = { body: { uid, ...access }, idempotent: true, timeoutMs: inviteMs }
-    return this.#client.request('POST', 'admin/guests/demote', request)
+    return this.#client.request('POST', 'admin/demote-member', request)
   }
 
   /** Makes a guest an ordinary user. Rejects with ACCOUNT_NOT_FOUND. */
   promoteGuest(uid: string): Promise<unknown> {
-    return this.#client.request('POST', 'admin/guests/promote', { body: { uid } })
+    return this.#client.request('POST', 'admin/promote-guest', { body: { uid } })
   }
 
   /**
@@ -169,16 +173,37 @@ export class Team {
    * The link is the address of the chat page, `/#team=` and `code`, which is returned only here.
    */
   createLink(body: { limit: number; ttlSeconds: number }): Promise<TeamLink & { code: string }> {
-    return this.#client.request('POST', 'admin/team-links', { body })
+    return this.#client.request('POST', 'admin/create-team-link', { body })
   }
 
   /** The links that have not expired. */
   links(): Promise<{ links: TeamLink[]; isPartial: boolean }> {
-    return this.#client.request('GET', 'admin/team-links')
+    return allTeamLinks(body => this.#list('admin/list-team-links', body))
   }
 
   /** The accounts that the link has created stay. */
   revokeLink(id: string): Promise<unknown> {
-    return this.#client.request('POST', 'admin/team-links/revoke', { body: { id } })
+    return this.#client.request('POST', 'admin/revoke-team-link', { body: { id } })
   }
+
+  #list<T>(path: string, body: object): Promise<Page<T>> {
+    return this.#client.request('POST', path, { body, idempotent: true })
+  }
+}
+
+type Page<T> = T & { isPartial: boolean; nextPageToken?: string }
+
+/** Joins the pages of `ListTeamLinks`. */
+export async function allTeamLinks(
+  list: (request: { pageToken: string | undefined }) => Promise<Page<{ links: TeamLink[] }>>
+): ReturnType<Team['links']> {
+  const all = { links: [] as TeamLink[], isPartial: false }
+  let pageToken: string | undefined
+  do {
+    const page = await list({ pageToken })
+    all.links.push(...page.links)
+    all.isPartial ||= page.isPartial
+    pageToken = page.nextPageToken
+  } while (pageToken)
+  return all
 }

@@ -56,7 +56,7 @@ export class Schedule {
     options?: ScheduleOptions
   ): Promise<Pick<Scheduled, 'id' | 'atMs'>> {
     const session = sessionOf(this.#client.uid, to, 'send.to')
-    return await this.#add('messages', { session, ...fieldsOf(body), ...time }, options)
+    return await this.#add('schedule-message', { session, ...fieldsOf(body), ...time }, options)
   }
 
   /**
@@ -69,12 +69,12 @@ export class Schedule {
     options?: ScheduleOptions
   ): Promise<Pick<Scheduled, 'id' | 'atMs'>> {
     const ref = about && { session: about.session, msgid: about.msgid }
-    return this.#add('reminders', { text, about: ref, ...time }, options)
+    return this.#add('create-reminder', { text, about: ref, ...time }, options)
   }
 
   /** The items that wait or have failed, the earliest first. */
-  list(options?: CallOptions): Promise<Scheduled[]> {
-    return this.#client.request('GET', 'scheduled', options)
+  async list(options?: CallOptions): Promise<Scheduled[]> {
+    return scheduledItems(await this.#post('list-scheduled', {}, options))
   }
 
   /**
@@ -86,7 +86,11 @@ export class Schedule {
     { body, time }: { readonly body?: string | Content; readonly time?: ScheduleTime },
     options?: CallOptions
   ): Promise<void> {
-    await this.#post('change', { id, ...(body !== undefined && fieldsOf(body)), ...time }, options)
+    await this.#post(
+      'update-scheduled',
+      { id, ...(body !== undefined && fieldsOf(body)), ...time },
+      options
+    )
   }
 
   /**
@@ -94,7 +98,7 @@ export class Schedule {
    * @throws ALREADY_SENT, SCHEDULED_NOT_FOUND
    */
   async cancel(id: string, options?: CallOptions): Promise<void> {
-    await this.#post('cancel', { id }, options)
+    await this.#post('cancel-scheduled', { id }, options)
   }
 
   async #add(path: string, fields: object, { key, ...options }: ScheduleOptions = {}) {
@@ -104,8 +108,16 @@ export class Schedule {
   }
 
   #post<T>(path: string, body: object, options: CallOptions | undefined): Promise<T> {
-    return this.#client.request('POST', `scheduled/${path}`, { ...options, body, idempotent: true })
+    return this.#client.request('POST', path, { ...options, body, idempotent: true })
   }
+}
+
+/** Converts the answer of `ListScheduled`, which has empty lists where `Content` has none. */
+export function scheduledItems({ items }: { items: Scheduled[] }): Scheduled[] {
+  return items.map(({ content: { mentions, files, ...content }, ...item }) => ({
+    ...item,
+    content: { ...content, ...(mentions?.length && { mentions }), ...(files?.length && { files }) }
+  }))
 }
 
 function fieldsOf(body: string | Content): object {

@@ -38,6 +38,7 @@ export class Administration {
   }
 
   async dispatcher(): Promise<Dispatcher> {
+    if (this.#dispatcher) return this.#dispatcher
     const { openDispatcher } = await import('./open-dispatcher.ts')
     const { loadMethods } = await import('#services/api/methods/methods.ts')
     const context = await this.context()

@@ -141,9 +141,10 @@ export class EntryPoints {
         log,
         metrics,
         services: [
-          ...entryServices(parts, routes, context, administration, webConsole?.changeSettings),
+          ...entryServices(parts, routes, context, webConsole?.changeSettings),
           ...ofFeatures
         ],
+        callMethod: async (...call) => (await administration.dispatcher()).serveEntry(...call),
         accessOf: uid => routes.lookup(uid, lookupMs),
         guestScopes: context.guestScopes,
         endSignIns: async (uid, ids) => {

@@ -16,7 +16,6 @@ import { applyGuestRole } from '#services/team/provider-guests.ts'
 import { teamService } from '#services/team/team.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
-import type { Administration } from './administration.ts'
 import { openFiles } from './open-files.ts'
 
 /** The core's services of an entry point. Only nodes with an entry point load this module. */
@@ -24,7 +23,6 @@ export function entryServices(
   parts: NodeParts,
   routes: RouteHandler,
   context: ServiceContext,
-  administration: Administration,
   changeSettings: ChangeSettings | undefined
 ): EntryService[] {
   const { config, clock, directory, log, records } = context
@@ -47,11 +45,7 @@ export function entryServices(
       log,
       tokenKeys: parts.secrets.tokenKeys
     }),
-    teamService({
-      ...context,
-      changeSettings,
-      api: async operator => (await administration.dispatcher()).callsOf(operator)
-    }),
+    teamService({ ...context, changeSettings }),
     savedMessageService(clock.wallMs),
     fileService(
       openFiles(parts, routes),

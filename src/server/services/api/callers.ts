@@ -253,6 +253,11 @@ export class UserCallers {
     if (this.#ports.table().table === undefined) throw new RingsetError('NO_TABLE')
     if (isConnected) requireOpen(this.#ports.table().table, uid)
     else await this.#tokens.check(claim)
+    return this.of(uid, issuedAtMs)
+  }
+
+  /** The caller with a token that has been checked. */
+  of(uid: string, issuedAtMs: number): KeyCaller {
     const known = this.#byUid.get(uid)
     const caller =
       known?.signInId === issuedAtMs ? known : new UserCaller(uid, '', this.#limits, issuedAtMs)

@@ -24,6 +24,8 @@ import { LRUCache } from 'lru-cache'
 import type { AuditLog } from '../foundation/audit/audit-log.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
 import type { CallWork } from '../foundation/budgets/call-work.ts'
+import { consoleIsOff } from '../foundation/callers/callers.ts'
+import type { EntryCall } from '../foundation/routes/service.ts'
 import { hasTenantBans } from '../foundation/users/tenant-bans.ts'
 import { type AnswerFormat, encodeAnswer } from './answers/answer-pieces.ts'
 import {
@@ -172,14 +174,35 @@ export class Dispatcher {
     operator: ApiOperator,
     { method, request, idempotencyKey }: EncodedCall
   ): Promise<Buffer> {
+    const read = () => requestOfBinary(method.input, request)
+    const answer = await this.#answer(operatorCaller(operator), method, read, idempotencyKey)
+    return binaryOf(method.output, answer)
+  }
+
+  /** A call that an entry point has admitted: see `serveMethods`. Rejects like `serve`. */
+  async serveEntry(call: EntryCall, name: MethodName, json: object): Promise<object> {
+    const { uid, signInId, asAdministrator, idempotencyKey } = call
+    const method = ServerApi.method[name]
+    const read = (own = {}) => requestOfJson(method.input, JSON.stringify({ ...json, ...own }))
+    if (asAdministrator) {
+      if (!this.#ports.config.console.enabled) throw consoleIsOff()
+      // A sign-in of the chat page lasts for weeks, so it has fewer permissions than the console.
+      const operator = { name: uid, uid, isPerson: true, isOnChatPage: true }
+      return await this.#answer(operatorCaller({ ...operator, via: 'console' }), method, read)
+    }
+    const caller = this.#userCallers.of(uid, signInId)
+    const { users } = this.#options.methods.get(method)
+    requirePermission(caller, method, users)
+    const own = users?.ownField ? { [users.ownField]: uid } : {}
+    return await this.#answer(caller, method, () => read(own), idempotencyKey)
+  }
+
+  async #answer(caller: Caller, method: DescMethod, read: () => object, idempotencyKey?: string) {
     const startMs = this.#ports.clock.nowMs()
-    const caller = operatorCaller(operator)
     try {
-      const given = requestOfBinary(method.input, request)
-      const { answer } = await this.#execute(caller, method, given, idempotencyKey)
-      const bytes = binaryOf(method.output, jsonOf(method.output, answer))
+      const { answer } = await this.#execute(caller, method, read(), idempotencyKey)
       this.#record(method.name, caller, startMs)
-      return bytes
+      return jsonOf(method.output, answer)
     } catch (error) {
       this.#record(method.name, caller, startMs, problemOf(error))
       throw error

@@ -22,7 +22,7 @@ import { readForwardedFor } from './forwarded-for.ts'
 import { refuseForeignHosts, refuseForeignPages } from './known-hosts.ts'
 import { addPage } from './page-files.ts'
 
-export interface EntryServerOptions extends ApiOptions {
+export interface EntryServerOptions extends ApiOptions, Pick<EntryContext, 'callMethod'> {
   /** Without it, the server speaks plain HTTP. */
   readonly certificate?: Certificate | undefined
   readonly at: HostPort
@@ -152,7 +152,8 @@ async function addServices(
     requireOpen(options.table().table)
   })
   const extendDeadline = ({ raw }: FastifyRequest): void => http.extend(raw.socket)
-  const shared = { ...users, records: options.records, verifier: new SignIn(options) }
+  const { records, callMethod } = options
+  const shared = { ...users, records, callMethod, verifier: new SignIn(options) }
   const own: EntryService[] = [context => addApiRoutes(context, options), addDeviceRoutes]
   for (const service of [...own, ...options.services]) {
     await api.register(async scope => {

@@ -1,38 +1,61 @@
-/** The code that the routes for the administrators of the chat page share. */
+/** The methods of the server API that administrators call from the chat page, for their tenant. */
 
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { ApiCalls, ApiOperator } from '@ringset/net/rpc/api-calls.ts'
-import { z } from 'zod'
+import { allTeamLinks } from '@ringset/sdk/client/directory/team.ts'
 import { accountUid } from '../foundation/accounts/accounts.ts'
+import { mailAddressOf } from '../foundation/accounts/link-mail.ts'
 import type { Caller } from '../foundation/callers/callers.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
-import type { ChangeSettings } from './new-team.ts'
+import type { Json, ServedMethod, ServedMethods } from '../foundation/routes/method-routes.ts'
 
-export interface TeamOptions extends ServiceContext {
-  api(operator: ApiOperator): Promise<ApiCalls>
-  /** Undefined in a node without the console. */
-  readonly changeSettings: ChangeSettings | undefined
+/** With an identity provider, only guests are managed here. */
+export function administratorMethods(context: ServiceContext): ServedMethods {
+  const { config, directory } = context
+  const complete = (request: Json, caller: Caller) => ({
+    ...request,
+    uid: uidInTenant(context, caller, request.uid)
+  })
+  const inviting: Pick<ServedMethod, 'complete' | 'viaAlias'> = {
+    complete: (request, caller) => ({
+      ...complete(request, caller),
+      email: mailAddressOf(config, `${request.uid}`)
+    }),
+    viaAlias: (call, { user, ...request }) => call({ ...request, uid: user })
+  }
+  const access = ['uid', 'groups', 'untilMs']
+  const ofGuests: ServedMethods = {
+    inviteGuest: { ...inviting, fields: [...access, 'name'], alias: 'POST /admin/guests/invite' },
+    updateGuest: { fields: access, complete, alias: 'POST /admin/guests/update' },
+    demoteMember: { fields: access, complete, alias: 'POST /admin/guests/demote' },
+    promoteGuest: { fields: ['uid'], complete, alias: 'POST /admin/guests/promote' },
+    listGuests: {
+      fields: ['pageToken'],
+      alias: 'POST /admin/guests/list',
+      viaAlias: (call, { after }) =>
+        call({ pageToken: after }).then(page => ({ ...page, next: page.nextPageToken }))
+    }
+  }
+  if (config.entry.signIn === 'oidc') return ofGuests
+  return {
+    ...ofGuests,
+    inviteAccount: { ...inviting, fields: ['uid', 'name'], alias: 'POST /admin/invite' },
+    createTeamLink: {
+      fields: ['limit', 'ttlSeconds'],
+      complete: (request, { uid }) => ({ ...request, prefix: directory.prefixOf(uid) }),
+      alias: 'POST /admin/team-links'
+    },
+    listTeamLinks: {
+      fields: ['pageToken'],
+      alias: 'GET /admin/team-links',
+      viaAlias: allTeamLinks
+    },
+    revokeTeamLink: { fields: ['id'], alias: 'POST /admin/team-links/revoke' }
+  }
 }
 
-export const personalLink = z.object({
-  uid: z.string().max(256),
-  code: z.string().max(256),
-  expiresAtMs: z.number(),
-  mailed: z.boolean().optional()
-})
-
-export const consoleIsOff = () => new RingsetError('FORBIDDEN', '`console.enabled` is off')
-
-/**
- * A sign-in of the chat page lasts for weeks, so it gets fewer permissions than one of the console.
- */
-export function apiOf({ config, api }: TeamOptions, { uid }: Caller): Promise<ApiCalls> {
-  if (!config.console.enabled) throw consoleIsOff()
-  return api({ name: uid, uid, via: 'console', isPerson: true, isOnChatPage: true })
-}
-
-/** The uid of a user name in the tenant of the administrator. Throws FORBIDDEN. */
-export function uidInTenant({ directory }: TeamOptions, caller: Caller, user: string): string {
+/** The uid of a user name in the tenant of the administrator. Throws BAD_REQUEST and FORBIDDEN. */
+function uidInTenant({ directory }: ServiceContext, caller: Caller, user: unknown): string {
+  if (typeof user !== 'string') throw new RingsetError('BAD_REQUEST', 'uid must be a string')
   const prefix = directory.prefixOf(caller.uid)
   const given = accountUid(user) ?? user
   const uid = given.startsWith(prefix) ? given : prefix + given

@@ -1,33 +1,31 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { Limiter, limiterEnv } from '@ringset/core/limits'
-import { pagesOf } from '@ringset/net/rpc/api-calls.ts'
+import { guestLimits } from '@ringset/core/protocol/guests/guest-kinds.ts'
+import { isUid } from '@ringset/core/protocol/session.ts'
 import { z } from 'zod'
-import { mailAddressOf } from '../foundation/accounts/link-mail.ts'
 import { checkPassword } from '../foundation/accounts/passwords.ts'
-import type { Caller } from '../foundation/callers/callers.ts'
+import { consoleIsOff } from '../foundation/callers/callers.ts'
+import type { ServiceContext } from '../foundation/context/context.ts'
+import { serveMethods } from '../foundation/routes/method-routes.ts'
 import { attemptKey } from '../foundation/routes/route-schemas.ts'
 import type { EntryContext, EntryService } from '../foundation/routes/service.ts'
 import { Deactivations } from '../foundation/users/deactivations.ts'
 import { Guests } from '../foundation/users/guests.ts'
-import { hasConversations, isTaken } from '../foundation/users/known-users.ts'
-import { uidToInvite } from '../foundation/users/retired-uids.ts'
-import {
-  apiOf,
-  consoleIsOff,
-  personalLink,
-  type TeamOptions,
-  uidInTenant
-} from './administrators.ts'
-import { addGuestAdministration, addGuestMarks } from './guest-routes.ts'
-import { namingOf, prepareNewTeam } from './new-team.ts'
+import { administratorMethods } from './administrators.ts'
+import { type ChangeSettings, namingOf, prepareNewTeam } from './new-team.ts'
 import { findOpenGroups } from './open-groups.ts'
 import { TeamLinks } from './team-links.ts'
+
+interface TeamOptions extends ServiceContext {
+  /** Undefined in a node without the console. */
+  readonly changeSettings: ChangeSettings | undefined
+}
 
 /** Each one asks all sets. */
 const groupSearchesPerMinute = 120
 
 const text = z.string().max(256)
-const teamLink = z.object({ id: text, limit: z.int(), used: z.int(), expiresAtMs: z.number() })
+const group = text.refine(isUid, { error: 'is not the name of a group' })
 const openGroup = z.object({
   name: text,
   title: text,
@@ -44,13 +42,11 @@ export function teamService(options: TeamOptions): EntryService {
     addGuestMarks(context, options)
     addGroupDirectory(context, options)
     const { signIn } = options.config.entry
-    if (signIn === 'oidc') addGuestAdministration(context, options)
+    if (signIn === 'oidc' || signIn === 'accounts')
+      serveMethods(context, { access: 'administrator' }, administratorMethods(options))
     if (signIn !== 'accounts') return
     addJoining(context, options)
     addNaming(context, options)
-    addInvitations(context, options)
-    addTeamLinks(context, options)
-    addGuestAdministration(context, options)
   }
 }
 
@@ -150,77 +146,21 @@ function addNaming({ routes }: EntryContext, options: TeamOptions): void {
   )
 }
 
-function addInvitations({ routes }: EntryContext, options: TeamOptions): void {
-  const { config } = options
+/** The route with which members learn which of their groups have guests. */
+function addGuestMarks({ routes }: EntryContext, options: TeamOptions): void {
+  const guests = new Guests(options)
   routes.add(
     {
       method: 'POST',
-      path: '/admin/invite',
-      access: 'administrator',
-      summary: 'Create an account without a role in the own tenant, and mail its link if possible',
-      body: z.strictObject({
-        user: text.describe('A user name or an e-mail address.'),
-        name: text.optional()
-      }),
-      answer: personalLink
-    },
-    async ({ caller, body: { user, name } }) => {
-      const uid = await uidToInvite(options, uidInTenant(options, caller, user))
-      const api = await apiOf(options, caller)
-      const account = await options.accounts.get(uid)
-      // The holder of the link could read the conversations of a user who has no password yet.
-      const isInUse = account ? hasConversations : isTaken
-      if (!account?.isOfNewUser && (await isInUse(options, uid)))
-        throw new RingsetError('ACCOUNT_EXISTS')
-      return await api.inviteAccount({ uid, name, email: mailAddressOf(config, user) })
-    }
-  )
-}
-
-function addTeamLinks({ routes }: EntryContext, options: TeamOptions): void {
-  const route = { access: 'administrator', path: '/admin/team-links' } as const
-  const prefixOf = ({ uid }: Caller): string => options.directory.prefixOf(uid)
-  routes.add(
-    {
-      ...route,
-      method: 'POST',
-      summary: 'Create a team link for the own tenant',
-      body: z.strictObject({ limit: z.uint32(), ttlSeconds: z.uint32() }),
-      answer: teamLink.extend({ code: text })
-    },
-    async ({ caller, body }) => {
-      const link = await (await apiOf(options, caller)).createTeamLink({
-        ...body,
-        prefix: prefixOf(caller)
+      path: '/groups-with-guests',
+      access: 'guest',
+      summary: 'Those of these groups of the user that have a guest',
+      body: z.strictObject({ groups: z.array(group).max(guestLimits.examinedGroups) }),
+      answer: z.object({
+        groups: z.array(text),
+        isPartial: z.boolean().describe('Groups of a set that is down may be missing.')
       })
-      return { ...link, code: link.code! }
-    }
-  )
-  routes.add(
-    {
-      ...route,
-      method: 'GET',
-      summary: 'The team links of the own tenant, without their codes',
-      answer: z.object({ links: z.array(teamLink), isPartial: z.boolean() })
     },
-    async ({ caller }) => {
-      const all = { links: [] as z.input<typeof teamLink>[], isPartial: false }
-      for await (const page of pagesOf((await apiOf(options, caller)).listTeamLinks)) {
-        all.links.push(...page.links.filter(({ prefix }) => prefix === prefixOf(caller)))
-        all.isPartial ||= page.isPartial
-      }
-      return all
-    }
-  )
-  routes.add(
-    {
-      ...route,
-      method: 'POST',
-      path: '/admin/team-links/revoke',
-      summary: 'End a team link',
-      body: z.strictObject({ id: text }),
-      answer: z.object({})
-    },
-    async ({ caller, body }) => (await apiOf(options, caller)).revokeTeamLink(body).then(() => ({}))
+    ({ caller, body }) => guests.groupsWithGuests(body.groups, caller.uid)
   )
 }

@@ -13,7 +13,7 @@ import { checkRecipient, type MailedLink, mailLink } from '../../foundation/acco
 import { readAvailable } from '../../foundation/records/sets.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
-import { hasConversations } from '../../foundation/users/known-users.ts'
+import { hasConversations, isTaken } from '../../foundation/users/known-users.ts'
 import { refuseRetired, uidToInvite } from '../../foundation/users/retired-uids.ts'
 import { TeamLinks } from '../../team/team-links.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
@@ -56,6 +56,13 @@ export function hasRole({ config: { entry } }: Call, uid: string, role = 'none')
 
 export const isNarrowKey = ({ caller }: Call): true | undefined =>
   !caller.hasScope(rolesScope) || undefined
+
+/** Whether the caller manages this name. On the chat page, that is only its own tenant. */
+export function manages({ caller, directory }: Call, name: string): boolean {
+  return caller.isOnChatPage
+    ? directory.prefixOf(name) === directory.prefixOf(caller.uid!)
+    : caller.owns(name)
+}
 
 export const creatorOf = ({ caller }: Call): LinkCreator => ({
   creatorUid: caller.uid,
@@ -142,11 +149,16 @@ export const accountMethods = {
       const role = request.role as Account['role'] | undefined
       const guard = linkGuard(call, uid)
       guard?.(role)
+      const account = await call.accounts.get(uid)
+      // The holder of the link could read the conversations of a user who has no password yet.
+      const isInUse = account ? hasConversations : isTaken
+      if (call.caller.isOnChatPage && !account?.isOfNewUser && (await isInUse(call, uid)))
+        throw new RingsetError('ACCOUNT_EXISTS')
       const mail = mailerOf(call, request.email, false)
       const text = invitationTexter(call, request.phone)
       inRange('the length of name', name.length, 0, nameLength)
       // An invitation can also replace the link of a reset.
-      const lifetimeMs = lifetimeOf(call, ttlSeconds, (await call.accounts.get(uid))?.link?.isReset)
+      const lifetimeMs = lifetimeOf(call, ttlSeconds, account?.link?.isReset)
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
       await checkRole(call, uid, role)
       const isOfNewUser = !(await hasConversations(call, uid))
@@ -263,7 +275,7 @@ export const accountMethods = {
       const after = positionOf(call, pageToken, 'team links') || undefined
       const { links, next, isPartial } = await new TeamLinks(call).list(after)
       return {
-        links: links.filter(({ prefix }) => call.caller.owns(prefix)),
+        links: links.filter(({ prefix }) => manages(call, prefix)),
         isPartial,
         nextPageToken: next && pageTokenOf(call, next, 'team links')
       }
@@ -277,7 +289,7 @@ export const accountMethods = {
     },
     names: () => [],
     async run({ id }, call) {
-      await new TeamLinks(call).revoke(id, prefix => call.caller.owns(prefix))
+      await new TeamLinks(call).revoke(id, prefix => manages(call, prefix))
       return {}
     }
   }

@@ -22,6 +22,7 @@ import {
   linkGuard,
   mailerOf,
   mailText,
+  manages,
   nameLength,
   resolve,
   roleGuard
@@ -171,7 +172,7 @@ export const guestMethods = {
       const showsGroups = caller.hasScope('groups:read')
       return {
         guests: guests
-          .filter(({ uid }) => caller.owns(uid))
+          .filter(({ uid }) => manages(call, uid))
           .map(guest => ({
             ...guest,
             groups: guest.groups.filter(group => showsGroups && caller.owns(group))

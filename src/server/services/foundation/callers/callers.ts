@@ -196,3 +196,5 @@ export class Callers {
 export function bearerOf({ headers }: Pick<Request, 'headers'>): string {
   return /^Bearer (\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? ''
 }
+
+export const consoleIsOff = () => new RingsetError('FORBIDDEN', '`console.enabled` is off')

@@ -29,6 +29,8 @@ export interface Route<A, Body, Query, Params, Answer> {
   readonly path: string
   /** For the OpenAPI description, like the descriptions in the schemas. */
   readonly summary: string
+  /** Omits the route from that description. */
+  readonly isHidden?: boolean
   readonly access: A
   /** A user needs it to remove an intruder, so other devices cannot use up its limit. */
   readonly isRecovery?: boolean
@@ -95,6 +97,7 @@ export class ServiceRoutes {
       url: path,
       schema: {
         summary,
+        hide: route.isHidden === true,
         ...(body && { body: jsonSchema(body) }),
         ...(query && { querystring: jsonSchema(query) }),
         ...(params && { params: jsonSchema(params) }),

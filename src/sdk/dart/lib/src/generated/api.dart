@@ -287,6 +287,8 @@ interface class Api {
   /// `2027-03-28T09:00`. A time that daylight saving time skips moves forward by the gap. Of a
   /// repeated time, the first one counts.
   /// * [timeZone]: With `localTime`: a name such as `Europe/Berlin`.
+  /// * [id]: With a user's token: the id of the new item, of 1 to 64 letters, digits, `_` and `-`.
+  /// A call with an id that is in use has no effect.
   Future<ScheduledId> scheduleMessage({
     String? to,
     String? group,
@@ -296,6 +298,7 @@ interface class Api {
     int? atMs,
     String? localTime,
     String? timeZone,
+    String? id,
   }) => _call('schedule-message', {
     if (to case final value?) 'to': value,
     if (group case final value?) 'group': value,
@@ -305,6 +308,7 @@ interface class Api {
     if (atMs case final value?) 'atMs': value,
     if (localTime case final value?) 'localTime': value,
     if (timeZone case final value?) 'timeZone': value,
+    if (id case final value?) 'id': value,
   }, ScheduledId.fromJson, hasEffects: true);
 
   /// Sets a reminder. It arrives once, as an unread notice in the user's own notes.
@@ -316,18 +320,22 @@ interface class Api {
   /// `2027-03-28T09:00`. A time that daylight saving time skips moves forward by the gap. Of a
   /// repeated time, the first one counts.
   /// * [timeZone]: With `localTime`: a name such as `Europe/Berlin`.
+  /// * [id]: With a user's token: the id of the new item, of 1 to 64 letters, digits, `_` and `-`.
+  /// A call with an id that is in use has no effect.
   Future<ScheduledId> createReminder({
     String? text,
     MessageRef? about,
     int? atMs,
     String? localTime,
     String? timeZone,
+    String? id,
   }) => _call('create-reminder', {
     if (text case final value?) 'text': value,
     if (about case final value?) 'about': value.toJson(),
     if (atMs case final value?) 'atMs': value,
     if (localTime case final value?) 'localTime': value,
     if (timeZone case final value?) 'timeZone': value,
+    if (id case final value?) 'id': value,
   }, ScheduledId.fromJson, hasEffects: true);
 
   /// Lists the reminders and scheduled messages of a user that wait or have failed. A key with a
