@@ -294,6 +294,9 @@ it('keeps the files of a message until a week after its time, or until its cance
   const draft = { session, body: { text: '', files: [file] }, atMs: world.nowMs + 48 * hourMs }
   await world.schedule.add('ann', 'm', { ...draft, kind: 'message' })
   expect(await hoursLeft()).toBe(9 * 24)
+  await world.schedule.add('ann', 'other', { ...draft, kind: 'message' })
+  await world.schedule.cancel('ann', 'other')
+  expect(await hoursLeft(), 'a shared file').toBe(9 * 24)
   await world.schedule.cancel('ann', 'm')
   expect(await hoursLeft()).toBe(1)
 })

@@ -32,6 +32,7 @@ export type Draft = TimeFields & { readonly body: unknown } & (
   )
 
 type Fields = Pick<ScheduledRecord, 'kind' | 'atMs' | 'session' | 'about'>
+type Prepared = Encoded & { readonly content: Content }
 type Place = Pick<StoredItem, 'owner' | 'key'>
 /** Whether the caller may know of an item with these conversations. */
 export type Visibility = (item: Pick<Scheduled, 'session' | 'about'>) => boolean
@@ -168,7 +169,7 @@ export class Schedule {
   }
 
   /** Checks an item before it is stored, and keeps its files. */
-  async #prepare({ owner, key }: Place, fields: Fields, body: unknown): Promise<Encoded> {
+  async #prepare({ owner, key }: Place, fields: Fields, body: unknown): Promise<Prepared> {
     const { kind, session, atMs } = fields
     const encoded = encodeBody(body, 'content')
     const { type, content } = decodeBody(encoded)
@@ -183,7 +184,7 @@ export class Schedule {
     await user.check(session).catch(ignoring('SLOW_MODE', 'MEMBER_MUTED'))
     if (kind === 'message') await user.checkRecipient(session).catch(ignoring('SET_UNAVAILABLE'))
     await this.#keepFiles(owner, session, content, atMs + scheduleLimits.filesMs)
-    return encoded
+    return { ...encoded, content }
   }
 
   /** Messages with the same conversation and time keep the order in which they are written. */
@@ -191,7 +192,7 @@ export class Schedule {
     at: Place,
     before: StoredItem | undefined,
     fields: Fields,
-    encoded: Encoded
+    encoded: Prepared
   ): Promise<boolean> {
     const earlier = (fields.kind === 'message' ? await this.#store.openItems(at.owner) : [])
       .filter(({ key, value }) => key !== at.key && value.kind === 'message')
@@ -211,13 +212,26 @@ export class Schedule {
       signInId: this.#signInId,
       accountId: access?.accountId
     }
-    return await this.#store.write(at, before, { ...fields, ...order, ...confirmation }, encoded)
+    const value = { ...fields, ...order, ...confirmation }
+    if (!(await this.#store.write(at, before, value, encoded))) return false
+    // The cancellation of another item may have released a shared file before it could see this
+    // one. The item is stored, so a failure here must not be reported as a refusal.
+    const untilMs = fields.atMs + scheduleLimits.filesMs
+    await this.#keepFiles(at.owner, fields.session, encoded.content, untilMs).catch(() => {})
+    return true
+  }
+
+  /** Whether an open item may have this file. An item without content is being changed. */
+  async #isInUse(uid: string, session: string, fileId: string): Promise<boolean> {
+    const items = (await this.#store.openItems(uid)).filter(item => item.value.session === session)
+    const contents = await this.#store.contents(items)
+    return contents.some(content => !content || fileIdsOf(content.files ?? []).includes(fileId))
   }
 
   /**
    * Postpones the deletion of the uploads of a content, which no message has yet. Rejects with
    * FILE_NOT_ATTACHABLE.
-   * @param untilMs `release` gives them the lifetime of a new upload instead.
+   * @param untilMs `release` gives those that no item has the lifetime of a new upload instead.
    */
   async #keepFiles(
     uid: string,
@@ -233,6 +247,7 @@ export class Schedule {
         const { value, version, dueAtMs: beforeMs = 0 } = (await files.get(owner, id)) ?? {}
         if (value?.state !== 'ready' || value.uid !== uid || value.session !== session)
           throw new RingsetError('FILE_NOT_ATTACHABLE')
+        if (untilMs === 'release' && (await this.#isInUse(uid, session, id))) return undefined
         const dueAtMs =
           untilMs === 'release'
             ? clock.wallMs() + config.files.unsentMs

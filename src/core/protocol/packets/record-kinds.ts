@@ -154,12 +154,12 @@ export const recordKinds = {
   ),
   /**
    * The due records of a set, the earliest first. `next`: `after` of the next request; empty at the
-   * end.
+   * end. `wallMs`: the caller's clock.
    */
   ...request(
     'RECORDS_DUE',
     142,
-    struct({ after: text(hardLimits.rowKeyBytes) }),
+    struct({ after: text(hardLimits.rowKeyBytes), wallMs: added(optional(uint()), undefined) }),
     struct({ records, next: text(hardLimits.rowKeyBytes) }),
     { ...fromServices, clients: false }
   ),

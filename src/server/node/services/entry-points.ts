@@ -168,7 +168,8 @@ export class EntryPoints {
       tasks,
       setIds: () => setsWithRecords(keeper.view()),
       tenantOf: owner => tenantOf(owner, keeper.view().table?.tenants ?? [])?.id ?? '',
-      findDue: (setId, after) => routes.callSet(setId, 'RECORDS_DUE', { after })
+      findDue: (setId, after) =>
+        routes.callSet(setId, 'RECORDS_DUE', { after, wallMs: Math.floor(routes.records.wallMs()) })
     })
     this.#servers.push({ close: async () => stop() })
   }

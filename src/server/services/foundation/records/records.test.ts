@@ -312,3 +312,29 @@ it('after an outage, reminders come on time while deletions wait', async () => {
   await reminders.put(owner, 'new', 1, { dueAtMs: world.wallMs() + 500 })
   expect(await poll()).toEqual(['new'])
 })
+
+it('withholds scheduled items from clocks that are days ahead, unless all stay ahead', async () => {
+  const dayMs = 86_400_000
+  const world = new RoutedRecords({
+    retention: { ...defaultRouterLimits.retention, graceMs: 30_000 }
+  })
+  const [owner = ''] = uidsOf(world.view, 's1', 1)
+  const items = world.records.collection({ ...scheduleRecords.item, schema })
+  await items.put(owner, 'now', 1, { dueAtMs: world.wallMs() })
+  await items.put(owner, 'tomorrow', 1, { dueAtMs: world.wallMs() + dayMs })
+  const dueFor = (aheadMs: number): number => {
+    const request = { after: '', wallMs: Math.floor(world.wallMs()) + aheadMs }
+    const ask = () => world.ask(world.leader('s1').endpoint, 'RECORDS_DUE', request, {})
+    // The first request makes the leader read the clocks of its followers.
+    ask()
+    world.pass(1_000)
+    const answer = ask()
+    return answer.kind === 'RECORDS_DUE_OK' ? answer.payload.records.length : -1
+  }
+  expect([dueFor(0), dueFor(2 * dayMs)]).toEqual([1, 0])
+  for (const { env } of world.nodes.values()) env.aheadMs = 2 * dayMs
+  world.pass(14_000)
+  expect([dueFor(0), dueFor(-2 * dayMs)]).toEqual([0, 1])
+  world.pass(30_000)
+  expect(dueFor(0)).toBe(2)
+})

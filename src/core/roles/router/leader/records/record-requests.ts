@@ -54,6 +54,11 @@ const punctual = [keyIn(scheduleRecords.item), keyIn(teamRecords.guestChange)]
  * holds back: once among all, and at each poll among those that became due within this time.
  */
 const followUpMs = 600_000
+/**
+ * A worker whose clock is further ahead could fail a punctual message as missed. A wrong time zone
+ * stays below this.
+ */
+const workerAheadMs = 15 * 3_600_000
 
 /** Answers RECORDS_WRITE and RECORDS_DUE. */
 export class RecordRequests {
@@ -167,7 +172,7 @@ export class RecordRequests {
     const { admission, parts, replies } = this.#ports
     const refusal = parts.env.table().epoch === 0 ? 'NO_TABLE' : admission.leadership()
     if (refusal !== undefined) return refusal
-    const { after } = request.payload
+    const { after, wallMs } = request.payload
     if (after === '') {
       if (parts.env.wallMs() < this.#earliestMs) {
         replies.ok(from, request, 'RECORDS_DUE_OK', { records: [], next: '' })
@@ -183,13 +188,20 @@ export class RecordRequests {
         const overdueAtMs = parts.env.wallMs() - drainedWaitMs
         due.records = due.records.filter(({ dueAtMs }) => dueAtMs <= overdueAtMs)
       }
-      // An outdated set has the messages that were sent or cancelled after its state.
-      if (this.#fence.mayBeOutdated) {
-        due.records = due.records.filter(({ key }) => !key.startsWith(keyIn(scheduleRecords.item)))
-      }
+      due.records = due.records.filter(
+        ({ key, dueAtMs }) =>
+          !key.startsWith(keyIn(scheduleRecords.item)) || this.#maySend(dueAtMs, wallMs)
+      )
       replies.ok(from, request, 'RECORDS_DUE_OK', due)
     })
     return undefined
+  }
+
+  /** Whether a scheduled item may be given to a worker whose wall clock shows `workerMs`. */
+  #maySend(dueAtMs: number, workerMs = 0): boolean {
+    // An outdated set has the messages that were sent or cancelled after its state.
+    if (this.#fence.mayBeOutdated) return false
+    return Math.max(dueAtMs, workerMs - workerAheadMs) <= this.#ports.clock.scheduleMs()
   }
 
   #dueIn(page: RowPage, after: string): PayloadOf<'RECORDS_DUE_OK'> {

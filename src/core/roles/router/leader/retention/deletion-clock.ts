@@ -18,6 +18,36 @@ const readingMaxAgeMs = 10_000
 const askEveryMs = 250
 /** A clock that is further ahead is reported, and its leader does not work on the schedule. */
 const aheadMaxMs = 60_000
+/** Scheduled items follow a smaller step at once, and a larger one after `scheduleGraceMs`. */
+const scheduleJumpMs = 3_600_000
+const scheduleGraceMs = 300_000
+
+/** A wall clock that follows a forward jump only if it lasts. */
+class SteadyClock {
+  /** The wall clock minus the monotonic one, before a jump. */
+  offsetMs: number
+  jumpedAtMs: number | undefined
+  readonly #env: RouterParts['env']
+  readonly #jumpMs: number
+
+  constructor(env: RouterParts['env'], jumpMs: number) {
+    this.#env = env
+    this.#jumpMs = jumpMs
+    this.offsetMs = env.wallMs() - env.nowMs()
+  }
+
+  read(graceMs: number): number {
+    const nowMs = this.#env.nowMs()
+    const wallMs = this.#env.wallMs()
+    if (Math.abs(wallMs - nowMs - this.offsetMs) > this.#jumpMs) {
+      this.jumpedAtMs ??= nowMs
+      if (nowMs - this.jumpedAtMs < graceMs) return Math.min(wallMs, nowMs + this.offsetMs)
+    }
+    this.jumpedAtMs = undefined
+    this.offsetMs = wallMs - nowMs
+    return wallMs
+  }
+}
 
 /**
  * The clock by which a leader deletes expired data. One wrong wall clock must not delete
@@ -28,9 +58,8 @@ export class DeletionClock {
   readonly #parts: RouterParts
   readonly #limits: RouterLimits
   readonly #proposals: Proposals
-  /** The wall clock minus the monotonic one, before a jump. */
-  #offsetMs: number
-  #jumpedAtMs: number | undefined
+  readonly #steady: SteadyClock
+  readonly #punctual: SteadyClock
   readonly #readings = new Map<EndpointId, { readonly wallMs: number; readonly atMs: number }>()
   #askAtMs = 0
   #isNoting = false
@@ -40,7 +69,8 @@ export class DeletionClock {
     this.#parts = parts
     this.#limits = limits
     this.#proposals = proposals
-    this.#offsetMs = parts.env.wallMs() - parts.env.nowMs()
+    this.#steady = new SteadyClock(parts.env, jumpMs)
+    this.#punctual = new SteadyClock(parts.env, scheduleJumpMs)
   }
 
   /** How far the wall clock was ahead of `wallMs` at its last call; 0 if that is harmless. */
@@ -50,17 +80,20 @@ export class DeletionClock {
 
   onLeadership(leading: boolean): void {
     const { env, machine, rows } = this.#parts
-    this.#jumpedAtMs = undefined
+    this.#steady.jumpedAtMs = undefined
+    this.#punctual.jumpedAtMs = undefined
     this.#setAhead(0)
     const notedMs = leading ? machine.retention.clock.ofGroup(rows).wallMs : 0
     if (notedMs === 0) return
-    const isUnexplained = Math.abs(env.nowMs() + this.#offsetMs - notedMs) > gapMs
+    const isUnexplained = Math.abs(env.nowMs() + this.#steady.offsetMs - notedMs) > gapMs
     const hasGap = env.wallMs() - notedMs > gapMs
-    if (isUnexplained) this.#offsetMs = (hasGap ? notedMs : env.wallMs()) - env.nowMs()
+    if (isUnexplained) this.#steady.offsetMs = (hasGap ? notedMs : env.wallMs()) - env.nowMs()
   }
 
   /** Keeps a recent time in the log, for a leader that starts with a wrong clock. */
   tick(): number {
+    // The grace period of a jump begins when it is noticed.
+    this.#punctualMs()
     this.#noteIfDue()
     return restMs
   }
@@ -70,7 +103,7 @@ export class DeletionClock {
     const notedMs = machine.retention.clock.ofGroup(rows).wallMs
     const isRecent = (ms: number): boolean => Math.abs(ms - notedMs) < noteEveryMs
     const steadyMs = this.#steadyMs()
-    if (isRecent(steadyMs) && this.#jumpedAtMs === undefined && this.#aheadMs === 0) return
+    if (isRecent(steadyMs) && this.#steady.jumpedAtMs === undefined && this.#aheadMs === 0) return
     // A note of the time can only delay deletions, so the first one does not wait for the other
     // replicas.
     const wallMs = notedMs === 0 ? Math.floor(steadyMs) : this.wallMs()
@@ -107,17 +140,16 @@ export class DeletionClock {
   }
 
   #steadyMs(): number {
-    const { env } = this.#parts
-    const nowMs = env.nowMs()
-    const wallMs = env.wallMs()
-    if (Math.abs(wallMs - nowMs - this.#offsetMs) > jumpMs) {
-      this.#jumpedAtMs ??= nowMs
-      const waits = nowMs - this.#jumpedAtMs < this.#limits.retention.graceMs
-      if (waits) return Math.min(wallMs, nowMs + this.#offsetMs)
-    }
-    this.#jumpedAtMs = undefined
-    this.#offsetMs = wallMs - nowMs
-    return wallMs
+    return this.#steady.read(this.#limits.retention.graceMs)
+  }
+
+  /** The time by which scheduled items are due. It ignores a short, large jump of all clocks. */
+  scheduleMs(): number {
+    return Math.min(this.#punctualMs(), this.majorityMs())
+  }
+
+  #punctualMs(): number {
+    return this.#punctual.read(Math.min(this.#limits.retention.graceMs, scheduleGraceMs))
   }
 
   /** The time that most replicas have reached, also right after an outage or a jump. */
