@@ -107,6 +107,7 @@ const layers = {
     'core/base',
     'core/protocol',
     'net',
+    'server/config',
     'server/services/foundation/budgets',
     'server/services/foundation/callers',
     'server/services/foundation/records',

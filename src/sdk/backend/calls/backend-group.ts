@@ -4,10 +4,10 @@ import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { groupSession } from '@ringset/core/protocol/session.ts'
 import { findReaders } from '@ringset/core/roles/route'
+import { changeIds } from '../../client/groups/change-ids.ts'
 import { type GroupCall, GroupHandle } from '../../client/groups/group.ts'
 import type { Group } from '../../client/groups/group-api.ts'
 import type { CallOptions } from '../../client/message-api.ts'
-import { idOfKey } from '../../client/sending/message-key.ts'
 import type { BackendLink, Call, CallPath } from './call.ts'
 
 /** See `LogicClient.group`. */
@@ -91,22 +91,3 @@ function readersOf(
     )
   )
 }
-
-/**
- * Gives the changes of a group the same ids in each sequence of calls with this key, and the digest
- * by which a router detects a reused key. Other requests get neither.
- */
-export function changeIds(
-  key: string | undefined
-): (request: object) => { id?: number; digest?: number } {
-  let changes = 0
-  return ({ change }: Partial<PayloadOf<'GROUP_CHANGE'>>) => {
-    if (key === undefined || change === undefined) return {}
-    const { action, uids, role, untilMs, invite } = change
-    const settings = Object.entries(change.settings).filter(([, value]) => value !== undefined)
-    const content = [action, uids.toSorted(), settings.sort(), role, untilMs, invite]
-    return { id: hash48(`${changes++}/${key}`), digest: hash48(JSON.stringify(content)) }
-  }
-}
-
-const hash48 = (text: string): number => idOfKey(text) % 2 ** 48

@@ -194,7 +194,7 @@ export class Team {
 type Page<T> = T & { isPartial: boolean; nextPageToken?: string }
 
 /** Joins the pages of `ListTeamLinks`. */
-export async function allTeamLinks(
+async function allTeamLinks(
   list: (request: { pageToken: string | undefined }) => Promise<Page<{ links: TeamLink[] }>>
 ): ReturnType<Team['links']> {
   const all = { links: [] as TeamLink[], isPartial: false }

@@ -1,7 +1,7 @@
 /** The methods of the server API that administrators call from the chat page, for their tenant. */
 
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { allTeamLinks } from '@ringset/sdk/client/directory/team.ts'
+import { type ApiCalls, pagesOf } from '@ringset/net/rpc/api-calls.ts'
 import { accountUid } from '../foundation/accounts/accounts.ts'
 import { mailAddressOf } from '../foundation/accounts/link-mail.ts'
 import type { Caller } from '../foundation/callers/callers.ts'
@@ -47,10 +47,16 @@ export function administratorMethods(context: ServiceContext): ServedMethods {
     listTeamLinks: {
       fields: ['pageToken'],
       alias: 'GET /admin/team-links',
-      viaAlias: allTeamLinks
+      viaAlias: call => allTeamLinks(request => call({ ...request }))
     },
     revokeTeamLink: { fields: ['id'], alias: 'POST /admin/team-links/revoke' }
   }
+}
+
+async function allTeamLinks(list: ApiCalls['listTeamLinks']): Promise<object> {
+  const pages = []
+  for await (const page of pagesOf(list)) pages.push(page)
+  return { links: pages.flatMap(page => page.links), isPartial: pages.some(page => page.isPartial) }
 }
 
 /** The uid of a user name in the tenant of the administrator. Throws BAD_REQUEST and FORBIDDEN. */

@@ -12,8 +12,9 @@ import type {
   ReactionOptions,
   RecallOptions
 } from '@ringset/sdk/backend/append.ts'
-import { changeIds, type GroupOptions } from '@ringset/sdk/backend/calls/backend-group.ts'
+import type { GroupOptions } from '@ringset/sdk/backend/calls/backend-group.ts'
 import type { Sent } from '@ringset/sdk/client/api.ts'
+import { changeIds } from '@ringset/sdk/client/groups/change-ids.ts'
 import { type GroupCall, GroupHandle } from '@ringset/sdk/client/groups/group.ts'
 import type { Group } from '@ringset/sdk/client/groups/group-api.ts'
 import type { PageRange } from './node-backend.ts'
