@@ -260,7 +260,13 @@ const layers = {
     'server/services/control',
     'operations/operators'
   ],
-  'operations/deploy': ['core/base', 'server/config', 'net', 'server/services/pki'],
+  'operations/deploy': [
+    'core/protocol',
+    'core/base',
+    'server/config',
+    'net',
+    'server/services/pki'
+  ],
   'operations/launch': [
     'core/base',
     'server/config',
@@ -278,6 +284,7 @@ const layers = {
     'operations/launch'
   ],
   'operations/autoscale': [
+    'operations/roll',
     'server/services/health',
     'core/base',
     'server/config',
@@ -344,6 +351,7 @@ const layers = {
     'operations/machines'
   ],
   'operations/cli': [
+    'operations/roll',
     'core/base',
     'core/protocol/table',
     'core/protocol',
@@ -483,6 +491,7 @@ const layers = {
     'verify/chaos'
   ],
   'verify/chaos': [
+    'operations/cli',
     'server/services/health',
     'core/base',
     'core/protocol/table',

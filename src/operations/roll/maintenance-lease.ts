@@ -7,7 +7,7 @@ import { hostname } from 'node:os'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
 import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
-import { type LeaseHolder, maintenanceLeaseMs } from '@ringset/core/roles/arbiter'
+import { maintenanceLeaseMs } from '@ringset/core/protocol/table/table-rules.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import {
   ArbiterCalls,
@@ -16,6 +16,7 @@ import {
 } from '@ringset/server/services/control/arbiter-calls.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
+import type { RequestOf } from '@ringset/server/services/control/control-source.ts'
 import { holderLives, ownHolder } from '../launch/launch-lock.ts'
 
 export interface LeaseOptions {
@@ -26,6 +27,8 @@ export interface LeaseOptions {
   /** Must stop the work: the lease has expired, and another command has taken it. */
   onLost(error: Error): void
 }
+
+type LeaseHolder = NonNullable<RequestOf<'changeMaintenanceLease'>['holder']>
 
 const renewEveryMs = maintenanceLeaseMs / 6
 const purposeCharactersMax = 80

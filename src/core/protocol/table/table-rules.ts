@@ -481,3 +481,6 @@ function whole(value: number, least: number, most: number): boolean {
 function ascending<T>(items: readonly T[], key: (item: T) => string | number): boolean {
   return items.every((item, i) => i === 0 || key(items[i - 1]!) < key(item))
 }
+
+/** The arbiters' maintenance lease expires this long after its last renewal. */
+export const maintenanceLeaseMs = 30_000

@@ -7,11 +7,7 @@ export type { PlacedReplica, SetChange } from './arbiter-commands.ts'
 export { ArbiterMachine, storedTable, tableFormat, tableRow } from './arbiter-machine.ts'
 export { codeOfRefusal } from './callers.ts'
 export { type BootstrapPlan, firstTable } from './first-table.ts'
-export {
-  type LeaseHolder,
-  leaseTextBytesMax,
-  maintenanceLeaseMs
-} from './maintenance/maintenance-lease.ts'
+export { leaseTextBytesMax } from './maintenance/maintenance-lease.ts'
 export { withMoves } from './moves.ts'
 export { type Order, type TenantOrder, withOrder } from './orders.ts'
 export type { Pinned } from './pins.ts'

@@ -1,7 +1,7 @@
 import { ArbiterNode } from '@ringset/test/support/arbiter-node.ts'
 import { FakeGroup } from '@ringset/test/support/fake-replica.ts'
 import { expect, it } from 'vitest'
-import { maintenanceLeaseMs } from './maintenance-lease.ts'
+import { maintenanceLeaseMs } from '#protocol/table/table-rules.ts'
 
 function arbiters() {
   const group = new FakeGroup()

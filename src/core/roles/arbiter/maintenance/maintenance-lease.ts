@@ -8,11 +8,10 @@
  */
 
 import { bool, struct, text, type ValueOf } from '#base/fields.ts'
+import { maintenanceLeaseMs } from '#protocol/table/table-rules.ts'
 import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 
-/** The lease expires this long after its last renewal. */
-export const maintenanceLeaseMs = 30_000
 export const leaseTextBytesMax = 512
 
 const field = text(leaseTextBytesMax)
