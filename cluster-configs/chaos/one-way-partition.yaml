@@ -1,9 +1,10 @@
 name: one-way-partition
 topic: network
 about: A leader can only send, or only receive.
-seconds: 30
+seconds: 58
+# Each cut outlasts the liveness bound. The last one silences a gateway, which adds a heartbeat.
 faults:
-  - { do: cutOneWay, from: leader of any, to: followers of any, at: 2, seconds: 5 }
-  - { do: cutOneWay, from: followers of any, to: leader of any, at: 11, seconds: 5 }
-  - { do: cutOneWay, from: leader of s1, at: 20, seconds: 5 }
+  - { do: cutOneWay, from: leader of any, to: followers of any, at: 2, seconds: 11 }
+  - { do: cutOneWay, from: followers of any, to: leader of any, at: 17, seconds: 11 }
+  - { do: cutOneWay, from: leader of s1, at: 32, seconds: 22 }
 expect: { firstAckMs: 800 }

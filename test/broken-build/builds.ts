@@ -12,6 +12,7 @@ import {
 import {
   closedWhileNodeDead,
   electionNeedsArbiter,
+  endlessLease,
   exitsLate,
   movesSlowly,
   offlineWhileNodeDead,
@@ -67,8 +68,9 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   },
   {
     ...build('gateway-loss.yaml', 'closed-while-node-dead', ['users-back'], closedWhileNodeDead),
-    alsoFails: ['attempts', 'wrong-online']
+    alsoFails: ['attempts']
   },
+  build('transfer-crash', 'endless-lease', ['wrong-online'], endlessLease),
   build('gateway-alone.yaml', 'slow-while-others-return', ['connected'], slowWhileNodeDead),
   { ...build('few-moves.yaml', 'slow-moves', ['sealed'], movesSlowly), alsoFails: ['converged'] },
   build('brief-zone-drain.yaml', 'slow-in-drain', ['drained'], delaysAcknowledgements),

@@ -10,4 +10,3 @@ expect:
   untouchedTimes: 5
   usersBackMs: 3000
   attempts: 3
-  wrongOnlineMs: 4000

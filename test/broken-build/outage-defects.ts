@@ -2,6 +2,7 @@ import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { Role } from '@ringset/core/protocol/role.ts'
 import { Router } from '@ringset/core/roles/router'
 import { Transfer } from '@ringset/core/roles/transfer'
+import { Leases } from '../../src/core/roles/router/leader/leases.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import { reachingCore } from '../mutants/core-of.ts'
 import { withMethods } from '../mutants/mutant.ts'
@@ -41,7 +42,7 @@ export const offlineWhileNodeDead = (): Tampering => reportsOffline(whileNodeDea
 
 export const slowWhileNodeDead = (): Tampering => delaysAcknowledgements(whileNodeDead())
 
-/** Gateways drop new connections while any node is dead, so stale routes are not replaced. */
+/** Gateways drop new connections while any node is dead. */
 export function closedWhileNodeDead(): Tampering {
   const isActive = whileNodeDead()
   let close = (_connId: number): void => {}
@@ -54,6 +55,12 @@ export function closedWhileNodeDead(): Tampering {
       kind === 'CONNECT' && isActive() ? close(connId) : pass()
     )
   }
+}
+
+/** The lease of a dead gateway never expires. */
+export function endlessLease(): Tampering {
+  Leases.prototype.tick = () => 0
+  return {}
 }
 
 /** Routers answer reads of moving slots late, and each third replica adopts its tables late. */

@@ -40,7 +40,7 @@ it('excuses a long wait only by an outage of the set, or by a saturated machine'
   const samples = traffic(6_000, 6_200, 12_000)
   const late = samples.find(({ dueMs }) => dueMs === kill.atMs)!
   late.deliveredMs = late.ackedMs + 23_000
-  const lasting = { ...kill, repairedMs: 30_000 }
+  const lasting = { ...kill, undoneMs: 30_000, repairedMs: 30_000 }
   expect(textOf({ samples, faults: [lasting] })).toMatch(
     /^FAILED +liveness: 1 of .*delivery of b waited for 23.*^refuted: Users who.*time: fail/ms
   )
@@ -48,6 +48,15 @@ it('excuses a long wait only by an outage of the set, or by a saturated machine'
   expect(textOf({ samples, faults })).toMatch(/^holds: Users who.*time: pass/ms)
   const processorsDuring = () => ({ count: 2, busyShare: 1, waitShare: 0.9 })
   expect(textOf({ samples, processorsDuring })).toMatch(/^undecided: Users.*time: inconclusive/ms)
+})
+
+it('claims liveness only for the faults and requests that could have violated it', () => {
+  expect(textOf({})).toMatch(/^not tested: liveness during 1 fault.*time: pass/ms)
+  const slowRestart = { ...kill, repairedMs: 16_000 }
+  expect(textOf({ faults: [slowRestart] })).not.toContain('Users who can be served')
+  const lasting = textOf({ faults: [{ ...slowRestart, undoneMs: 16_000 }] })
+  expect(lasting).toMatch(/^holds: Users who.* Tested: sends during kill s1-a\.$/m)
+  expect(lasting).not.toContain('not tested: liveness')
 })
 
 it('does not pass if a claim had no data', () => {

@@ -33,7 +33,8 @@ it(
       const passed = checks.flatMap(check => (check.ok === true ? [check.name] : []))
       const needed = ['faults', 'loss', 'groups', 'features', 'cleanup']
       expect(passed, name).toEqual(expect.arrayContaining(needed))
-      expect(notTested).toEqual([expect.stringMatching(/^read-state.* \(no data\)$/)])
+      const features = notTested.filter(text => !text.startsWith('liveness during'))
+      expect(features).toEqual([expect.stringMatching(/^read-state.* \(no data\)$/)])
     }
     expect(reportOf('observe').faults.map(({ nodes }) => nodes)).toContainEqual(['m1'])
     const { impact } = reportOf('set-down')

@@ -1,4 +1,4 @@
-import { claimsOf } from '@ringset/verify/chaos/claims.ts'
+import { claimsOf, livenessClaim } from '@ringset/verify/chaos/claims.ts'
 import { shippedScenarios } from '@ringset/verify/chaos/scenario-files.ts'
 import { expect, it } from 'vitest'
 import { brokenBuilds } from '../broken-build/builds.ts'
@@ -13,6 +13,7 @@ it('each claim of a built-in drill has a defect that must refute it', () => {
   ])
   const unrefuted = shippedScenarios()
     .flatMap(claimsOf)
+    .concat(livenessClaim())
     .filter(
       ({ checks }) =>
         !refutations.some(any => any.includes(checks[0]) && any.every(one => checks.includes(one)))

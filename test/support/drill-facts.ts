@@ -95,7 +95,7 @@ export function facts(change: Partial<RunFacts> = {}): RunFacts {
     failStops: [],
     failures: [],
     deaths: [],
-    wrongOnline: [{ fault: 0, transfer: 's1-t1', ms: 700 }],
+    wrongOnline: [{ fault: 0, transfer: 's1-t1', ms: 700, totalMs: 850, isDropped: true }],
     outages: [],
     usersBack: [{ fault: 0, transfer: 's1-t1', ms: [80, 300] }],
     gatewaysOf: uid => (uid === 'a' ? 's1-t1' : ''),

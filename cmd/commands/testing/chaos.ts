@@ -28,7 +28,7 @@ import { changesText } from '@ringset/operations/launch/open-changes.ts'
 import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
 import { Roll } from '@ringset/operations/roll/roll.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
-import { claimsOf } from '@ringset/verify/chaos/claims.ts'
+import { claimsOf, livenessClaim } from '@ringset/verify/chaos/claims.ts'
 import { type AttachOptions, obstaclesOn } from '@ringset/verify/chaos/cluster/attach.ts'
 import { undoDrill } from '@ringset/verify/chaos/cluster/undo.ts'
 import type { RollWork } from '@ringset/verify/chaos/faults/operations.ts'
@@ -313,6 +313,7 @@ function listScenarios(json: boolean): void {
     print()
   }
   printText(`Every drill checks: ${common.join(' ')}`)
+  printText(`Faults that last long enough also check: ${livenessClaim().text}`)
   print(`Begin with ${firstDrills.join(', ')}.`)
   const apart = scenarios.filter(({ byNameOnly }) => byNameOnly).map(({ name }) => name)
   printText(

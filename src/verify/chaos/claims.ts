@@ -24,12 +24,21 @@ const commonClaims: readonly Claim[] = [
   {
     text: 'Each message arrives once and in order.',
     checks: ['duplicates', 'order', 'reassigned', 'sending-order']
-  },
-  {
-    text: 'Users who can be served during a fault are served within the liveness bound.',
-    checks: ['liveness']
   }
 ]
+
+/**
+ * The claim of the liveness rule. It does not follow from the scenario, because the bound depends
+ * on the cluster and on the nodes that a fault hits.
+ * @param scopes the faults that have outlasted the bound, each with its kinds of requests.
+ */
+export function livenessClaim(scopes: readonly string[] = []): Claim {
+  const tested = scopes.length === 0 ? '' : ` Tested: ${scopes.join('; ')}.`
+  return {
+    text: `Users who can be served during a fault are served within the liveness bound.${tested}`,
+    checks: ['liveness']
+  }
+}
 
 const limitClaims: readonly (readonly [Limit, check: string, text: (limit: number) => string])[] = [
   ['errors', 'errors', n => (n === 0 ? 'No request fails.' : `At most ${n} of all requests fail.`)],
@@ -37,7 +46,11 @@ const limitClaims: readonly (readonly [Limit, check: string, text: (limit: numbe
   ['firstAckMedianMs', 'first-ack-median', ms => `The median failover takes at most ${ms} ms.`],
   ['usersBackMs', 'users-back', ms => `Devices reconnect within ${ms} ms (p99).`],
   ['attempts', 'attempts', n => `A reconnect needs at most ${n} attempts on average.`],
-  ['wrongOnlineMs', 'wrong-online', ms => `Lookups drop a dead gateway within ${ms} ms.`],
+  [
+    'wrongOnlineMs',
+    'wrong-online',
+    ms => `Lookups drop a dead gateway within ${ms} ms of its death or of the last election.`
+  ],
   ['connectedTimes', 'connected', n => `The p99 of connected users grows at most ${n}-fold.`],
   ['untouchedTimes', 'untouched', n => `The p99 of other sets grows at most ${n}-fold.`],
   ['untouchedMs', 'isolation', ms => `Other sets acknowledge within ${ms} ms (p99).`],

@@ -1,5 +1,5 @@
 import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
-import { chooseShare, type LoadShare, strainAt } from '../traffic/calibration.ts'
+import { chooseShare, strainAt } from '../traffic/calibration.ts'
 import { HistoryRecorder } from '../traffic/history-recorder.ts'
 import { Workload } from '../traffic/workload.ts'
 import type { Arena } from './cluster/arena.ts'
@@ -24,7 +24,7 @@ export async function measureRoom(
   arena: Arena,
   scenario: Scenario,
   signal: AbortSignal
-): Promise<LoadShare> {
+): Promise<number> {
   const { cluster, secret, token } = arena
   const { config, control } = cluster
   const { workload: whole } = scenario

@@ -6,7 +6,7 @@ import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { homeNodesOf } from '@ringset/server/config/rules/zone-rules.ts'
 import { routerAddresses } from '../traffic/addresses.ts'
-import { calibrate, type LoadShare } from '../traffic/calibration.ts'
+import { calibrate } from '../traffic/calibration.ts'
 import { Features } from '../traffic/features/features.ts'
 import { HistoryRecorder } from '../traffic/history-recorder.ts'
 import type { ServiceCheck } from '../traffic/service-check/service-check.ts'
@@ -122,7 +122,7 @@ class ChaosRun {
   #processors: ProcessorUse | null = null
   #loadMeter: ProcessorMeter | undefined
   #processorsAtEnd: ProcessorUse | null = null
-  #room: LoadShare = { share: 1, hasRoom: true }
+  #loadShare = 1
   #users = 0
   /** The final reads that did not succeed; undefined: the drill did not get that far. */
   #unread: string[] | undefined
@@ -171,10 +171,11 @@ class ChaosRun {
     await this.#leadersAtHome()
     const endMs = performance.now()
     await this.#watch.end()
-    await this.#presence?.end()
     this.#programChecks = await this.#program?.checks(this.#schedule.faults.map(it => it.atMs))
     this.#handlerChecks = (await this.#handlers?.checks()) ?? []
     await this.#checkService(workload)
+    // The service check has waited for the leases of dead gateways to expire.
+    await this.#presence?.end()
     await this.#verifyFeatures(workload, missing.length === 0)
     missing.push(...(await this.#readBack(workload, missing.length === 0)))
     if (missing.length === 0) this.#history.presence.confirm()
@@ -227,7 +228,7 @@ class ChaosRun {
     const { scenario, signal } = this.#options
     this.#phase = 'calibrating'
     this.#progress()
-    this.#room = await measureRoom(this.#arena, scenario, signal)
+    this.#loadShare = await measureRoom(this.#arena, scenario, signal)
   }
 
   /** Repairs the cluster and checks what was observed; undefined: nothing was observed. */
@@ -289,7 +290,7 @@ class ChaosRun {
     const { scenario, seed, signal } = this.#options
     const { cluster, secret, credential, prefix, token } = this.#arena
     const { config, control } = cluster
-    const plan = withFewerUsers(scenario.workload, this.#room.share, config.sets.length)
+    const plan = withFewerUsers(scenario.workload, this.#loadShare, config.sets.length)
     this.#users = plan.users
     this.#phase = 'connecting'
     this.#progress()
@@ -318,7 +319,9 @@ class ChaosRun {
     this.#serviceCheck = workload.serviceCheck(signal)
     await this.#serviceCheck?.prepare()
     if (!signal.aborted) {
-      const users = workload.usersBySet()
+      const vanishing = this.#serviceCheck?.vanishingUsers ?? []
+      this.#presenceLog.expectToVanish(vanishing)
+      const users = workload.usersBySet(vanishing)
       const name = `${prefix}watch`
       const routers = routerAddresses(config)
       const records = { log: this.#presenceLog, history }
@@ -348,7 +351,7 @@ class ChaosRun {
   /** Starts the traffic, and chooses its rate. Rejects with TIMEOUT if it is not acknowledged. */
   async #begin(workload: Workload): Promise<void> {
     const { scenario, rate, signal } = this.#options
-    const { share } = this.#room
+    const share = this.#loadShare
     const most = scenario.workload.messagesPerSecond
     const least = firstRate(scenario, this.#arena.cluster.config.sets.length) * share
     workload.rate = this.#isCalibrated ? least : (rate ?? most)
@@ -575,7 +578,7 @@ class ChaosRun {
   }
 
   /** Omits the traffic of the calibration, and copies what the end of the clients would change. */
-  #trafficSince(startMs: number) {
+  #trafficBetween(startMs: number, endMs: number) {
     const { cluster, receiver } = this.#arena
     const workload = this.#workload
     const features = this.#features
@@ -588,7 +591,7 @@ class ChaosRun {
       hasReachedRetention: workload?.hasReachedRetention === true,
       samples: workload?.samples().filter(({ dueMs }) => dueMs >= startMs) ?? [],
       reads: workload?.reads.filter(({ atMs }) => atMs >= startMs) ?? [],
-      lookups: this.#presence?.lookups.filter(({ atMs }) => atMs >= startMs),
+      lookups: this.#presence?.lookups.filter(({ atMs }) => atMs >= startMs && atMs < endMs),
       layout: layoutOf(cluster.config),
       errors: new Map(workload?.errors),
       attempts: [...(workload?.groupMessages ?? []), ...(features?.samples ?? [])].filter(
@@ -614,7 +617,7 @@ class ChaosRun {
       : this.#schedule.faults
     const workload = this.#workload
     workload?.recordUnfinished()
-    this.#history.presence.writeTo(this.#history)
+    this.#history.presence.writeTo(this.#history, startMs)
     const idle = this.#serviceCheck?.idle
     const outages = [...(workload?.outages ?? []), ...(idle?.outages ?? [])]
     const logs = logsWithMoves(this.#arena, this.#watch.nodes, startMs)
@@ -633,14 +636,14 @@ class ChaosRun {
       endMs,
       healedMs: this.#healedMs,
       isAttached: this.#arena.lasting,
-      ...this.#trafficSince(startMs),
+      ...this.#trafficBetween(startMs, endMs),
       faults,
       outcomes,
       failStops,
       powerLossUnable: this.#arena.disks?.unable,
       failures: [...failures, ...this.#failures],
       deaths,
-      wrongOnline: this.#presenceLog.after(faults, gatewaysOf, endMs),
+      wrongOnline: this.#presenceLog.after(faults, gatewaysOf, this.#watch.leaderChanges),
       outages,
       usersBack: usersBack(faults, outages, gatewaysOf, endMs),
       gatewaysOf: (uid, atMs) => this.#presenceLog.gatewaysOf(uid, atMs),
@@ -668,7 +671,6 @@ class ChaosRun {
       processors: this.#processors,
       processorsDuring: (fromMs, untilMs) => this.#loadMeter?.during(fromMs, untilMs) ?? null,
       processorsAtEnd: this.#processorsAtEnd,
-      hasRoom: this.#room.hasRoom,
       slotsMoved: new Set(taken.map(({ slot, epoch }) => `${slot} ${epoch}`)).size,
       sealedMs: logs && sealedTimes(logs)
     }

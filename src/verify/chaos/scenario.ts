@@ -248,7 +248,7 @@ export const scenarioSchema = z.strictObject({
       refusals: z.number().int().min(0).optional(),
       /** Minimum number of operations that succeed. */
       operations: z.number().int().min(1).optional(),
-      /** Maximum time for which lookups return a gateway after its death. */
+      /** Maximum time for which lookups return a dead gateway. An election restarts it. */
       wrongOnlineMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /**
        * From a fault until the devices that lost their gateway have reconnected, at the 99th

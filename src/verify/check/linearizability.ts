@@ -31,6 +31,8 @@ export interface Model<State, Input> {
   staysIdle(input: Input): boolean
   /** Text for error messages. */
   show(input: Input): string
+  /** Names the cause of a violation, if the model can do so better than the search. */
+  explain?(operations: readonly Operation<Input>[]): string | undefined
 }
 
 export type Search =

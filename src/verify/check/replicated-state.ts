@@ -113,6 +113,8 @@ function describe<State, Input>(
   operations: readonly Operation<Input>[],
   model: Model<State, Input>
 ): string {
+  const explanation = model.explain?.(operations)
+  if (explanation !== undefined) return explanation
   const candidates = stuck.candidates.map(position => {
     const { call, return: end, input } = operations[position]!
     return `lines ${call}–${end} ${model.show(input)}`

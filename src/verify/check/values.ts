@@ -89,7 +89,7 @@ export type UnregisterRequest = ReturnType<typeof readUnregister>
 export const readUnregisterResult = valueAs(z.object({ removed: flag }))
 
 /** `lookup`, ok: all routes of the user at one time, in any order. */
-export const readLookup = valueAs(z.object({ routes: z.array(route) }))
+export const readLookup = valueAs(z.object({ routes: z.array(route), atMs: z.number().optional() }))
 export type LookupResult = ReturnType<typeof readLookup>
 
 /** `sequence.next`, ok: the numbers first … first + count − 1. */

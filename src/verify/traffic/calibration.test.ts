@@ -16,10 +16,10 @@ it.each<[string, (rate: number) => Strain, number]>([
 })
 
 it.each([
-  [0.5, { share: 1, hasRoom: true }],
-  [1.5, { share: 1 / 4, hasRoom: true }],
-  [4, { share: 1 / 8, hasRoom: true }],
-  [100, { share: 1 / 8, hasRoom: false }]
+  [0.5, 1],
+  [1.5, 1 / 4],
+  [4, 1 / 8],
+  [100, 1 / 8]
 ])('a load that needs %d of the machine is halved until there is room', async (need, expected) => {
   const measure = async (share: number) => ({ busyShare: Math.min(1, need * share), ackMs: 5 })
   expect(await chooseShare(measure)).toEqual(expected)

@@ -45,21 +45,13 @@ export async function chooseRate(
   return rate
 }
 
-/** A part of a load. */
-export interface LoadShare {
-  /** The share of the load: 1, 1/2, 1/4 or 1/8. */
-  readonly share: number
-  /** False if the CPUs were too busy even with the smallest share. */
-  readonly hasRoom: boolean
-}
-
-/** Halves a load until the CPUs have room for a recovery. */
-export async function chooseShare(measure: (share: number) => Promise<Strain>): Promise<LoadShare> {
+/** Halves a load, down to an eighth, until the CPUs have room for a recovery. Returns its share. */
+export async function chooseShare(measure: (share: number) => Promise<Strain>): Promise<number> {
   // New processes still compile their code, so the whole load gets a second chance.
-  for (const share of [1, 1, 1 / 2, 1 / 4, leastShare]) {
-    if ((await measure(share)).busyShare <= busyShareMax) return { share, hasRoom: true }
+  for (const share of [1, 1, 1 / 2, 1 / 4]) {
+    if ((await measure(share)).busyShare <= busyShareMax) return share
   }
-  return { share: leastShare, hasRoom: false }
+  return leastShare
 }
 
 /** Chooses the rate of a workload that has started. */

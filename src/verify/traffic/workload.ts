@@ -235,10 +235,10 @@ export class Workload {
     return this.#devices.connections.outages
   }
 
-  /** Users by their current set. */
-  usersBySet(): Map<string, string[]> {
+  /** The users of the load and the given others, by their current set. */
+  usersBySet(others: readonly string[] = []): Map<string, string[]> {
     const groups = new Map<string, string[]>()
-    for (const uid of this.#uids) {
+    for (const uid of [...this.#uids, ...others]) {
       const set = this.setOf(uid)
       groups.set(set, [...(groups.get(set) ?? []), uid])
     }

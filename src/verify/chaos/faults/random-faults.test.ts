@@ -13,3 +13,14 @@ it('draws a schedule from the seed, and prints a valid file with the same schedu
   })
   expect(new Set(texts).size).toBe(10)
 })
+
+it('plans no wipe while a node is down, because it would not be injected', () => {
+  const random = findScenario('random')
+  const overlaps = Array.from({ length: 50 }, (_, seed) => {
+    const { faults } = withRandomFaults(random, seed)
+    const wipeAt = faults.find(fault => fault.do === 'wipe')?.at ?? -1
+    const stops = faults.filter(fault => fault.do === 'kill' || fault.do === 'terminate')
+    return stops.filter(({ at, seconds }) => at! <= wipeAt && wipeAt < at! + seconds)
+  })
+  expect(overlaps.flat()).toEqual([])
+})

@@ -31,6 +31,7 @@ export function withRandomFaults(scenario: Scenario, seed: number): Scenario {
   const freeAt = new Map(nodes.map(node => [node, 0]))
   const faults = [...scenario.faults]
   const gapSeconds = Math.max(2, Math.ceil(scenario.seconds / faultsMax))
+  let allRunAt = 0
   for (let at = 0; at < scenario.seconds && faults.length < faultsMax; ) {
     const action = pick(pick(families))
     const node = pick(nodes)
@@ -44,7 +45,10 @@ export function withRandomFaults(scenario: Scenario, seed: number): Scenario {
     } else if (taken.every(one => freeAt.get(one)! <= at)) {
       // A drill destroys the data of only one router at a time, and its repair has no fixed length.
       const mayWipe = /-[abc]$/.test(node) && faults.every(fault => fault.do !== 'wipe')
-      if (action === 'wipe' && !mayWipe) continue
+      // A wipe waits until all nodes run, and the load might end before that.
+      if (action === 'wipe' && (!mayWipe || at < allRunAt)) continue
+      if (action === 'kill' || action === 'terminate')
+        allRunAt = Math.max(allRunAt, at + seconds + restSeconds)
       for (const one of taken) freeAt.set(one, at + seconds + restSeconds)
       faults.push({ ...plainFault(action), target: `node ${node}`, at, seconds })
     }

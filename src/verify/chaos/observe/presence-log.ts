@@ -1,13 +1,18 @@
 import type { FaultRecord } from '../report/recovery.ts'
 import { killsNodes } from '../scenario.ts'
+import type { LeaderChange } from './cluster-watch.ts'
 
-/** How long lookups returned a dead gateway for some user. */
+/** How long lookups returned a dead gateway for users who did not reconnect. */
 export interface WrongOnline {
   /** Index of the fault. */
   readonly fault: number
   readonly transfer: string
   /** Since the fault; 0: no lookup returned it afterwards. */
+  readonly totalMs: number
+  /** The longest part of that time without an election. A new leader grants a full lease. */
   readonly ms: number
+  /** False: the last lookup of the drill still returned the gateway. */
+  readonly isDropped: boolean
 }
 
 /** The location of a user according to a lookup. */
@@ -21,6 +26,8 @@ interface Life {
   readonly transfer: string
   readonly firstMs: number
   lastAskedMs: number
+  /** The last lookup that returned it for a user who does not reconnect. */
+  witnessedMs: number
   /** Groups with a user on this gateway. */
   readonly groups: Set<number>
 }
@@ -42,6 +49,15 @@ export class PresenceLog {
   readonly #gateways = new Map<string, { atMs: number; names: string }[]>()
   /** Group → times of requests that got a response, ascending. */
   readonly #asked = new Map<number, number[]>()
+  #vanishing = new Set<string>()
+
+  /**
+   * Names the users who do not reconnect. Only they show that a lease expires, because the others
+   * replace their routes long before.
+   */
+  expectToVanish(uids: readonly string[]): void {
+    this.#vanishing = new Set(uids)
+  }
 
   answered(group: number, askedMs: number, users: readonly UserSight[]): void {
     const answeredMs = performance.now()
@@ -56,10 +72,12 @@ export class PresenceLog {
           transfer,
           firstMs: answeredMs,
           lastAskedMs: askedMs,
+          witnessedMs: -Infinity,
           groups: new Set()
         }
         this.#lives.set(key, life)
         life.lastAskedMs = Math.max(life.lastAskedMs, askedMs)
+        if (this.#vanishing.has(uid)) life.witnessedMs = Math.max(life.witnessedMs, askedMs)
         life.groups.add(group)
       }
     }
@@ -79,35 +97,47 @@ export class PresenceLog {
   }
 
   /**
-   * For each fault that ended gateways: the last time when a lookup returned them, or may have done
-   * so while there was no response.
+   * For each killed gateway whose users vanished: the last time when a lookup returned it, or may
+   * have done so while there was no response.
    * @param gatewaysOf the gateways of a node.
    */
   after(
     faults: readonly FaultRecord[],
     gatewaysOf: (node: string) => readonly string[],
-    endMs: number
+    elections: readonly Pick<LeaderChange, 'group' | 'atMs'>[]
   ): WrongOnline[] {
     const found: WrongOnline[] = []
-    for (const [fault, { action, nodes, atMs }] of faults.entries()) {
+    const measured = new Set<Life>()
+    for (const [fault, { action, nodes, sets, atMs }] of faults.entries()) {
       if (!killsNodes(action)) continue
       for (const transfer of nodes.flatMap(gatewaysOf)) {
         const dead = [...this.#lives.values()]
           .filter(live => live.transfer === transfer && live.firstMs < atMs)
           .sort((a, b) => b.firstMs - a.firstMs)[0]
-        if (dead === undefined) continue
-        found.push({ fault, transfer, ms: this.#namedUntil(dead, atMs, endMs) - atMs })
+        if (dead === undefined || measured.has(dead) || dead.witnessedMs < atMs - silentMs) continue
+        measured.add(dead)
+        const { untilMs, isDropped } = this.#lastReturned(dead, atMs)
+        const electedMs = elections.flatMap(one => (sets.includes(one.group) ? one.atMs : []))
+        const ms = longestGapMs(atMs, untilMs, electedMs)
+        found.push({ fault, transfer, totalMs: untilMs - atMs, ms, isDropped })
       }
     }
     return found
   }
 
-  #namedUntil({ groups, lastAskedMs }: Life, atMs: number, endMs: number): number {
+  #lastReturned({ groups, lastAskedMs }: Life, atMs: number) {
     const lastMs = Math.max(atMs, lastAskedMs)
     const next = [...groups].map(group => {
-      return this.#asked.get(group)!.find(askedMs => askedMs > lastMs) ?? endMs
+      return this.#asked.get(group)!.find(askedMs => askedMs > lastMs) ?? Infinity
     })
     const againMs = Math.max(...next)
-    return againMs - lastMs > silentMs ? againMs : lastMs
+    const isDropped = Number.isFinite(againMs)
+    return { untilMs: isDropped && againMs - lastMs > silentMs ? againMs : lastMs, isDropped }
   }
+}
+
+/** The longest part of a period that contains none of the events, which are in ascending order. */
+function longestGapMs(fromMs: number, untilMs: number, eventsMs: readonly number[]): number {
+  const endsMs = [...eventsMs.filter(atMs => atMs > fromMs && atMs < untilMs), untilMs]
+  return Math.max(...endsMs.map((endMs, i) => endMs - (endsMs[i - 1] ?? fromMs)))
 }

@@ -48,9 +48,11 @@ export class PresenceWatch {
 
   async #poll(set: string, uids: readonly string[], group: number): Promise<void> {
     const { signal } = this.#stop
-    while (!signal.aborted) {
+    // The last lookup begins after `end`, so that it shows the final state.
+    for (let isLast = false; !isLast; ) {
+      isLast = signal.aborted
       const askedMs = performance.now()
-      const record = this.#history.presence.lookup(askedMs - this.#history.startMs)
+      const record = this.#history.presence.lookup(askedMs)
       const users = await this.#client
         .lookup(uids)
         .then(allAnswered)

@@ -17,6 +17,8 @@ export interface LongestWait {
   readonly from: number
   /** Index of the fault that explains the wait; null: none does. */
   readonly fault: number | null
+  /** The other faults that were in force during the wait, in any part of the cluster. */
+  readonly otherFaults: readonly number[]
   /** The node that had last died unexpectedly when the wait began; null: none had. */
   readonly died: string | null
   /** The user waits this long without any fault, much longer than the others; null: no. */
@@ -69,6 +71,9 @@ export function longestWait(facts: RunFacts, usual: UsualWaits): LongestWait | u
   const { sample, user, fromMs, untilMs } = worst
   const slowMs = worst.for === 'acknowledgement' ? usual.slowMs.get(user) : undefined
   const isUsual = slowMs !== undefined && worstMs < usualTimes * slowMs
+  const fault = isUsual ? null : faultBehind(worst, faults, endMs)
+  const overlaps = ({ atMs, inForceMs, repairedMs }: FaultRecord): boolean =>
+    inForceMs > 0 && atMs < (untilMs || endMs) && (repairedMs || endMs) > fromMs
   return {
     user,
     for: worst.for,
@@ -76,7 +81,8 @@ export function longestWait(facts: RunFacts, usual: UsualWaits): LongestWait | u
     ms: worstMs,
     ended: untilMs > 0,
     from: Math.round(Math.max(0, fromMs - startMs)) / 1_000,
-    fault: isUsual ? null : faultBehind(worst, faults, endMs),
+    fault,
+    otherFaults: faults.flatMap((other, i) => (i !== fault && overlaps(other) ? i : [])),
     // A death is noticed with a delay.
     died: unexpectedDeaths(facts).findLast(({ atMs }) => atMs < fromMs + longMs)?.node ?? null,
     usualMs: isUsual ? slowMs : null,

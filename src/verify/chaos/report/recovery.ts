@@ -220,6 +220,8 @@ export interface AroundFaults {
   readonly during: Waits
   /** `count` is 0 if no message was due afterwards. */
   readonly after: Waits
+  /** The messages of `during`. */
+  readonly messages: readonly MessageSample[]
 }
 
 /** Waits of the acknowledged messages that were due in a period. */
@@ -251,15 +253,17 @@ export function underFaults(
   const firstMs = Math.min(...faults.map(({ atMs }) => atMs))
   const ends = faults.map(({ undoneMs }) => undoneMs || Number.POSITIVE_INFINITY)
   const lastMs = Math.max(...ends)
-  const took = (fromMs: number, toMs: number): Waits => {
-    const due = samples.filter(({ dueMs }) => dueMs >= fromMs && dueMs < toMs)
+  const dueIn = (fromMs: number, toMs: number): MessageSample[] =>
+    samples.filter(({ dueMs }) => dueMs >= fromMs && dueMs < toMs)
+  const took = (due: readonly MessageSample[]): Waits => {
     const acked = due.filter(({ ackedMs }) => ackedMs > 0)
     const waits = percentiles(acked.map(({ dueMs, ackedMs }) => ackedMs - dueMs))
     return { ...waits, unacked: due.length - acked.length }
   }
-  const before = took(firstMs - usualMs, firstMs)
-  const during = took(firstMs, lastMs)
-  const after = took(lastMs, Number.POSITIVE_INFINITY)
+  const messages = dueIn(firstMs, lastMs)
+  const before = took(dueIn(firstMs - usualMs, firstMs))
+  const during = took(messages)
+  const after = took(dueIn(lastMs, Number.POSITIVE_INFINITY))
   const nothing = before.count === 0 || during.count + during.unacked === 0
-  return nothing ? null : { before, during, after }
+  return nothing ? null : { before, during, after, messages }
 }

@@ -18,6 +18,7 @@ import type { ProcessDeath } from '../observe/process-deaths.ts'
 import { isSaturated, type ProcessorUse } from '../observe/processor-use.ts'
 import type { UsersBack } from '../observe/users-back.ts'
 import { isOperation, type Scenario } from '../scenario.ts'
+import { withCause } from './checks/delay-cause.ts'
 import { duration } from './page/report-html.ts'
 import { type FaultRecord, isInjected, percentiles } from './recovery.ts'
 
@@ -119,19 +120,17 @@ export interface RunFacts {
   readonly processorsAtEnd?: ProcessorUse | null
   /** The CPU use in a part of the load. */
   processorsDuring?(fromMs: number, untilMs: number): ProcessorUse | null
-  /** False if the calibration found the CPUs too busy even for its smallest load. */
-  readonly hasRoom?: boolean
 }
 
-/** Whether the machine may be the cause of delays. */
-export function isTooBusy({ processors, processorsAtEnd = null, hasRoom }: RunFacts): boolean {
-  return hasRoom === false || isSaturated(processors) || isSaturated(processorsAtEnd)
+/** Whether the machine was saturated during the load or after it. */
+export function isTooBusy({ processors, processorsAtEnd = null }: RunFacts): boolean {
+  return isSaturated(processors) || isSaturated(processorsAtEnd)
 }
 
 export interface ReportCheck extends Pick<Check, 'name' | 'ok' | 'detail' | 'examples'> {
   /**
-   * For a missed limit of recoveries: whether the machine was busy during the late ones. Without
-   * it, the use during the whole drill counts.
+   * For a missed limit: whether the machine was busy during the late waits. Without it, the average
+   * CPU use counts.
    */
   readonly machine?: 'busy' | 'calm'
   /**
@@ -274,10 +273,11 @@ function distinct(texts: readonly string[]): string[] {
  * too many, unless acknowledgements were as slow. A user who is always slow does not count.
  */
 function delivered(
-  { faults, samples, scenario }: RunFacts,
+  facts: RunFacts,
   live: readonly MessageSample[],
   slowUsers: ReadonlySet<string>
 ): ReportCheck {
+  const { faults, samples, scenario } = facts
   const { deliveryMs: mostMs } = scenario.expect
   const { count, p50Ms, p99Ms, maxMs } = percentiles(live.map(({ liveWaitMs }) => liveWaitMs))
   const usual = live.filter(({ sender }) => !slowUsers.has(sender))
@@ -288,7 +288,7 @@ function delivered(
   const ackMs = percentiles(acked.map(({ dueMs, ackedMs }) => ackedMs - dueMs)).p50Ms
   const times = `p50 ${duration(p50Ms)}, p99 ${duration(p99Ms)}, longest ${duration(maxMs)}`
   const scope = faults.length === 0 ? '' : 'except near planned faults, '
-  return {
+  const check: ReportCheck = {
     name: 'delivery',
     ok: count === 0 ? 'unknown' : p99Ms <= mostMs && forgotten.length === 0,
     detail: `${scope}connected devices received ${counted(count, 'message')} ${times} after the acknowledgement, which took p50 ${duration(ackMs)}; limits: p99 ${duration(mostMs)}, each ${duration(forgottenMs)}`,
@@ -298,6 +298,13 @@ function delivered(
       return `a connected device of ${user} received msgid ${msgid} of ${session} after ${duration(liveWaitMs)}`
     })
   }
+  const delays = live.map(({ ackedMs, liveWaitMs }) => ({
+    fromMs: ackedMs,
+    untilMs: ackedMs + liveWaitMs
+  }))
+  return p99Ms > mostMs
+    ? withCause(check, facts, delays, mostMs)
+    : withCause(check, facts, delays, forgottenMs, 'max')
 }
 
 /** A fault of the scenario without a confirmed effect proves nothing. */

@@ -1,6 +1,6 @@
 import { counted, grouped } from '@ringset/core/base/counted.ts'
 import type { JudgeName } from '../../check/check.ts'
-import { useText } from '../observe/processor-use.ts'
+import { isSaturated, useText } from '../observe/processor-use.ts'
 import { isFailure } from './checks/verdicts.ts'
 import type { LongestWait } from './longest-wait.ts'
 import { duration } from './page/report-html.ts'
@@ -167,11 +167,12 @@ function harmText({ messages }: ChaosReport): string {
 
 /** Why a missed time limit is no failure. */
 function machineText({ processors, checks }: ChaosReport): string {
-  if (checks.some(({ machine }) => machine === 'busy')) {
-    return 'The machine was saturated during the late recoveries, so the build may not be the cause of the delays.'
-  }
-  const use = processors === null ? 'unknown' : useText(processors)
-  return `The machine was saturated (CPUs: ${use}), so the build may not be the cause of the delays.`
+  const saturated = (when: string): string =>
+    `The machine was saturated ${when}, so the build may not be the cause of the delays.`
+  if (processors !== null && isSaturated(processors))
+    return saturated(`(CPUs: ${useText(processors)})`)
+  const wasBusy = checks.some(({ machine }) => machine === 'busy')
+  return saturated(wasBusy ? 'during the late requests' : 'during the final checks and reads')
 }
 
 /** What the reader should do next. Empty if the verdict says it. */
@@ -215,7 +216,7 @@ function adviceOnVerdict(report: ChaosReport): string {
     return "The drill's own users found no wrong result, so look for the cause in your program. With --report, its output is in program.log."
   }
   if (report.safety !== 'fail') {
-    return 'No wrong result was observed. The cluster was too slow or did not recover, although this machine had spare capacity.'
+    return 'No wrong result was observed. The cluster was too slow or did not recover, and the load of this machine does not explain it.'
   }
   const cause = report.conditions.saturated
     ? ' The machine was saturated. That may explain delays, but not the wrong results that were observed.'
@@ -232,7 +233,10 @@ export function longestWaitText(report: ChaosReport): string | undefined {
   const what = acknowledgement
     ? `for the acknowledgement of a message to ${peer}`
     : `to receive an acknowledged message in the conversation with ${peer}`
-  const why = causeText(longestWait, report)
+  const meanwhile = longestWait.otherFaults.map(
+    fault => `meanwhile ${timedFaultText(fault, report)}`
+  )
+  const why = [causeText(longestWait, report), ...meanwhile].join('; ')
   const others =
     waitedOverSecond === 0
       ? `None of the ${users} users of the load waited more than a second.`
@@ -241,13 +245,17 @@ export function longestWaitText(report: ChaosReport): string | undefined {
   return `Longest wait: ${user} waited ${length} ${what}, starting at ${from.toFixed(1)} s (${why}). ${others}`
 }
 
+function timedFaultText(index: number, { faults }: ChaosReport): string {
+  const fault = faults[index]!
+  return `fault ${index + 1}: ${faultText(fault)}, ${fault.from.toFixed(1)} to ${fault.to.toFixed(1)} s`
+}
+
 /** What may explain the wait. A planned fault that was over is the least likely cause. */
-function causeText(wait: LongestWait, { faults, conditions }: ChaosReport): string {
+function causeText(wait: LongestWait, report: ChaosReport): string {
+  const { faults, conditions } = report
   const { from, fault, died, usualMs } = wait
   const cause = fault === null ? undefined : faults[fault]!
-  const planned =
-    cause &&
-    `fault ${fault! + 1}: ${faultText(cause)}, ${cause.from.toFixed(1)} to ${cause.to.toFixed(1)} s`
+  const planned = fault === null ? undefined : timedFaultText(fault, report)
   const death = died === null ? undefined : `${died} had died unexpectedly`
   if (cause !== undefined && cause.to >= from) return [planned, death].filter(Boolean).join('; ')
   if (death !== undefined) return death

@@ -5,7 +5,7 @@ import { junitOfDrill } from './junit.ts'
 import { reportPage } from './page/report-page.ts'
 import { buildReport } from './report.ts'
 import type { RunFacts } from './report-checks.ts'
-import { adviceText } from './report-words.ts'
+import { adviceText, verdictText } from './report-words.ts'
 
 /** Messages of the set that are due from then on are not acknowledged. */
 function mute(set: string, fromMs: number) {
@@ -120,6 +120,7 @@ describe('a report', () => {
     sights: [sight('a', 6_300), sight('b', 6_700)]
   }
 
+  const neverDropped = { wrongOnline: [{ ...facts().wrongOnline[0]!, isDropped: false }] }
   const serviceCheck = { tried: ['connect', 'send'], wrong: [], late: [] }
 
   it.each([
@@ -158,6 +159,8 @@ describe('a report', () => {
     ['unknown', 'connected', { ...expecting({ connectedTimes: 5 }), ...returnOf('a') }],
     [true, 'wrong-online', expecting({ wrongOnlineMs: 700 })],
     [false, 'wrong-online', expecting({ wrongOnlineMs: 699 })],
+    ['unknown', 'wrong-online', { ...expecting({ wrongOnlineMs: 700 }), ...neverDropped }],
+    [false, 'wrong-online', { ...expecting({ wrongOnlineMs: 699 }), ...neverDropped }],
     [true, 'first-ack-median', expecting({ firstAckMedianMs: 205 })],
     [false, 'first-ack-median', expecting({ firstAckMedianMs: 204 })],
     [true, 'fail-stop', { failStops: [fullDisk(true)] }],
@@ -200,7 +203,7 @@ describe('a report', () => {
   it.each([
     ['pass', 'fail', slow],
     ['pass', 'inconclusive', { ...slow, ...busy }],
-    ['pass', 'inconclusive', { ...slow, hasRoom: false }],
+    ['pass', 'fail', { ...slow, processorsAtEnd: busy.processors }],
     ['pass', 'pass', busy],
     ['pass', 'inconclusive', { ...busy, errors: new Map([['TIMEOUT', 9]]) }],
     ['pass', 'inconclusive', { ...busy, errors: new Map([['SLOT_SEALED', 9]]) }],
@@ -224,6 +227,45 @@ describe('a report', () => {
     const isAccepted = !/<(failure|error) /.test(junitOfDrill(report, true))
     expect(isAccepted).toBe(safety === 'pass')
     expect(adviceText(report).includes('Do not deploy')).toBe(safety === 'fail')
+  })
+
+  it.each([
+    ['isolation', expecting({ untouchedMs: 4 })],
+    ['during', expecting({ duringMs: 100 })],
+    ['connected', { ...expecting({ connectedTimes: 5 }), ...returnOf('b') }],
+    ['delivery', { samples: heartbeatsAlone(9_000, 9_015, 4_000) }]
+  ])('judges %s by the CPU use during the late messages', (name, change) => {
+    const calm = buildReport(facts({ ...change, ...busy, processorsDuring: () => use(0.3, 0.1) }))
+    expect(calm.time).toBe('fail')
+    const excused = buildReport(facts({ ...change, processorsDuring: () => busy.processors }))
+    expect(verdictText(excused)).toMatch(new RegExp(`during the late requests.* Too slow: ${name}`))
+  })
+
+  it.each([
+    ['fail', { set: 's2', ms: 20 }],
+    ['inconclusive', { set: 's2', ms: 200 }],
+    ['inconclusive', { set: 's2', ms: 20, error: 'failed' }],
+    ['inconclusive', { set: 's1', ms: 20 }]
+  ])('is %s if s2 is late on a saturated machine, with the lookups %j', (time, lookup) => {
+    const samples = traffic(6_000, 6_200, 12_000).map(message => {
+      const isLate = message.homeSet === 's2' && message.dueMs > 6_000 && message.dueMs < 7_000
+      return isLate ? { ...message, ackedMs: 9_000 } : message
+    })
+    const lookups = Array.from({ length: 16 }, (_, i) => ({
+      uid: 'all',
+      atMs: 5_500 + 250 * i,
+      ...lookup
+    }))
+    const limits = expecting({ untouchedMs: 500, untouchedTimes: undefined })
+    const processorsDuring = () => busy.processors
+    expect(
+      buildReport(facts({ ...limits, ...busy, samples, lookups, processorsDuring })).time
+    ).toBe(time)
+  })
+
+  it('does not quote the CPU use of the load if the machine was saturated only after it', () => {
+    const report = buildReport(facts({ ...behind, processorsAtEnd: busy.processors }))
+    expect(verdictText(report)).toContain('saturated during the final checks and reads,')
   })
 
   it('names the reason of a failed baseline, and nothing else', () => {
@@ -259,6 +301,7 @@ describe('a report', () => {
     const ack = { user: 'a', for: 'acknowledgement', peer: 'b', ms: 205, from: 5, fault: 0 }
     expect(longestWait).toEqual({
       ...ack,
+      otherFaults: [],
       died: null,
       usualMs: null,
       ended: true,

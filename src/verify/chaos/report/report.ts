@@ -7,8 +7,14 @@ import type { WrongOnline } from '../observe/presence-log.ts'
 import { machineText, type ProcessorUse } from '../observe/processor-use.ts'
 import type { UsersBack } from '../observe/users-back.ts'
 import { crc32OfScenario } from '../scenario.ts'
-import { idleChecks, missingChecks, type TestedClaim, testedClaims } from './checks/claim-checks.ts'
-import { livenessCheck } from './checks/liveness-check.ts'
+import {
+  idleChecks,
+  missingChecks,
+  type TestedClaim,
+  testedClaims,
+  untestedLiveness
+} from './checks/claim-checks.ts'
+import { livenessCheck, livenessScope } from './checks/liveness-check.ts'
 import { resourceChecks } from './checks/resource-checks.ts'
 import { timeLimits } from './checks/time-limits.ts'
 import { readChecks, sendingOrder, userChecks, usualWaits } from './checks/user-checks.ts'
@@ -157,6 +163,8 @@ export function buildReport(facts: RunFacts): ChaosReport {
   const sending = sendingOrder(samples)
   const checks = allChecks(facts, { found, live, usual, sending })
   const verdicts = verdictsOf(checks, facts)
+  const scope = livenessScope(facts)
+  const omitted = facts.features?.omitted ?? []
   const isLossShown = checks.some(({ name, ok }) => name === 'loss' && ok === false)
   const acked = samples.filter(({ ackedMs }) => ackedMs > 0)
   const delivered = samples.filter(({ deliveredMs }) => deliveredMs > 0)
@@ -165,7 +173,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
     format: reportFormat,
     scenario: scenario.name,
     about: scenario.about,
-    claims: testedClaims(facts, checks, verdicts),
+    claims: testedClaims(facts, checks, verdicts, scope),
     seed,
     ...verdicts,
     conditions: conditionsOf(facts, checks),
@@ -188,7 +196,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
     paths: pathRows(beforeFaults(facts)),
     roundTripMs: scenario.roundTripMs ?? null,
     impact: impactRows(facts),
-    notTested: [...(facts.features?.omitted ?? []), ...idleChecks(facts, checks)],
+    notTested: [...omitted, ...idleChecks(facts, checks), ...untestedLiveness(scope)],
     longestWait: longestWait(facts, usual) ?? null,
     injectedFaults: faults.filter(isInjected).length,
     faults: faults.map(({ action, target, nodes, sets, atMs, inForceMs, repairedMs }) => {
@@ -199,7 +207,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
     recoveries: found,
     recoveryMs: recoveryTable(faults, found),
     wrongOnline: facts.wrongOnline,
-    wrongOnlineMs: percentiles(facts.wrongOnline.map(online => online.ms)),
+    wrongOnlineMs: percentiles(facts.wrongOnline.map(online => online.totalMs)),
     usersBack: facts.usersBack.map(back => ({ ...back, ms: back.ms.map(Math.round) })),
     usersBackMs: percentiles(facts.usersBack.flatMap(back => back.ms)),
     sealedMs: percentiles(facts.sealedMs ?? []),

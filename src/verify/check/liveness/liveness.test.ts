@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { judgeLiveness, sparesOthers, type TimedFaults, type Wait } from './liveness.ts'
+import {
+  judgeLiveness,
+  sparesOthers,
+  type TimedFaults,
+  testedKinds,
+  type Wait
+} from './liveness.ts'
 import { clients, dutyOf, type Faults, type Layout } from './reachability.ts'
 
 const setOn = (...voters: string[]) => {
@@ -68,6 +74,26 @@ describe('with a bound of 8 s and a heartbeat of 10 s', () => {
   ])('limits a wait during %s', (_, faults, last, more = {}) => {
     expect(late(faults, wait(1, last, more))).toBe(0)
     expect(late(faults, wait(1, last + 0.1, more))).toBe(1)
+  })
+
+  it.each<[Faults, number, string]>([
+    [{ crashed: ['a'] }, 9, ''],
+    [{ crashed: ['a'] }, 10, 'send lookup'],
+    [{ crashed: ['a'] }, 20, 'send delivery lookup'],
+    [{ silent: ['a'] }, 10, 'lookup'],
+    [{ silent: ['a'] }, 20, 'send lookup'],
+    [{ degraded: ['a'] }, 10, ''],
+    [{ crashed: [...'abc'] }, 10, 'send delivery lookup'],
+    [{ crashed: [...'abcxyz'] }, 60, '']
+  ])('%j for %d s tests "%s"', (fault, seconds, kinds) => {
+    const waits = [['s1'], ['s2']].flatMap(sets => [
+      wait(1, 1, { sets }),
+      wait(1, 1, { sets, kind: 'delivery' }),
+      wait(1, 1, { sets, kind: 'lookup', backend: 'b0' }),
+      wait(-1, -1, { sets, kind: 'read' })
+    ])
+    const [tested] = testedKinds(layout, [{ ...fault, ...period(0, seconds) }], waits, timeouts)
+    expect(tested!.join(' ')).toBe(kinds)
   })
 
   it('requires only progress under pressure', () => {

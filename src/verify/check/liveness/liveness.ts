@@ -24,11 +24,15 @@ import {
 export interface TimedFaults extends Faults {
   readonly fromMs: number
   readonly untilMs: number
+  /** When the repair began, if it took time. Service may return from then on. */
+  readonly undoneMs?: number
 }
+
+const waitKinds = ['send', 'delivery', 'read', 'lookup'] as const
 
 /** Something that a user or a back end has waited for. */
 export interface Wait extends Needs {
-  readonly kind: 'send' | 'delivery' | 'read' | 'lookup'
+  readonly kind: (typeof waitKinds)[number]
   readonly who: string
   readonly fromMs: number
   /** For an open wait, the end of the observation. */
@@ -95,16 +99,12 @@ export function judgeLiveness(
   waits: Iterable<Wait>,
   timeouts: Timeouts
 ): LivenessResult {
-  const classes = new Map<string, Wait[]>()
-  for (const wait of waits) {
-    getOrInsert(classes, `${wait.kind} ${wait.backend} ${wait.sets}`, () => []).push(wait)
-  }
   let judged = 0
   const found: Overdue[] = []
-  for (const alike of classes.values()) {
+  for (const alike of classesOf(waits)) {
     alike.sort((a, b) => a.untilMs - b.untilMs)
     const phases = phasesOf(layout, faults, alike[0]!)
-    const owed = phases.filter(({ duty }) => duty === 'prompt' || duty === 'progress')
+    const owed = phases.filter(isOwed)
     const doneMs = alike.flatMap(({ outcome, untilMs }) => (outcome === 'done' ? untilMs : []))
     for (const wait of withRetries(alike, phases)) {
       if (owed.some(phase => phase.fromMs <= wait.untilMs && phase.untilMs > wait.fromMs)) judged++
@@ -120,6 +120,36 @@ export function judgeLiveness(
     overdue: found.filter(({ duty }) => duty !== 'partial'),
     unmasked: found.filter(({ duty }) => duty === 'partial')
   }
+}
+
+/**
+ * For each fault, the kinds of requests that would have violated the rule by waiting for its end.
+ * For the other kinds the fault was too short, or nobody made such a request, so a pass shows
+ * nothing. The limit differs between sets, and the fault must outlast it in all that owe service.
+ */
+export function testedKinds(
+  layout: Layout,
+  faults: readonly TimedFaults[],
+  waits: readonly Wait[],
+  timeouts: Timeouts
+): Wait['kind'][][] {
+  const classes = classesOf(waits).map(([wait]) => ({
+    wait: wait!,
+    phases: phasesOf(layout, faults, wait!)
+  }))
+  const isTested = (fault: TimedFaults, kind: Wait['kind']): boolean => {
+    const untilMs = fault.undoneMs ?? fault.untilMs
+    if (untilMs - fault.fromMs <= boundMs(timeouts)) return false
+    const later = waits.filter(wait => wait.kind === kind && wait.fromMs >= fault.fromMs)
+    const fromMs = later.reduce((firstMs, wait) => Math.min(firstMs, wait.fromMs), untilMs)
+    const owes = (phase: Phase) => isOwed(phase) && phase.fromMs < untilMs && phase.untilMs > fromMs
+    const served = classes.filter(({ wait, phases }) => wait.kind === kind && phases.some(owes))
+    const violations = served.filter(({ wait, phases }) =>
+      [...overduePeriods({ ...wait, fromMs, untilMs }, phases, [], timeouts)].some(isOwed)
+    )
+    return served.length > 0 && violations.length === served.length
+  }
+  return faults.map(fault => waitKinds.filter(kind => isTested(fault, kind)))
 }
 
 /**
@@ -148,6 +178,19 @@ export function overdueText(overdue: Overdue, startMs = 0): string {
   const how = duty === 'progress' ? ' without any progress' : ''
   const sets = [...new Set(wait.sets)].join(' and ')
   return `a ${wait.kind} of ${wait.who} ${what}${how} for ${seconds(untilMs - fromMs)} from ${seconds(fromMs - startMs)} on, while ${sets} could serve it; limit: ${seconds(limitMs)}`
+}
+
+/** Groups the waits that have the same kind and the same needs. */
+function classesOf(waits: Iterable<Wait>): Wait[][] {
+  const classes = new Map<string, Wait[]>()
+  for (const wait of waits) {
+    getOrInsert(classes, `${wait.kind} ${wait.backend} ${wait.sets}`, () => []).push(wait)
+  }
+  return [...classes.values()]
+}
+
+function isOwed({ duty }: { readonly duty: Duty }): boolean {
+  return duty === 'prompt' || duty === 'progress'
 }
 
 function phasesOf(layout: Layout, faults: readonly TimedFaults[], needs: Needs): Phase[] {

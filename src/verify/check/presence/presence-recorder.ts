@@ -87,7 +87,7 @@ export class PresenceRecorder {
 
   /**
    * Begins a lookup, and returns the function that records its result for one user.
-   * @param atMs the time of the history, which helps a reader to find the fault.
+   * @param atMs its time, which helps a reader to find the fault.
    */
   lookup(atMs: number): (uid: string, routes: readonly SeenRoute[]) => void {
     const askedStep = ++this.#step
@@ -105,15 +105,19 @@ export class PresenceRecorder {
         earlier.askedStep > user.changedStep &&
         JSON.stringify(earlier.routes) === JSON.stringify(routes)
       if (isRepeat(user.lookups.at(-1)) && isRepeat(user.lookups.at(-2))) user.lookups.pop()
-      user.lookups.push({ askedStep, answeredStep: ++this.#step, atMs: Math.round(atMs), routes })
+      user.lookups.push({ askedStep, answeredStep: ++this.#step, atMs, routes })
     }
   }
 
-  /** Appends the operations of each user who was looked up, and forgets them. */
-  writeTo(history: History): void {
+  /**
+   * Appends the operations of each user who was looked up, and forgets them.
+   * @param startMs the times of lookups are written relative to it.
+   */
+  writeTo(history: History, startMs = 0): void {
     for (const [uid, user] of this.#users) {
       if (user.lookups.length === 0) continue
-      for (const [, process, type, f, value] of [...linesOf(user)].sort((a, b) => a[0] - b[0])) {
+      const lines = [...linesOf(user, startMs)].sort((a, b) => a[0] - b[0])
+      for (const [, process, type, f, value] of lines) {
         history.add(process, type, f, uid, value)
       }
     }
@@ -125,7 +129,7 @@ function routeOf({ device, openedStep }: Connection): Lookup['routes'][number] {
   return { device, connection: `connection-${openedStep}` }
 }
 
-function* linesOf({ connections, lookups }: User): Generator<Line> {
+function* linesOf({ connections, lookups }: User, startMs: number): Generator<Line> {
   for (const connection of connections) {
     const { openedStep, validStep, closedStep } = connection
     const route = routeOf(connection)
@@ -136,7 +140,13 @@ function* linesOf({ connections, lookups }: User): Generator<Line> {
     if (closedStep !== undefined) yield [closedStep, process, 'ok', 'unregister', { removed: true }]
   }
   for (const { askedStep, answeredStep, atMs, routes } of lookups) {
-    yield [askedStep, `lookup-${answeredStep}`, 'invoke', 'lookup', { atMs }]
-    yield [answeredStep, `lookup-${answeredStep}`, 'ok', 'lookup', { routes }]
+    yield [askedStep, `lookup-${answeredStep}`, 'invoke', 'lookup', null]
+    yield [
+      answeredStep,
+      `lookup-${answeredStep}`,
+      'ok',
+      'lookup',
+      { routes, atMs: Math.round(atMs - startMs) }
+    ]
   }
 }

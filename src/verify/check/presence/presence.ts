@@ -68,9 +68,40 @@ const presence: Model<Routes, PresenceInput> = {
   key: routes => routes.key,
   staysIdle: input => input.kind === 'lookup',
   show(input) {
-    if (input.kind === 'lookup') return `lookup → [${viewOf(input.routes).replaceAll('\n', ' ')}]`
+    if (input.kind === 'lookup')
+      return `lookup${timeText(input)} → [${viewOf(input.routes).replaceAll('\n', ' ')}]`
     return `${input.kind} ${input.device} ${input.connection}`
+  },
+  explain: missedConnection
+}
+
+/**
+ * Finds a lookup that lacks a connection which a later lookup returns. The search accepts the wrong
+ * lookup, because the connection might have ended, and would blame the correct one after it.
+ */
+function missedConnection(operations: readonly Operation<PresenceInput>[]): string | undefined {
+  const lookups = operations.flatMap(({ input, ...lines }) =>
+    input.kind === 'lookup' ? { ...input, ...lines } : []
+  )
+  const registers = operations.flatMap(({ input, ...lines }) =>
+    input.kind === 'register' ? { ...input, ...lines } : []
+  )
+  for (const { device, connection, return: registered } of registers) {
+    const isSame = (route: LookupResult['routes'][number]): boolean =>
+      route.device === device && route.connection === connection
+    // A connection that is registered again may be absent in between.
+    if (registers.filter(isSame).length > 1) continue
+    const wrong = lookups.find(({ call, routes }) => call > registered && !routes.some(isSame))
+    const later =
+      wrong && lookups.find(({ call, routes }) => call > wrong.return && routes.some(isSame))
+    if (wrong === undefined || later === undefined) continue
+    return `the lookup${timeText(wrong)} (line ${wrong.return}) lacks the connected device ${device}; the lookup${timeText(later)} (line ${later.return}) returns the same connection`
   }
+  return undefined
+}
+
+function timeText({ atMs }: LookupResult): string {
+  return atMs === undefined ? '' : ` at ${(atMs / 1_000).toFixed(1)} s`
 }
 
 function routesOf(byDevice: ReadonlyMap<string, Route>): Routes {

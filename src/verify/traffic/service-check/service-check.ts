@@ -139,6 +139,11 @@ export class ServiceCheck {
     return this.#idle
   }
 
+  /** Users who do not reconnect if they lose their gateway. */
+  get vanishingUsers(): readonly string[] {
+    return this.#vanished.uids
+  }
+
   /** Call before the faults. */
   async prepare(): Promise<void> {
     if (this.#cutShort()) return

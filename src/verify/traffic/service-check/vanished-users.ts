@@ -10,8 +10,8 @@ const waitMaxMs = 30_000
 
 /** Users who lose their connection in a fault, and do not return. They must not stay online. */
 export class VanishedUsers {
+  readonly uids: readonly string[]
   readonly #users: CheckUsers
-  readonly #uids: readonly string[]
   /** User → when the connection was lost, by `performance.now`. */
   readonly #lostMs = new Map<string, number>()
   readonly #leaseMs: number
@@ -23,11 +23,11 @@ export class VanishedUsers {
   constructor(users: CheckUsers, prefix: string, leaseMs: number) {
     this.#users = users
     this.#leaseMs = leaseMs
-    this.#uids = Array.from({ length: count }, (_, i) => `${prefix}vanished-${i + 1}`)
+    this.uids = Array.from({ length: count }, (_, i) => `${prefix}vanished-${i + 1}`)
   }
 
   connect(): void {
-    for (const uid of this.#uids) {
+    for (const uid of this.uids) {
       const client = this.#users.lasting(uid)
       let connected = false
       client.on('state', ({ state }) => {

@@ -1,5 +1,7 @@
-import { type Claim, claimsOf } from '../../claims.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import { type Claim, claimsOf, livenessClaim } from '../../claims.ts'
 import type { ReportCheck, RunFacts } from '../report-checks.ts'
+import type { LivenessScope } from './liveness-check.ts'
 import { isFailure, type Verdicts } from './verdicts.ts'
 
 export interface TestedClaim extends Claim {
@@ -22,11 +24,20 @@ export function idleChecks({ judgement }: RunFacts, ran: readonly ReportCheck[])
   return idle.length === 0 ? [] : [`${idle.map(({ name }) => name).join(', ')} (no data)`]
 }
 
+/** Mentions the faults that the claim of liveness leaves out. */
+export function untestedLiveness({ untestedFaults }: LivenessScope): string[] {
+  if (untestedFaults === 0) return []
+  return [
+    `liveness during ${counted(untestedFaults, 'fault')} (shorter than the bound, or nobody could be served)`
+  ]
+}
+
 /** The result of each claim. No claim holds unless the planned faults have happened. */
 export function testedClaims(
   facts: RunFacts,
   ran: readonly ReportCheck[],
-  verdicts: Verdicts
+  verdicts: Verdicts,
+  { tested }: LivenessScope
 ): TestedClaim[] {
   const hadFaults =
     !facts.interrupted && ran.some(({ name, ok }) => name === 'faults' && ok === true)
@@ -37,7 +48,11 @@ export function testedClaims(
     if (first === undefined || first.detail.startsWith(notTested)) return notTested
     return hadFaults && own.every(({ ok }) => ok === true) ? 'holds' : 'undecided'
   }
-  return plannedClaims(facts).map(claim => ({ ...claim, result: resultOf(claim) }))
+  const claims = plannedClaims(facts)
+  // A check that could not have failed claims nothing.
+  if (ran.some(({ name, ok }) => name === 'liveness' && ok === false)) claims.push(livenessClaim())
+  else if (tested.length > 0) claims.push(livenessClaim(tested))
+  return claims.map(claim => ({ ...claim, result: resultOf(claim) }))
 }
 
 /** A cluster that the drill has not planned may have no home sites. */

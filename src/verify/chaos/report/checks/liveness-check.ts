@@ -6,7 +6,9 @@ import {
   type Overdue,
   overdueText,
   sparesOthers,
+  type TimedFaults,
   type Timeouts,
+  testedKinds,
   type Wait
 } from '#check/liveness/liveness.ts'
 import { clients, type Faults, type Layout } from '#check/liveness/reachability.ts'
@@ -15,7 +17,7 @@ import { holdersOf } from '../../faults/targets.ts'
 import { machineDuring } from '../../observe/processor-use.ts'
 import { isOperation, movesSlots } from '../../scenario.ts'
 import { duration } from '../page/report-html.ts'
-import type { FaultRecord } from '../recovery.ts'
+import { type FaultRecord, isInjected } from '../recovery.ts'
 import { examplesMax, type ReportCheck, type RunFacts } from '../report-checks.ts'
 
 /**
@@ -42,9 +44,7 @@ export function layoutOf(config: ClusterConfig): Layout {
 export function livenessCheck(facts: RunFacts): ReportCheck {
   const { layout, startMs } = facts
   const timeouts = timeoutsOf(facts)
-  const faults = facts.faults.map(fault => {
-    return { ...effectOf(fault), fromMs: fault.atMs, untilMs: fault.repairedMs || Infinity }
-  })
+  const faults = timedFaults(facts)
   const waits = [...waitsOf(facts)]
   const { judged, overdue, unmasked } = judgeLiveness(layout, faults, waits, timeouts)
   const isOfBuild = overdue.slice(0, comparedMax).some(late => sparesOthers(late, waits))
@@ -62,6 +62,38 @@ export function livenessCheck(facts: RunFacts): ReportCheck {
     examples: [...overdue, ...unmasked].slice(0, examplesMax).map(it => overdueText(it, startMs)),
     timeLimit: true
   }
+}
+
+/** What a pass of the liveness rule shows. */
+export interface LivenessScope {
+  /** For example `sends, lookups during kill s1-a`. */
+  readonly tested: readonly string[]
+  /** The number of faults during which a cluster that waits for the repair would have passed. */
+  readonly untestedFaults: number
+}
+
+const plurals = { send: 'sends', delivery: 'deliveries', read: 'reads', lookup: 'lookups' }
+
+/** Finds the faults that have outlasted the bound. */
+export function livenessScope(facts: RunFacts): LivenessScope {
+  const { layout, faults } = facts
+  const kinds = testedKinds(layout, timedFaults(facts), [...waitsOf(facts)], timeoutsOf(facts))
+  const tested = faults.flatMap((fault, i) => {
+    const requests = kinds[i]!.map(kind => plurals[kind]).join(', ')
+    if (!isInjected(fault) || requests === '') return []
+    return `${requests} during ${fault.action} ${fault.nodes.join(', ')}`
+  })
+  const untestedFaults = faults.filter(isInjected).length - tested.length
+  return { tested: [...new Set(tested)], untestedFaults }
+}
+
+function timedFaults({ faults, endMs }: RunFacts): TimedFaults[] {
+  return faults.map(fault => ({
+    ...effectOf(fault),
+    fromMs: fault.atMs,
+    untilMs: fault.repairedMs || Infinity,
+    undoneMs: fault.undoneMs || endMs
+  }))
 }
 
 function timeoutsOf({ electionMinMs, heartbeatMs, scenario }: RunFacts): Timeouts {

@@ -1,6 +1,6 @@
 import { counted } from '@ringset/core/base/counted.ts'
+import type { MessageSample } from '#traffic/message-sample.ts'
 import { firstRate } from '../../fit-load.ts'
-import { machineDuring, useText } from '../../observe/processor-use.ts'
 import { tableSpreads } from '../../observe/table-spread.ts'
 import {
   type AroundFaults,
@@ -11,6 +11,7 @@ import {
   type Waits
 } from '../recovery.ts'
 import { examplesMax, type ReportCheck, type RunFacts, withoutMoveLogs } from '../report-checks.ts'
+import { type Delay, withCause } from './delay-cause.ts'
 
 const noiseMs = 50
 /** Users of a failed gateway must have moved after this time. */
@@ -31,16 +32,19 @@ export function timeLimits(facts: RunFacts, found: readonly Recovery[]): ReportC
   if (wrongOnlineMs !== undefined) checks.push(wronglyOnline(facts, wrongOnlineMs))
   if (usersBackMs !== undefined) checks.push(reconnected(facts, usersBackMs))
   if (untouchedTimes !== undefined) {
-    checks.push(slowed('untouched', untouched(faults, samples), untouchedTimes, slackOf(facts)))
+    checks.push(
+      slowed('untouched', facts, untouched(faults, samples), untouchedTimes, slackOf(facts))
+    )
   }
   if (attempts !== undefined) checks.push(attempted(facts, attempts))
   if (connectedTimes !== undefined) {
-    checks.push(slowed('connected', whileOthersReturn(facts), connectedTimes, noiseMs))
+    checks.push(slowed('connected', facts, whileOthersReturn(facts), connectedTimes, noiseMs))
   }
-  if (duringMs !== undefined) checks.push(awaited('during', underFaults(faults, samples), duringMs))
+  if (duringMs !== undefined)
+    checks.push(awaited('during', facts, underFaults(faults, samples), duringMs))
   const { drainedMs, untouchedMs } = scenario.expect
   if (untouchedMs !== undefined) {
-    checks.push(awaited('isolation', untouched(faults, samples), untouchedMs))
+    checks.push(awaited('isolation', facts, untouched(faults, samples), untouchedMs))
   }
   if (drainedMs !== undefined) checks.push(whileDrained(facts, drainedMs))
   if (convergeMs !== undefined) checks.push(converged(facts, convergeMs))
@@ -78,7 +82,7 @@ function acknowledged(
   const times = found.flatMap(({ fault, set, firstAckMs: tookMs }) => {
     if (tookMs === null) return []
     const ms = Math.max(0, tookMs - withoutSendersMs(facts, fault) - idleMs(facts, fault, set))
-    return { fault, tookMs, ms }
+    return { ...sinceFault(facts, fault, tookMs), tookMs, ms }
   })
   const { [`${at}Ms` as const]: ms, count } = percentiles(times.map(({ ms }) => ms))
   // The detail has the figure of the recovery table. What does not count is added to the limit.
@@ -92,44 +96,28 @@ function acknowledged(
     const fromMs = Math.max(atMs, inForceMs)
     return samples.some(sample => sample.homeSet === set && sample.dueMs > fromMs)
   })
-  const { machine, text } = causeOfDelay(facts, never.length > 0 ? [] : times, at, mostMs)
-  return {
-    ...(machine && { machine }),
+  const check: ReportCheck = {
     name: at === 'p99' ? 'first-ack' : 'first-ack-median',
     ok: never.length > 0 ? false : count === 0 ? 'unknown' : ms <= mostMs,
-    detail: `${at} ${shownMs} ms over ${counted(count, 'recovery', 'recoveries')}; limit: ${mostMs} ms${excuse}${text}`,
+    detail: `${at} ${shownMs} ms over ${counted(count, 'recovery', 'recoveries')}; limit: ${mostMs} ms${excuse}`,
     examples: never.slice(0, examplesMax).map(({ fault, set }) => {
       return `${set}: no acknowledgement after ${faults[fault]!.action} ${faults[fault]!.nodes.join(', ')}`
     })
   }
+  return never.length > 0 ? check : withCause(check, facts, times, mostMs, at)
 }
 
-/** A recovery that has ended `tookMs` after its fault. `ms` is the part that counts. */
-interface TimedRecovery {
-  readonly fault: number
-  readonly tookMs: number
-  readonly ms: number
+function sinceFault({ faults }: RunFacts, fault: number, tookMs: number): Delay {
+  const { atMs } = faults[fault]!
+  return { fromMs: atMs, untilMs: atMs + tookMs }
 }
 
-/** Judges a missed limit by the use of the CPUs during the late recoveries themselves. */
-function causeOfDelay(
-  { faults, processorsDuring }: RunFacts,
-  all: readonly TimedRecovery[],
-  at: 'p50' | 'p99',
-  mostMs: number
-): Pick<ReportCheck, 'machine'> & { readonly text: string } {
-  const judged = all.map(({ fault, tookMs, ms }) => {
-    const { atMs } = faults[fault]!
-    const use = (ms > mostMs && processorsDuring?.(atMs, atMs + tookMs)) || null
-    return { ms, use, machine: machineDuring(use, ms / mostMs) }
-  })
-  const isMissed = (counts: (machine: ReportCheck['machine']) => boolean): boolean =>
-    percentiles(judged.map(({ ms, machine }) => (counts(machine) ? ms : 0)))[`${at}Ms`] > mostMs
-  const use = judged.toSorted((a, b) => b.ms - a.ms)[0]?.use
-  if (!use || !isMissed(() => true)) return { text: '' }
-  const text = `; during the slowest: ${useText(use)}`
-  if (isMissed(machine => machine === 'calm')) return { machine: 'calm', text }
-  return isMissed(machine => machine !== 'busy') ? { text } : { machine: 'busy', text }
+function untilAcknowledged({ endMs }: RunFacts, messages: readonly MessageSample[]): Delay[] {
+  return messages.map(({ dueMs, ackedMs, senderSet, homeSet }) => ({
+    fromMs: dueMs,
+    untilMs: ackedMs || endMs,
+    sets: [senderSet, homeSet]
+  }))
 }
 
 /** At a low rate, the wait for the next message is longer than the recovery, and does not count. */
@@ -151,29 +139,41 @@ function withoutSendersMs({ isAttached, usersBack, scenario }: RunFacts, fault: 
   return isAttached && count > 0.75 * scenario.workload.users ? Math.min(p50Ms, moveMaxMs) : 0
 }
 
-function wronglyOnline({ wrongOnline }: RunFacts, mostMs: number): ReportCheck {
+function wronglyOnline({ wrongOnline, faults, startMs }: RunFacts, mostMs: number): ReportCheck {
+  const name = 'wrong-online'
+  if (wrongOnline.length === 0) {
+    return {
+      name,
+      ok: 'unknown',
+      detail: 'not tested: no user vanished with a gateway',
+      examples: []
+    }
+  }
   const { count, maxMs } = percentiles(wrongOnline.map(({ ms }) => ms))
+  const problems = wrongOnline.filter(({ ms, isDropped }) => ms > mostMs || !isDropped)
   return {
-    name: 'wrong-online',
-    ok: count === 0 ? 'unknown' : maxMs <= mostMs,
-    detail: `up to ${Math.round(maxMs)} ms after the death of ${counted(count, 'gateway')}; limit: ${mostMs} ms`,
-    examples: []
+    name,
+    ok: maxMs <= mostMs && (problems.length === 0 || 'unknown'),
+    detail: `users who vanished with ${counted(count, 'gateway')} stayed online for up to ${Math.round(maxMs)} ms under one leader; limit: ${mostMs} ms`,
+    examples: problems.slice(0, examplesMax).map(({ fault, transfer, totalMs, isDropped }) => {
+      const seconds = (faults[fault]!.atMs - startMs) / 1_000
+      return `${transfer} was killed at ${seconds.toFixed(1)} s, and lookups returned it for ${Math.round(totalMs)} ms${isDropped ? '' : ', until the drill ended'}`
+    })
   }
 }
 
 function reconnected(facts: RunFacts, mostMs: number): ReportCheck {
   const times = facts.usersBack.flatMap(({ fault, ms: all }) =>
-    all.map(ms => ({ fault, tookMs: ms, ms }))
+    all.map(ms => ({ ...sinceFault(facts, fault, ms), ms }))
   )
   const { count, p99Ms } = percentiles(times.map(({ ms }) => ms))
-  const { machine, text } = causeOfDelay(facts, times, 'p99', mostMs)
-  return {
-    ...(machine && { machine }),
+  const check: ReportCheck = {
     name: 'users-back',
     ok: count === 0 ? 'unknown' : p99Ms <= mostMs,
-    detail: `p99 ${Math.round(p99Ms)} ms over ${counted(count, 'device')} that lost their gateway; limit: ${mostMs} ms${text}`,
+    detail: `p99 ${Math.round(p99Ms)} ms over ${counted(count, 'device')} that lost their gateway; limit: ${mostMs} ms`,
     examples: []
   }
+  return withCause(check, facts, times, mostMs)
 }
 
 function attempted({ outages }: RunFacts, most: number): ReportCheck {
@@ -199,6 +199,7 @@ function whileOthersReturn({ faults, outages, samples, endMs }: RunFacts): Aroun
 
 function slowed(
   name: string,
+  facts: RunFacts,
   compared: AroundFaults | null,
   mostTimes: number,
   slackMs: number
@@ -206,7 +207,7 @@ function slowed(
   if (compared === null) return incomparable(name)
   const { before, during } = compared
   const times = during.p99Ms / before.p99Ms
-  return {
+  const check: ReportCheck = {
     name,
     ok:
       (times <= mostTimes || during.p99Ms <= before.p99Ms + slackMs) &&
@@ -214,22 +215,31 @@ function slowed(
     detail: `${aroundText(compared)}: factor ${times.toFixed(2)}, limit ${mostTimes}${slackMs > 0 ? ` or ${slackMs} ms more` : ''}${restText(compared)}`,
     examples: []
   }
+  const limitMs = Math.max(mostTimes * before.p99Ms, before.p99Ms + slackMs)
+  return withCause(check, facts, untilAcknowledged(facts, compared.messages), limitMs)
 }
 
 /** A message that is never acknowledged counts as too slow. */
-function awaited(name: string, compared: AroundFaults | null, mostMs: number): ReportCheck {
+function awaited(
+  name: string,
+  facts: RunFacts,
+  compared: AroundFaults | null,
+  mostMs: number
+): ReportCheck {
   if (compared === null) return incomparable(name)
   const { during } = compared
-  return {
+  const check: ReportCheck = {
     name,
     ok: during.p99Ms <= mostMs && unackedShare(during) <= 0.01,
     detail: `${aroundText(compared)}; limit: ${mostMs} ms${restText(compared)}`,
     examples: []
   }
+  return withCause(check, facts, untilAcknowledged(facts, compared.messages), mostMs)
 }
 
 /** Judges the messages that were due between the end of a drain's command and its undrain. */
-function whileDrained({ faults, samples }: RunFacts, mostMs: number): ReportCheck {
+function whileDrained(facts: RunFacts, mostMs: number): ReportCheck {
+  const { faults, samples } = facts
   const name = 'drained'
   const drains = faults.filter(({ action }) => action === 'drainZone')
   const due = samples.filter(({ dueMs }) =>
@@ -239,12 +249,13 @@ function whileDrained({ faults, samples }: RunFacts, mostMs: number): ReportChec
   const acked = due.filter(({ ackedMs }) => ackedMs > 0)
   const { p50Ms, p99Ms } = percentiles(acked.map(({ dueMs, ackedMs }) => ackedMs - dueMs))
   const times = `p50 ${p50Ms.toFixed(1)} ms, p99 ${p99Ms.toFixed(1)} ms`
-  return {
+  const check: ReportCheck = {
     name,
     ok: p99Ms <= mostMs && acked.length === due.length,
     detail: `${acked.length} of ${due.length} messages acknowledged while a zone was drained, ${times}; limit: p99 ${mostMs} ms`,
     examples: []
   }
+  return withCause(check, facts, untilAcknowledged(facts, due), mostMs)
 }
 
 const incomparable = (name: string): ReportCheck => {

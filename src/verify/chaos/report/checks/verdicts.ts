@@ -1,3 +1,4 @@
+import { isSaturated } from '../../observe/processor-use.ts'
 import { isTooBusy, type ReportCheck, type RunFacts } from '../report-checks.ts'
 
 export type Verdict = 'pass' | 'fail' | 'inconclusive'
@@ -28,13 +29,29 @@ export function verdictsOf(checks: readonly ReportCheck[], facts: RunFacts): Ver
     checks.every(check => check.ok === true || !isNeededForSafety(check))
   const safety = ofSafety === 'pass' && !isTested ? 'inconclusive' : ofSafety
   const missed = checks.filter(({ timeLimit, ok }) => timeLimit && ok === false)
-  const isExcused =
-    ofTime === 'fail' &&
-    missed.every(({ machine }) => (machine === undefined ? isTooBusy(facts) : machine === 'busy'))
+  const isExcused = ofTime === 'fail' && missed.every(check => mayBeDueToMachine(check, facts))
   const time = isExcused || facts.failedBaseline !== undefined ? 'inconclusive' : ofTime
   if (safety === 'fail' || time === 'fail') return { verdict: 'fail', safety, time }
   if (facts.interrupted) return { verdict: 'interrupted', safety: 'inconclusive', time }
   return { verdict: safety === 'pass' ? time : safety, safety, time }
+}
+
+/** These checks also wait for something after the load, when the final reads keep the CPUs busy. */
+const afterLoad = [
+  'settled',
+  'serving',
+  'service',
+  'features',
+  'errors',
+  'sink',
+  'homes',
+  'cleanup'
+]
+
+function mayBeDueToMachine({ name, machine }: ReportCheck, facts: RunFacts): boolean {
+  if (machine !== undefined) return machine === 'busy'
+  const outlastsLoad = afterLoad.includes(name) || name.startsWith('program')
+  return outlastsLoad ? isTooBusy(facts) : isSaturated(facts.processors)
 }
 
 /**
@@ -59,8 +76,8 @@ function verdictOf(checks: readonly ReportCheck[]): Verdict {
 }
 
 /** Whether the check has failed, and the machine cannot be the cause. */
-export function isFailure({ ok, timeLimit }: ReportCheck, { time }: Verdicts): boolean {
-  return ok === false && (!timeLimit || time === 'fail')
+export function isFailure({ ok, timeLimit, machine }: ReportCheck, { time }: Verdicts): boolean {
+  return ok === false && (!timeLimit || (time === 'fail' && machine !== 'busy'))
 }
 
 /** A failure of these checks is final, because later events cannot correct it. */

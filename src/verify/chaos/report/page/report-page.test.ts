@@ -86,6 +86,15 @@ describe('the page of a report', () => {
     expect(causeOf({ deaths: died(5_000) })).toBe(`${planned}; s1-c had died unexpectedly`)
   })
 
+  it('names each fault that overlaps the longest wait', () => {
+    const kill = facts().faults[0]!
+    const arbiter = { ...kill, nodes: ['a1'], sets: [], ledGroups: [], atMs: 3_000 }
+    const faults = [{ ...arbiter, atMs: 2_000, repairedMs: 2_500 }, arbiter, kill]
+    expect(longestWaitText(buildReport(facts({ faults })))).toContain(
+      '(fault 3: kill s1-a, 5.0 to 6.0 s; meanwhile fault 2: kill a1, 2.0 to 6.0 s)'
+    )
+  })
+
   it('begins an inconclusive verdict with its reason', () => {
     const busy = { count: 2, busyShare: 1, waitShare: 0.7 }
     const samples = traffic(6_000, 6_600, 12_000)
