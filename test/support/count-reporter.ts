@@ -1,5 +1,5 @@
 import { appendFileSync, writeFileSync } from 'node:fs'
-import type { Reporter, TestModule } from 'vitest/node'
+import type { Reporter, TestCase, TestModule } from 'vitest/node'
 
 const reasonCharactersMax = 400
 
@@ -9,6 +9,14 @@ const reasonCharactersMax = 400
  * which a line is added for each failure in RINGSET_TEST_FAILURES.
  */
 export class CountReporter implements Reporter {
+  /** CI takes long, so it shows the reason of a failure at once. */
+  onTestCaseResult(test: TestCase): void {
+    const [error] = test.result().errors ?? []
+    if (error === undefined || process.env.RINGSET_TEST_COUNTS === undefined) return
+    const place = error.stacks?.slice(0, 3).map(({ file, line }) => `${file}:${line}`)
+    console.log(`${failureLine(test.fullName, error)}${place?.join('\n')}\n${error.diff ?? ''}`)
+  }
+
   onTestRunEnd(modules: readonly TestModule[], errors: readonly { message?: string }[]): void {
     let passed = 0
     let skipped = 0

@@ -352,7 +352,7 @@ export class PeerNetwork implements LinkHost {
   }
 
   /** What the health checks need to know about the back ends that use this node. */
-  backends() {
+  backends(): SeenCertificate[] {
     const backendCertificates = this.#listener?.certificates.list() ?? []
     return { backendCertificates, backendDetours: this.#forwarder.ofBackends() }
   }

@@ -4,7 +4,7 @@ import type { EventEmitter } from 'node:events'
 const keptMs = 26 * 3_600_000
 const certificatesMax = 256
 
-interface SeenCertificate {
+export interface SeenCertificate {
   readonly name: string
   readonly expiresAtMs: number
   readonly isConnected: boolean
