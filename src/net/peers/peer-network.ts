@@ -27,6 +27,7 @@ import { type TurnEnd, WriteTurn } from '../packet-stream.ts'
 import { Periodic } from '../periodic.ts'
 import type { Current } from '../reloaded.ts'
 import { type Credential, issuerOf, type KeyCredential } from '../tls/credential.ts'
+import type { SeenCertificate } from '../tls/seen-certificates.ts'
 import { TlsListener } from '../tls/tls-listener.ts'
 import { turnEnd } from '../turn-end.ts'
 import { type Dialer, DialerBook, type Endpoint } from './dialer.ts'
@@ -352,8 +353,8 @@ export class PeerNetwork implements LinkHost {
   }
 
   /** What the health checks need to know about the back ends that use this node. */
-  backends(): SeenCertificate[] {
-    const backendCertificates = this.#listener?.certificates.list() ?? []
+  backends() {
+    const backendCertificates: SeenCertificate[] = this.#listener?.certificates.list() ?? []
     return { backendCertificates, backendDetours: this.#forwarder.ofBackends() }
   }
 
