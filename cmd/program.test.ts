@@ -1,15 +1,23 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Command } from 'commander'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { bodyOf } from './commands/users/api.ts'
 import { completions } from './completion.ts'
-import { fullHelp } from './help.ts'
-import { createProgram } from './program.ts'
+import {
+  beginsWith,
+  currentWords,
+  movedCommands,
+  removedCommands,
+  renamedOptions
+} from './former-commands.ts'
+import { createProgram, leavesOf } from './program.ts'
 
 // Examples are longest with `npx ringset`.
 vi.stubEnv('npm_command', 'exec')
-const program = await createProgram(() => true).finally(() => vi.unstubAllEnvs())
+const program = await createProgram().finally(() => vi.unstubAllEnvs())
 
 const all = (command: Command): Command[] => [command, ...command.commands.flatMap(all)]
 
@@ -22,18 +30,20 @@ function helpOf(command: Command): string {
 
 describe('help', () => {
   it('fits 80 columns for every command', () => {
-    const lines = [...all(program).map(helpOf), fullHelp(program)].flatMap(text => text.split('\n'))
+    const lines = all(program)
+      .map(helpOf)
+      .flatMap(text => text.split('\n'))
     expect(lines.length).toBeGreaterThan(500)
     expect(lines.filter(line => line.length > 80)).toEqual([])
   })
 
-  it('shows 15 commands first, and how to get the others', () => {
+  it('shows all top-level commands on one screen', () => {
     const help = helpOf(program)
-    expect(help.match(/^ {2}\w/gm)).toHaveLength(15)
-    expect(help).toContain('ringset help --all')
+    expect(help.match(/^ {2}\w/gm)).toHaveLength(program.commands.length)
+    expect(help.split('\n').length).toBeLessThanOrEqual(44)
   })
 
-  it('suggests a command that it does not show', async () => {
+  it('suggests a command for a typo', async () => {
     const run = program.parseAsync(['tennant'], { from: 'user' })
     await expect(run).rejects.toThrow('Did you mean tenant?')
   })
@@ -46,22 +56,134 @@ describe('help', () => {
     const unknown = program.parseAsync(['help', 'set', 'nothing'], { from: 'user' })
     await expect(unknown).rejects.toMatchObject({ code: 'USAGE' })
   })
+})
 
-  it('lists all commands in groups of a few', () => {
-    expect(fullHelp(program).match(/^ {2}\w/gm)).toHaveLength(program.commands.length)
-    const groups = fullHelp(program).split('\n\n').slice(3)
-    expect(groups.length).toBeGreaterThan(4)
-    expect(groups[0]).toMatch(/^Start and observe:\n {2}up /)
-    for (const group of groups) expect(group.match(/^ {2}\w/gm)!.length, group).toBeLessThan(13)
+const leaves = leavesOf(program)
+const has = (command: Command, option: string) =>
+  command.options.some(({ long }) => long === option)
+const namesWhere = (test: (name: string, command: Command) => boolean) =>
+  leaves.flatMap(([name, command]) => (test(name, command) ? name : []))
+
+describe('conventions', () => {
+  it('an option takes the same kind of value everywhere', () => {
+    const synonyms = [
+      ['n', 'count', 'list', 'seconds', 's', 'm'],
+      [
+        'name',
+        'names',
+        'id',
+        'text',
+        'group',
+        'set',
+        'sets',
+        'tenant',
+        'tenants',
+        'site',
+        'name=hosts'
+      ],
+      ['prefix', 'prefixes'],
+      ['time', 'date', 'start', 'msgid'],
+      ['file', 'dir']
+    ]
+    const kinds = new Map<string, Set<string>>()
+    for (const { long = '', flags } of leaves.flatMap(([, command]) => command.options)) {
+      const value = /[<[](.*?)(\.\.\.)?[>\]]/.exec(flags)?.[1] ?? 'flag'
+      const kind = synonyms.find(words => words.includes(value))?.[0] ?? value
+      kinds.set(long, (kinds.get(long) ?? new Set()).add(kind))
+    }
+    expect([...kinds].filter(([, found]) => found.size > 1)).toEqual([])
   })
+
+  it('a command that removes something asks, unless another command undoes it', () => {
+    const removes =
+      /\b(remove|replace|delete|erase|revoke|dissolve|discard|uninstall|restore|recover|accept-loss)$/
+    expect(namesWhere((name, command) => removes.test(name) && !has(command, '--yes'))).toEqual([
+      'set pin remove',
+      'user push remove',
+      'group remove'
+    ])
+  })
+
+  it.each([
+    'app bot delete b',
+    'app events discard s 1-1',
+    'app key revoke k',
+    'app webhook remove g 1 --as ann',
+    'api erase-user uid=ann',
+    'group dissolve g',
+    'node arbiter remove 1',
+    'set replica remove s1 1',
+    'user erase ann',
+    'user sign-out --all'
+  ])('without a terminal, `%s` needs --yes', async line => {
+    const run = program.parseAsync([...line.split(' '), '--json'], { from: 'user' })
+    await expect(run).rejects.toMatchObject({ code: 'PLAN_UNCONFIRMED' })
+  })
+
+  it('only servers, logs and interactive commands lack --json', () => {
+    expect(namesWhere((_, command) => !has(command, '--json'))).toEqual([
+      'node run',
+      'node logs',
+      'deploy relay run',
+      'chat open',
+      'chat call stream',
+      'chaos lab',
+      'completion',
+      'help'
+    ])
+  })
+})
+
+describe('a command of version 3.0', () => {
+  const translated = (line: string) => currentWords(line.split(' '), () => {}).join(' ')
+
+  it.each([
+    ['relay run /etc/ringset-relay', 'deploy relay run /etc/ringset-relay'],
+    ['backup run --to=/mnt', 'backup run --repository=/mnt'],
+    ['search --from ann -- --from', 'chat search --sender ann -- --from'],
+    ['message download 1', 'chat download 1'],
+    ['node run m1', 'node run m1'],
+    ['deploy renew', 'deploy renew']
+  ])('`%s` still runs', (line, expected) => {
+    expect(translated(line)).toBe(expected)
+  })
+
+  it('names its replacement if it is gone', () => {
+    expect(() => translated('arbiter recover')).toThrow('`ringset recover`')
+    expect(() => translated('message edit 1 a')).toThrow('`ringset api edit-message`')
+  })
+
+  it('has a replacement that exists', () => {
+    const below = (name: string) => leaves.filter(([leaf]) => beginsWith(leaf.split(' '), name))
+    for (const name of [movedCommands, removedCommands].flatMap(Object.values).flat()) {
+      expect(below(name.replace(/^api .*/, 'api')), name).not.toEqual([])
+    }
+    for (const [name, options] of Object.entries(renamedOptions)) {
+      const exists = (option: string) => below(name).some(([, command]) => has(command, option))
+      expect(Object.keys(options).filter(exists), name).toEqual([])
+      expect(Object.values(options).every(exists), name).toBe(true)
+    }
+  })
+})
+
+it('`api` types its fields by the schema', () => {
+  const { updateConversation, getProfiles } = ServerApi.method
+  const pairs = ['uid=007', 'to=a=b', 'settings.blocked=true', 'settings.clearedTo=7']
+  expect(bodyOf(updateConversation.input, pairs)).toEqual({
+    uid: '007',
+    to: 'a=b',
+    settings: { blocked: true, clearedTo: 7 }
+  })
+  expect(bodyOf(getProfiles.input, ['uids=a', 'uids=b'])).toEqual({ uids: ['a', 'b'] })
+  expect(() => bodyOf(getProfiles.input, ['__proto__.a=1'])).toThrow('there is no field')
 })
 
 it('a handle is looked up in the deployment that the command works on', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'ringset-handle-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'connect'), '127.0.0.1:1\n')
-  const own = await createProgram(name => name === 'profile')
-  const run = own.parseAsync(['profile', 'show', '@ann', '--data', folder], { from: 'user' })
+  const own = await createProgram(['user'])
+  const run = own.parseAsync(['user', 'show', '@ann', '--data', folder], { from: 'user' })
   // Only a folder without the file `connect` is searched for local nodes, with NOT_RUNNING.
   await expect(run).rejects.toMatchObject({ code: 'SECRET_MISSING' })
 })

@@ -1,52 +1,75 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { version } from '@ringset/core/base/version.ts'
 import { program as programName, registerCommandNames } from '@ringset/operations/cli/invocation.ts'
+import { note, print, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { columnsOf } from '@ringset/operations/cli/wrap.ts'
 import { Command, Help } from 'commander'
 import { commandTable } from './command-table.ts'
+import { beginsWith, currentWords } from './former-commands.ts'
 import { resolveHandles } from './handles.ts'
-import { commonHelp, fullHelp } from './help.ts'
 
 /**
  * The tree of commands.
- * @param isWanted only these commands are loaded, which keeps the start-up time short. The others
- * have a name and a summary.
+ * @param words a command line. Only its command is loaded, which keeps the start-up time short; the
+ * others have a name and a summary. By default, all are loaded.
  */
-export async function createProgram(isWanted: (name: string) => boolean): Promise<Command> {
+export async function createProgram(words?: readonly string[]): Promise<Command> {
   registerCommandNames(commandTable.map(({ name }) => name))
-  if (commandTable.some(({ name }) => isWanted(name))) await registerFeatureSettings()
-  const program = new Command('ringset')
-    .description('A self-hosted instant-messaging cluster.')
+  const wanted = words && commandTable.findLast(({ name }) => beginsWith(words, name))?.name
+  if (words === undefined || wanted !== undefined) await registerFeatureSettings()
+  const program = rootCommand()
+  const commands = new Map([['', program]])
+  for (const { name, summary, heading, isDefault = false, load } of commandTable) {
+    const path = name.split(' ')
+    const parent = path.slice(0, -1).join(' ')
+    if (heading !== undefined) program.commandsGroup(`${heading}:`)
+    const command = commands.get(parent)!.command(path.at(-1)!, { isDefault })
+    commands.set(name, command.summary(summary).description(summary))
+    const isWanted = words === undefined || wanted === name || (isDefault && wanted === parent)
+    if (isWanted && load) (await load())(command)
+  }
+  const help = program
+    .command('help')
+    .description('show the subcommands, options and examples of a command')
+    .argument('[command...]', 'a command, possibly with its subcommand')
+    .option('--all', 'list all commands and subcommands')
+  help.action((names: string[], { all }: { all?: true }) => (all ? listAll() : showHelp(names)))
+  return program
+}
+
+function rootCommand(): Command {
+  return new Command('ringset')
+    .description(`A self-hosted instant-messaging cluster. Begin with \`${programName()} up\`.`)
     .version(version)
     .showSuggestionAfterError()
     .exitOverride()
-    .configureOutput({ writeErr: () => {}, getOutHelpWidth: () => columnsOf() })
+    .configureOutput({ outputError: () => {}, getOutHelpWidth: () => columnsOf() })
     .configureHelp({
       minWidthToWrap: 20,
       // Nearly every command has options.
-      subcommandTerm: command => Help.prototype.subcommandTerm(command).replace(' [options]', ''),
-      formatHelp: (command, helper) =>
-        command.parent === null
-          ? commonHelp(command, helper)
-          : Help.prototype.formatHelp.call(helper, command, helper)
+      subcommandTerm: command =>
+        command.parent?.parent
+          ? Help.prototype.subcommandTerm(command).replace(' [options]', '')
+          : command.name()
     })
     .helpCommand(false)
     .hook('preAction', (_, command) => resolveHandles(command))
-  for (const { name, summary, heading, load } of commandTable) {
-    if (heading !== undefined) program.commandsGroup(`${heading}:`)
-    const command = program.command(name).description(summary)
-    if (isWanted(name)) (await load())(command)
-  }
-  program
-    .command('help')
-    .description('show the options of a command, or list the commands')
-    .argument('[command...]', 'a command, possibly with its subcommand')
-    .option('--all', 'list all commands')
-    .action(async (names: string[], { all }: { all?: true }) => {
-      if (all && names.length === 0) program.configureOutput().writeOut!(fullHelp(program))
-      else await showHelp(names)
-    })
-  return program
+}
+
+/** The commands below `command` that have no subcommands, by their names, such as `set add`. */
+export function leavesOf(command: Command, prefix = ''): [name: string, command: Command][] {
+  return command.commands.flatMap((inner): [string, Command][] => {
+    const name = prefix + inner.name()
+    return inner.commands.length > 0 ? leavesOf(inner, `${name} `) : [[name, inner]]
+  })
+}
+
+async function listAll(): Promise<void> {
+  const rows = leavesOf(await createProgram()).map(([name, command]) => [
+    name,
+    command.summary() || command.description()
+  ])
+  tableLines(['command', 'summary'], rows).forEach(print)
 }
 
 /** On demand, because the list of commands and the version need no schemas. */
@@ -57,8 +80,9 @@ async function registerFeatureSettings(): Promise<void> {
 }
 
 /** Throws USAGE for an unknown command. */
-async function showHelp(names: readonly string[]): Promise<void> {
-  let command = await createProgram(name => name === names[0])
+async function showHelp(given: readonly string[]): Promise<void> {
+  const names = currentWords(given, note)
+  let command = await createProgram(names)
   for (const name of names) {
     const next = command.commands.find(each => each.name() === name)
     if (next === undefined) {

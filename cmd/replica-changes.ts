@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
@@ -25,7 +26,10 @@ export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): 
     const command = parent.command(isRouter ? `${name} <set>` : name).description(about)
     if (name !== 'add') command.argument('<replica>', 'number of the replica', replicaNumber)
     if (name !== 'remove') command.option('--force', forceText)
-    return withCluster(command, `ringset ${role} ${name} ${isRouter ? 's1 ' : ''}${example}`)
+    return withCluster(
+      command,
+      `ringset ${isRouter ? 'set replica' : 'node arbiter'} ${name} ${isRouter ? 's1 ' : ''}${example}`
+    )
   }
   const given = (command: Command) => ({
     set: isRouter ? command.args[0]! : arbiterGroup,
@@ -49,6 +53,7 @@ export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): 
   const about = 'remove a replica permanently; a leader first hands leadership over'
   const remove = subcommand('remove', about, '1')
   remove.option('--accept-risk', 'in a deployment: consent if this weakens a guarantee')
+  destructive(remove, (...words) => `This removes ${role} replica ${words.join('/')} permanently.`)
   remove.action(async () => {
     const { set, replica, options } = given(remove)
     if (!options.acceptRisk) {

@@ -82,14 +82,13 @@ export function printSummary(summary: SimSummary): void {
   const result =
     failures.length === 0 ? paint('ok', 'green') : paint(`${failures.length} FAILED`, 'red')
   print(`${result}: ${totalsText(summary)}`)
-  printMarks(summary)
 }
 
 /**
  * The rare situations that the runs reached, and those that they did not reach and therefore did
  * not test.
  */
-function printMarks({ marks, missing }: SimSummary): void {
+export function printMarks({ marks, missing }: SimSummary): void {
   const hit = Object.entries(marks)
   print(`reached ${hit.length} of ${hit.length + missing.length} rare situations:`)
   for (const [mark, times] of hit) print(`  ${grouped(times).padStart(9)}  ${mark}`)

@@ -1,5 +1,7 @@
 /** Derives the types and the calls of the Dart SDK from the OpenAPI description. */
+
 import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { toolErrors } from '@ringset/core/base/error-codes/tool-errors.ts'
 
 interface Schema {
   readonly type?: string
@@ -151,10 +153,12 @@ function methodOf(path: string, operation: Operation, request: Schema): string {
 }
 
 function codesFile(): string {
-  const codes = Object.entries(errorCodes).map(([code, { summary }]) => {
-    const name = code.toLowerCase().replaceAll(/_(.)/g, (_, letter) => letter.toUpperCase())
-    return `${comment(summary, '  ')}  static const ${name} = ErrorCode('${code}');\n`
-  })
+  const codes = Object.entries(errorCodes)
+    .filter(([code]) => !(code in toolErrors))
+    .map(([code, { summary }]) => {
+      const name = code.toLowerCase().replaceAll(/_(.)/g, (_, letter) => letter.toUpperCase())
+      return `${comment(summary, '  ')}  static const ${name} = ErrorCode('${code}');\n`
+    })
   return (
     `${header}\n/// The stable name of an error. A later server may send names that are not listed.\n` +
     `extension type const ErrorCode(String name) {\n${codes.join('\n')}}\n`

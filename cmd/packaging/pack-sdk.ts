@@ -68,6 +68,13 @@ const withoutRequire: Plugin = {
   }
 }
 
+/** No SDK ever gets these codes. */
+const withoutToolErrors: Plugin = {
+  name: 'without-tool-errors',
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /tool-errors\.[jt]s$/ }, () => ({ contents: 'export const toolErrors = {}' }))
+}
+
 async function bundle(folder: string): Promise<void> {
   const common = {
     absWorkingDir: dist,
@@ -86,7 +93,7 @@ async function bundle(folder: string): Promise<void> {
     entryPoints: node,
     platform: 'node',
     splitting: true,
-    plugins: [withoutRequire]
+    plugins: [withoutRequire, withoutToolErrors]
   })
   // Jest cannot load ES modules by default. CommonJS has no chunks, so one file has all parts.
   const contents = Object.entries(node).map(([name, path]) => `export * as ${name} from '${path}'`)
@@ -98,7 +105,7 @@ async function bundle(folder: string): Promise<void> {
     platform: 'node',
     supported: { 'dynamic-import': false },
     outfile: join(folder, 'node.cjs'),
-    plugins: [withoutRequire]
+    plugins: [withoutRequire, withoutToolErrors]
   })
   for (const name of Object.keys(node)) {
     writeFileSync(join(folder, `${name}.cjs`), `module.exports = require('./node.cjs').${name}\n`)
@@ -106,7 +113,8 @@ async function bundle(folder: string): Promise<void> {
   const forBrowsers = await build({
     ...common,
     entryPoints: { browser: browser!, calls: calls! },
-    platform: 'browser'
+    platform: 'browser',
+    plugins: [withoutToolErrors]
   })
   const sources = [forNode, forBrowsers].flatMap(({ metafile }) => sourcesOf(metafile, dist))
   const native = listedLibraries(join(dist, 'src/sdk'), 'react-native.')

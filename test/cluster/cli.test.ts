@@ -76,7 +76,7 @@ describe('wrong usage and bad surroundings', () => {
     ['an unknown command', ['frob'], 2, 'USAGE'],
     ['an unknown option', ['status', '--jsn'], 2, 'USAGE'],
     ['a missing argument', ['route'], 2, 'USAGE'],
-    ['a missing subcommand', ['node'], 2, 'USAGE'],
+    ['a removed command', ['thread', 'list'], 2, 'USAGE'],
     ['an argument that was not UTF-8', ['send', '--as', 'a', '--to', 'b', 'Gr\ufffde'], 2, 'USAGE'],
     ['a bad number', ['listen', '--as', 'a', '--count', '0'], 2, 'USAGE'],
     ['an unknown error code', ['explain', 'NO_LEDER'], 2, 'USAGE'],
@@ -86,6 +86,11 @@ describe('wrong usage and bad surroundings', () => {
     const { code, out, err } = await ringset(...words)
     expect({ code, out }).toEqual({ code: exitCode, out: '' })
     expect(err).toMatch(new RegExp(`^error ${errorCode}: [^\\n]+\\.\\n$`))
+  })
+
+  it('a command without its subcommand lists them', async () => {
+    const { code, err } = await ringset('node')
+    expect([code, err]).toEqual([2, expect.stringMatching(/ logs .*error USAGE/s)])
   })
 
   it('an invalid configuration is rejected with its problems before any start', async () => {
@@ -118,9 +123,11 @@ describe('a cluster', () => {
     const status = await json('status')
     expect(status.sets.map(({ state }: { state: string }) => state)).toEqual(['active', 'active'])
     expect(status.arbiter.replicas).toHaveLength(3)
-    expect((await json('table')).epoch).toBeGreaterThanOrEqual(status.epoch)
+    expect((await json('route', 'table')).epoch).toBeGreaterThanOrEqual(status.epoch)
     expect(await json('route', 'ann')).toMatchObject({ uid: 'ann', online: [] })
-    expect(await json('token', 'ann', '--ttl', '60')).toMatchObject({ token: expect.any(String) })
+    expect(await json('user', 'token', 'ann', '--ttl', '60')).toMatchObject({
+      token: expect.any(String)
+    })
 
     const looks = (
       await ringset('top', '--data', data, '--json', '--count', '2', '--interval', '0.3')

@@ -41,12 +41,12 @@ it('a server changes its layout of processes without loss', { timeout }, async (
 
 /** These make a cluster or a folder of their own. */
 const independent =
-  /^(bench|sim|chaos (suite|soak|compare)|check|deploy init|pki init|(node|relay) run)\b/
+  /^(bench|chaos (sim|check|suite|soak|compare)|deploy (init|pki init|relay run)|node run)\b/
 /** Instead of examples that name another cluster, or that would take minutes. */
 const replacements: Readonly<Record<string, string>> = {
   up: 'up --data deploy',
-  open: 'open',
-  roll: 'roll --dry-run',
+  'node logs': 'node logs m1',
+  'node restart': 'node restart --dry-run',
   'set add': 'set add --dry-run',
   'chaos run': 'chaos run observe --attach --duration 2',
   'backup run': 'backup run',
@@ -70,7 +70,7 @@ function examplesOf(command: Command, words: readonly string[]): string[] {
 }
 
 it('each command works on a deployment, or names the one that does', { timeout }, async () => {
-  const examples = examplesOf(await createProgram(() => true), [])
+  const examples = examplesOf(await createProgram(), [])
   expect(examples.length).toBeGreaterThan(150)
   const output = await run(`source /mnt/ringset/test/support/machines/helpers.sh
     mkdir -m 777 /mnt/files

@@ -135,7 +135,7 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
         )
       }
       const rollback = ['--rollback', resolve(previous!, 'dist/bin/ringset.js')]
-      expect((await cli.run('roll')).stderr).toContain('`roll` only restarts')
+      expect((await cli.run('roll')).stderr).toContain('only restarts')
       await changeTo(version)
       await changeTo(nodes[0]!.version, ...rollback)
       await changeTo(version)

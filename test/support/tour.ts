@@ -5,10 +5,9 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { connect } from '@ringset/sdk/client'
-import { Command } from 'commander'
 import pMap from 'p-map'
 import { expect } from 'vitest'
-import { commandTable } from '../../cmd/command-table.ts'
+import { createProgram, leavesOf } from '../../cmd/program.ts'
 import { blocks, readText } from '../tidy/files.ts'
 
 const name = 'Jürgen 李雷 Юлия محمد 🙂'
@@ -19,7 +18,7 @@ const inGroup = `--as ${uid} --group ${group}`
 /** Each command needs those before it. */
 const preparations = [
   `user invite jo --name '${name}'`,
-  `profile set ${uid} --name '${name}'`,
+  `api update-profile uid=${uid} name='${name}'`,
   `group create ${group} --as ${uid} --title '${name}' --joining open`,
   `send ${inGroup} '${name}'`
 ]
@@ -34,25 +33,23 @@ const listings: Readonly<Record<string, Listing>> = {
   'call list': [],
   'chaos list': [],
   'config history': [],
-  'conversation list': [`--as ${uid}`, group],
+  'api list-conversations': [`uid=${uid}`, group],
   'events list': ['', group],
   'events sinks': [],
   'grey list': [],
   'group find': [`--as ${uid}`, group],
   'group list': ['', group],
   'group members': [group, uid],
-  history: [inGroup, name],
+  'chat history': [inGroup, name],
   'key list': [],
-  'message mentions': [`--as ${uid}`],
-  'message pins': [inGroup],
-  'message saved': [`--as ${uid}`],
   'pin list': [],
   'tenant list': [],
   'pki show': [],
-  'profile search': ['Jürgen', uid],
+  'node list': [],
+  'set list': ['', 's1'],
+  'api find-profiles': ['text=Jürgen', uid],
   'push list': [uid],
-  search: [`--as ${uid} Юлия`, 'Юлия'],
-  'thread list': [`--as ${uid}`],
+  'chat search': [`--as ${uid} Юлия`, 'Юлия'],
   'user devices': [uid],
   'user guests': [],
   'user list': ['', 'Jürgen'],
@@ -64,13 +61,9 @@ const listings: Readonly<Record<string, Listing>> = {
 const notRun = ['events attempts', 'events refused']
 
 async function listingCommands(): Promise<string[]> {
-  const program = new Command()
-  for (const { name, load } of commandTable) (await load())(program.command(name))
-  const below = (command: Command, path: string): string[] =>
-    command.commands.length > 0
-      ? command.commands.flatMap(each => below(each, `${path} ${each.name()}`.trim()))
-      : [path].filter(() => / list$/.test(path) || /^list (?!it )/.test(command.description()))
-  return below(program, '')
+  return leavesOf(await createProgram()).flatMap(([name, command]) =>
+    name.endsWith(' list') || command.description().startsWith('list ') ? name : []
+  )
 }
 
 export interface Installation {

@@ -1,10 +1,8 @@
-import { Command } from 'commander'
 import { describe, expect, it } from 'vitest'
-import { commandTable } from '../../cmd/command-table.ts'
+import { createProgram } from '../../cmd/program.ts'
 import { blocks, readText, writtenFiles } from './files.ts'
 
-const program = new Command('ringset')
-for (const { name, load } of commandTable) (await load())(program.command(name))
+const program = await createProgram()
 
 /**
  * `ringset …` in the shell blocks of the pages, as words; without remarks and what a shell would

@@ -6,12 +6,12 @@ import { fileURLToPath } from 'node:url'
 import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { version } from '@ringset/core/base/version.ts'
 import { withProgram } from '@ringset/operations/cli/invocation.ts'
-import { loadConfig } from '@ringset/server/config/config.ts'
+import { checkConfigText, loadConfig } from '@ringset/server/config/config.ts'
 import { configurationPage } from '@ringset/server/config/explain.ts'
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import { describe, expect, it } from 'vitest'
-import { commandTable } from '../../cmd/command-table.ts'
 import { errorPage } from '../../cmd/output/error-page.ts'
+import { createProgram, leavesOf } from '../../cmd/program.ts'
 import { groupChoices } from '../../src/core/protocol/group-settings.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -33,6 +33,13 @@ describe('what is listed twice agrees', () => {
       expect(summary).toMatch(/\.$/)
       expect(remedy).toMatch(/[.)]$/)
     }
+  })
+
+  it('a removed setting causes a warning, and the file still loads', () => {
+    const text = `${read('cluster-configs/single.yaml')}\narbiter: { finalizesUpgrades: true }\n`
+    const { config, warnings } = checkConfigText(text)
+    expect(config?.arbiter).not.toHaveProperty('finalizesUpgrades')
+    expect(warnings).toMatchObject([{ field: 'arbiter.finalizesUpgrades', rule: 'removed' }])
   })
 
   it('every example configuration is valid and in the README beside it', () => {
@@ -82,20 +89,14 @@ const sharedOptions = ['--json', '--data', '--connect', '--credential']
 
 const siteOptions = ['--ssh', '--archive', '--downgrade', '--accept-risk', '--timeout']
 
-async function leaves(): Promise<Command[]> {
-  const program = new Command('ringset')
-  for (const { name, load } of commandTable) (await load())(program.command(name))
-  return program.commands.flatMap(command =>
-    command.commands.length > 0 ? command.commands : [command]
-  )
-}
-
 function fullName(command: Command): string {
   return command.parent === null ? command.name() : `${fullName(command.parent)} ${command.name()}`
 }
 
 /** Loaded once: this is most of the program. */
-const commands = await leaves()
+const commands = leavesOf(await createProgram()).flatMap(([name, command]) =>
+  name === 'help' ? [] : command
+)
 
 describe('docs/reference/cli.md', () => {
   const rows = read('docs/reference/cli.md')

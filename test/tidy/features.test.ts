@@ -49,10 +49,9 @@ it('no two parts of the program define the same section, command or limit', () =
   }
 })
 
-it('each command of a feature follows a command of the core', () => {
-  expect(commandTable).toEqual(
-    expect.arrayContaining(toolFeatures.flatMap(({ commands = [] }) => commands))
-  )
+it('no feature adds a top-level command', () => {
+  const names = toolFeatures.flatMap(({ commands = [] }) => commands.map(({ name }) => name))
+  expect(names.filter(name => !name.includes(' '))).toEqual([])
 })
 
 describe.each(nodeFeatures)(

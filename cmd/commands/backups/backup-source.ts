@@ -16,7 +16,6 @@ import { accessTo, withSsh } from '../machines/site-options.ts'
 import { machinesOf, type RepositoryOptions, settingsOf, withBucket } from './repository.ts'
 
 export interface SourceOptions extends RepositoryOptions {
-  readonly from?: string
   readonly recoveryKey?: string
   readonly acceptLoss?: boolean
   readonly hosts?: string[]
@@ -28,25 +27,24 @@ export const backupArgument = 'its folder, its name in the repository, or `lates
 /** Adds the options of a command that reads a backup. */
 export function withBackupSource(command: Command): Command {
   command
-    .option('--from <place>', 'the repository, a folder or S3 URL, instead of `backup.to`')
+    .option('--repository <place>', 'the repository, a folder or S3 URL, instead of `backup.to`')
     .option('--recovery-key <file>', '- for stdin (default: recovery-key.txt in the data folder)')
   return withSsh(withBucket(command))
 }
 
 export function backupSourceOf(options: SourceOptions): BackupSource {
-  const { data, from, recoveryKey, hosts } = options
+  const { data, recoveryKey, hosts } = options
   const keyFiles = [recoveryKey ?? [], [pathsOf(data).recoveryKey].filter(existsSync)].flat()
   const read = (file: string) => (file === '-' ? readFileSync(0, 'utf8') : readKeyFile(file))
-  const place = from === undefined ? options : { ...options, to: from }
   return {
     identities: keyFiles.map(read).join('\n') || undefined,
     acceptsLoss: options.acceptLoss,
     untilMs: options.until,
     onProgress: accessTo(data, options).onProgress,
     async open(work) {
-      const machines = machinesOf(place)
+      const machines = machinesOf(options)
       if (machines) return await repositoryOnMachines(machines, work, hosts)
-      const { settings } = settingsOf(place)
+      const { settings } = settingsOf(options)
       return settings.to ? { repository: new Repository(openObjectStore(settings)) } : undefined
     }
   }

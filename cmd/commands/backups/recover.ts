@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { savedReplayIn } from '@ringset/operations/backup/revocations/revocations.ts'
-import { askYesOrNo, isInteractive } from '@ringset/operations/cli/confirm.ts'
+import { isConfirmed, withYes } from '@ringset/operations/cli/confirm.ts'
 import { withCluster, withPace } from '@ringset/operations/cli/options.ts'
 import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
@@ -26,7 +26,8 @@ import { withSetTarget } from '../../set-target.ts'
 import { planLines, planReport } from './recover-plan.ts'
 import { planReplay, type Replay, type ReplayOptions, withReplayOptions } from './replay.ts'
 
-interface RecoverOptions extends ReplayOptions, Choices, MovePace {
+interface RecoverOptions extends ReplayOptions, Omit<Choices, 'from'>, MovePace {
+  readonly historyOf?: string[]
   readonly export?: string
 }
 
@@ -37,18 +38,17 @@ export function configureRecover(command: Command): void {
   const list = (text: string): string[] => text.split(',')
   command
     .option(
-      '--from <nodes>',
+      '--history-of <nodes>',
       'nodes whose history continues, with commas; SET=NODE or arbiters=NODE for one group (default: the history that has all messages)',
       list
     )
-    .option('--only <groups>', 'repair only these sets, or `arbiters`, with commas', list)
+    .option('--only <names>', 'repair only these sets, or `arbiters`, with commas', list)
     .option(
       '--export <file>',
       'new file for the dropped messages (default: dropped-messages-TIME.jsonl in --data)'
     )
-    .option('--yes', 'accept the plan and its data loss without a question')
-  withPace(withReplayOptions(command))
-  withCluster(command, 'ringset recover', 'ringset recover --from m3 --yes')
+  withPace(withReplayOptions(withYes(command)))
+  withCluster(command, 'ringset recover', 'ringset recover --history-of m3 --yes')
   command.action(async (options: RecoverOptions) => {
     if (readJournal(options.data)?.step === 'installed') {
       throw new RingsetError('USAGE', 'a restore is unfinished: run `ringset restore` again')
@@ -68,11 +68,15 @@ async function recover(
   line: ProgressLine
 ): Promise<string[]> {
   await sampleOf(control)
-  const recovery = new Recovery(control, options, {
-    ...options,
-    onWait: text => line.show(text),
-    onMoves: ({ moved, total }) => line.show(`${moved} of ${total} slots have moved`)
-  })
+  const recovery = new Recovery(
+    control,
+    { ...options, from: options.historyOf },
+    {
+      ...options,
+      onWait: text => line.show(text),
+      onMoves: ({ moved, total }) => line.show(`${moved} of ${total} slots have moved`)
+    }
+  )
   const plans: ReturnType<typeof planReport>[] = []
   const retired = new Set<string>()
   while (plans.length < plansMax) {
@@ -127,10 +131,10 @@ async function confirm(
   if (!options.json)
     for (const text of [...planLines(plan, file), ...(replay?.lines ?? [])]) print(text)
   if (replay === undefined) {
-    const text = `choose a history of ${plan.undecided.map(groupName).join(', ')} with --from`
+    const text = `choose a history of ${plan.undecided.map(groupName).join(', ')} with --history-of`
     throw new RingsetError('HISTORIES_DIVERGED', text)
   }
-  if (!options.yes && !(isInteractive(options) && (await askYesOrNo('Recover the cluster?')))) {
+  if (!(await isConfirmed(options))) {
     throw new RingsetError('LOSS_NOT_ACCEPTED', 'this plan was not executed: confirm it with --yes')
   }
   await replay.confirm()

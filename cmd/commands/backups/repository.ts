@@ -56,7 +56,7 @@ import { clusterFolderOf, printBackup, printContent } from './backup-lines.ts'
 
 export interface RepositoryOptions extends DataOptions, JsonOptions {
   readonly config?: string
-  readonly to?: string
+  readonly repository?: string
   readonly s3Credentials?: string
   readonly s3Region?: string
   readonly ssh?: string
@@ -83,18 +83,18 @@ export function addRepositoryCommands(command: Command): void {
   const add = (name: string, about: string): Command =>
     withBucket(command.command(name).description(about))
       .option('-c, --config <file>', 'configuration (default: that of the data folder)')
-      .option('--to <place>', 'the repository, instead of `backup.to`')
+      .option('--repository <place>', 'the repository, instead of `backup.to`')
   const finish = (added: Command, example: string) =>
     withExample(withJson(withFoundData(added)), example)
   const run = add('run', 'add a backup to the repository, verify it, and delete old ones')
     .option('--check <percent>', 'of the files of earlier runs to read', wholeNumber(0, 100), 5)
     .option('--unless-within <time>', 'do nothing if a backup is more recent', durationMs)
     .option('--every <time>', 'keep running, and make one when the last is this old', durationMs)
-  withCluster(withSsh(withContent(run)), 'ringset backup run --to /mnt/backups').action(
+  withCluster(withSsh(withContent(run)), 'ringset backup run --repository /mnt/backups').action(
     (options: RunOptions) => (options.every ? repeat(options, options.every) : runOnce(options))
   )
   const list = add('list', 'list the backups of the repository')
-  finish(withSsh(list), 'ringset backup list --to /mnt/backups').action(runList)
+  finish(withSsh(list), 'ringset backup list --repository /mnt/backups').action(runList)
   const check = add('check', 'check that the newest backup of the repository can be restored')
   check
     .option('--cluster-id <hex>', 'only backups of this cluster count')
@@ -114,7 +114,7 @@ const isDeployment = ({ data, config }: RepositoryOptions): boolean =>
 /** The access to the machines of a deployment, if the repository is a folder on them. */
 export function machinesOf(options: RepositoryOptions) {
   const isThere =
-    options.to === undefined &&
+    options.repository === undefined &&
     isDeployment(options) &&
     deployedSettings(options.data).to?.startsWith('/')
   return isThere ? accessTo(options.data, options) : undefined
@@ -130,12 +130,12 @@ export function configFileOf({ data, config }: RepositoryOptions): string | unde
 
 /** The `backup` section of the configuration, with the values that options override. */
 export function settingsOf(options: RepositoryOptions) {
-  const { data, to, s3Credentials, s3Region } = options
+  const { data, repository, s3Credentials, s3Region } = options
   const path = configFileOf(options)
   const config = path === undefined ? undefined : loadConfig(path)
   const own = isDeployment(options) ? deployedSettings(data) : config?.backup
   const settings = { ...(own ?? backupSchema.parse({})) }
-  settings.to = to ?? settings.to
+  settings.to = repository ?? settings.to
   settings.credentialsFile = s3Credentials ?? settings.credentialsFile
   settings.region = s3Region ?? settings.region
   return { settings, config }
@@ -145,7 +145,10 @@ function openRepository(options: RepositoryOptions, mayCreate = false) {
   const { data } = options
   const { settings, config } = settingsOf(options)
   if (settings.to === undefined) {
-    throw new RingsetError('USAGE', 'name a repository with --to, or with `backup.to` in --config')
+    throw new RingsetError(
+      'USAGE',
+      'name a repository with --repository, or with `backup.to` in --config'
+    )
   }
   // Any other folder may be missing because its disk is not mounted.
   if (
@@ -247,8 +250,8 @@ async function runHere(options: RunOptions): Promise<void> {
 
 /** Lets `status` report the failure, unless the run was meant for another repository. */
 async function recordFailure(options: RunOptions, error: unknown): Promise<void> {
-  const { to, connect, config } = options
-  const isOfCluster = to === undefined && (connect === undefined || config !== undefined)
+  const { repository, connect, config } = options
+  const isOfCluster = repository === undefined && (connect === undefined || config !== undefined)
   const { code } = error as RingsetError
   if (!isOfCluster || ['CANCELLED', 'NOT_IN_PRODUCTION', 'USAGE'].includes(code)) return
   await withControl(options, async control => {

@@ -3,7 +3,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { isClosed } from '@ringset/core/protocol/table/access/access-rules.ts'
 import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
 import { planTakeover } from '@ringset/operations/backup/takeover.ts'
-import { askYesOrNo, isInteractive } from '@ringset/operations/cli/confirm.ts'
+import { isConfirmed, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
 import { matching, seconds, withCluster, withSecrets } from '@ringset/operations/cli/options.ts'
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
 import {
@@ -67,9 +67,8 @@ interface Plan {
 const replayChoices = ['newer', 'until', 'resetPasswords', 'deletions', 'links'] as const
 
 export function configureRestore(command: Command): void {
-  command
+  withPlanOptions(command)
     .argument('[backup]', backupArgument)
-    .option('--yes', 'do not ask for confirmation')
     .option('--trial', 'test the backup: the cluster changes no other system')
     .option(
       '--break-in',
@@ -237,11 +236,11 @@ async function confirm(
     for (const line of [...(replay?.lines ?? []), '']) printText(line)
     for (const text of plan.warnings) printText(`${paint('warning', 'yellow')}: ${clean(text)}`)
   }
-  const isConfirmed = options.yes || (isInteractive(options) && (await askYesOrNo('Proceed?')))
-  if (isConfirmed) await replay?.confirm()
+  const proceeds = await isConfirmed(options)
+  if (proceeds) await replay?.confirm()
   else if (options.json) printJson({ ...plan, replay: replay?.report, done: false, changed: false })
   else print('Nothing was changed. Add --yes to do it.')
-  return isConfirmed
+  return proceeds
 }
 
 function machineOf(options: RestoreOptions): SupervisedMachine {

@@ -7,6 +7,7 @@ import {
   sizeOf
 } from '@ringset/operations/backup/archive-operator.ts'
 import { verifyBackup } from '@ringset/operations/backup/verify-backup.ts'
+import { isConfirmed, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
 import {
@@ -40,7 +41,7 @@ export function configureArchive(command: Command): void {
   const accept = command
     .command('accept-loss')
     .description('end the alert for messages that no backup has')
-  accept.option('--yes', 'do it; without this, only list them')
+  withPlanOptions(accept)
   withCluster(accept, 'ringset archive accept-loss --yes').action(acceptLoss)
 }
 
@@ -121,13 +122,14 @@ async function refillFrom(directory: string, options: ClusterOptions): Promise<v
 }
 
 function acceptLoss(options: ClusterOptions & { readonly yes?: boolean }): Promise<void> {
-  const { yes = false, json } = options
+  const { json } = options
   return withControl(options, async control => {
     const { operator, state } = await inspect(control)
     const gaps = missingIn(state)
+    if (!json) printGaps(gaps)
+    const yes = gaps.length === 0 || (await isConfirmed(options))
     if (yes) await operator.acceptLoss(gaps)
     if (json) return printJson({ gaps, done: yes })
-    printGaps(gaps)
     if (gaps.length === 0) return
     printText(
       yes

@@ -2,6 +2,7 @@ import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { parseQuantity, timeUnits } from '@ringset/core/base/units/units.ts'
 import { pause } from '@ringset/core/base/wait.ts'
+import { destructive } from '@ringset/operations/cli/confirm.ts'
 import {
   type ClusterOptions,
   wholeNumber,
@@ -76,6 +77,7 @@ export function configureEvents(command: Command): void {
     resolveRefused({ sink, ids, discard: false }, options)
   )
   const discard = sub('discard <sink> <ids...>', 'delete refused events; the sink never gets them')
+  destructive(discard, (sink, ...ids) => `The sink ${sink} will never get ${ids.join(', ')}.`)
   withCluster(discard, 'ringset events discard crm 627-2').action((sink, ids, options) =>
     resolveRefused({ sink, ids, discard: true }, options)
   )

@@ -6,6 +6,7 @@ import {
   rolesScope,
   usualScopes
 } from '@ringset/core/protocol/table/api-keys.ts'
+import { destructive } from '@ringset/operations/cli/confirm.ts'
 import {
   type ClusterOptions,
   durationMs,
@@ -21,7 +22,7 @@ interface CreateOptions extends ClusterOptions {
   readonly scope: readonly string[]
   readonly tenant?: string
   readonly expires?: number
-  readonly rate?: number
+  readonly rateLimit?: number
 }
 
 export function configureKey(command: Command): void {
@@ -33,7 +34,7 @@ export function configureKey(command: Command): void {
     .option('--tenant <id>', 'restrict it to the users, groups and rooms of a tenant')
     .option('--expires <time>', 'lifetime, such as 90d or 12h (default: unlimited)', durationMs)
     .option(
-      '--rate <n>',
+      '--rate-limit <n>',
       'rate limit per second (default: api.callsPerSecond)',
       wholeNumber(1, 1e6)
     )
@@ -47,7 +48,10 @@ export function configureKey(command: Command): void {
   ).action(create)
   withCluster(command.command('list').description('list the keys'), 'ringset key list').action(list)
   withCluster(
-    command.command('revoke <name>').description('make a key invalid on all nodes'),
+    destructive(
+      command.command('revoke <name>').description('make a key invalid on all nodes'),
+      name => `This revokes the key ${name}: back ends that use it are refused at once.`
+    ),
     'ringset key revoke shop'
   ).action(revoke)
 }
@@ -73,7 +77,7 @@ function notePending({ pending }: KeyChange): void {
 }
 
 async function create(name: string, options: CreateOptions): Promise<void> {
-  const { scope: scopes, tenant = '', expires, rate: callsPerSecond = 0 } = options
+  const { scope: scopes, tenant = '', expires, rateLimit: callsPerSecond = 0 } = options
   // An unset shell variable must not create a key for all tenants.
   if (options.tenant === '') throw new RingsetError('USAGE', '--tenant must name a tenant')
   if (tenant !== '' && scopes.includes(rolesScope)) {

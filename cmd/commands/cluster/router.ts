@@ -20,21 +20,25 @@ function configureHandOver(command: Command): void {
     .alias('transfer')
     .description('hand leadership of a router group, or of the arbiter group, to another replica')
     .option(
-      '--to <replica>',
+      '--replica <replica>',
       'number of the new leader (default: chosen automatically)',
       replicaNumber
     )
     .option('--arbiters', 'use the arbiter group instead of a set')
-  withCluster(handOver, 'ringset router hand-over s1 --to 2', 'ringset router hand-over --arbiters')
+  withCluster(
+    handOver,
+    'ringset router hand-over s1 --replica 2',
+    'ringset router hand-over --arbiters'
+  )
   handOver.action(
-    (set: string | undefined, options: ClusterOptions & { to?: number; arbiters?: true }) => {
+    (set: string | undefined, options: ClusterOptions & { replica?: number; arbiters?: true }) => {
       if ((set === undefined) === (options.arbiters === undefined)) {
         handOver.error('name a set or use --arbiters')
       }
       const group = set ?? arbiterGroup
       return changeReplicas(
         options,
-        operator => operator.handOver(group, options.to),
+        operator => operator.handOver(group, options.replica),
         reportHandOver
       )
     }

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { confirmingDeletion, withYes } from '@ringset/operations/cli/confirm.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { type ClusterOptions, wholeNumber, withCluster } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
@@ -31,7 +32,7 @@ interface ChangeOptions extends ClusterOptions {
 export function addSettingsCommands(config: Command): void {
   const changing = (usage: string, summary: string, ...examples: string[]): Command => {
     const command = config.command(usage).description(summary)
-    command.option('--yes', 'confirm a change that deletes messages or events')
+    withYes(command)
     return withCluster(command.option('--comment <text>', 'reason, for the history'), ...examples)
   }
   withCluster(
@@ -46,14 +47,14 @@ export function addSettingsCommands(config: Command): void {
     'ringset config set devices.mobile 2 devices.desktop 2'
   ).action((field: string, value: string, more: string[], options: ChangeOptions) => {
     const values = valuesOf([field, value, ...more])
-    return change(options, operator => operator.set(values, options.comment, options.yes))
+    return change(options, (operator, yes) => operator.set(values, options.comment, yes))
   })
   changing(
     'unset <field...>',
     'use the value of the configuration file again',
     'ringset config unset log.level'
   ).action((fields: string[], options: ChangeOptions) =>
-    change(options, operator => operator.unset(fields, options.comment, options.yes))
+    change(options, (operator, yes) => operator.unset(fields, options.comment, yes))
   )
   withCluster(
     config.command('history').description('list the versions of the settings'),
@@ -62,7 +63,7 @@ export function addSettingsCommands(config: Command): void {
   changing('rollback', 'return to an earlier version of the settings', 'ringset config rollback 3')
     .argument('[version]', '0 for no settings (default: the previous one)', wholeNumber(0, 2 ** 32))
     .action((version: number | undefined, options: ChangeOptions) =>
-      change(options, operator => operator.rollback(version, options.comment, options.yes))
+      change(options, (operator, yes) => operator.rollback(version, options.comment, yes))
     )
 }
 
@@ -112,9 +113,11 @@ async function get(field: string | undefined, options: ClusterOptions): Promise<
 
 async function change(
   options: ClusterOptions,
-  work: (operator: SettingsOperator) => Promise<SettingsChange>
+  work: (operator: SettingsOperator, yes: boolean) => Promise<SettingsChange>
 ): Promise<void> {
-  const report = await withOperator(options, work)
+  const report = await withOperator(options, operator =>
+    confirmingDeletion(options, yes => work(operator, yes))
+  )
   const { version, changed, applied, pending, refused } = report
   if (refused.length > 0) process.exitCode = exitCodes.refused
   if (options.json) return printJson(report)

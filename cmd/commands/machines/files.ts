@@ -25,7 +25,7 @@ export function configureFiles(command: Command): void {
     if (storeOf(options) === undefined && openRequest(options.data)?.store === undefined) {
       throw new RingsetError('USAGE', 'name the new store with --seaweedfs, --s3 or --files-folder')
     }
-    return change('files move', { add: [], remove: [] }, options)
+    return change('deploy files move', { add: [], remove: [] }, options)
   })
   const copy = command
     .command('copy')

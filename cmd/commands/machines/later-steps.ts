@@ -1,3 +1,4 @@
+import { isConfirmed } from '@ringset/operations/cli/confirm.ts'
 import { withExample, withJson } from '@ringset/operations/cli/options.ts'
 import { print, printJson, printText } from '@ringset/operations/cli/terminal.ts'
 import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
@@ -34,9 +35,11 @@ export function addLaterCommands(command: Command): void {
     .command('pull')
     .description('rebuild a lost or outdated folder from the machines')
     .argument('[dir]', 'the folder; one that exists is renamed', defaultDeployDirectory)
-    .option('--from <host>', 'any of the machines (default: this one)', hostList)
+    .option('--machine <host>', 'any of the machines (default: this one)', hostList)
     .option('--accept <id>', 'take this copy, after the command has shown what differs')
-  withExample(withSsh(withJson(pulling)), 'ringset deploy pull --from a.example.com').action(pull)
+  withExample(withSsh(withJson(pulling)), 'ringset deploy pull --machine a.example.com').action(
+    pull
+  )
   const moving = command
     .command('domain')
     .description('change the public address')
@@ -56,11 +59,11 @@ export function addLaterCommands(command: Command): void {
 
 async function pull(
   directory: string,
-  options: SiteOptions & { from?: string[]; accept?: string }
+  options: SiteOptions & { machine?: string[]; accept?: string }
 ): Promise<void> {
   const pulled = await pullDeployment(
     accessTo(directory, options),
-    options.from?.[0] ?? 'localhost',
+    options.machine?.[0] ?? 'localhost',
     options.accept
   )
   if (options.json) return printJson(pulled)
@@ -82,7 +85,7 @@ function domain(url: string, options: ChangeOptions & CertificateOptions): Promi
 }
 
 async function remove(site: Site, options: UninstallOptions): Promise<void> {
-  const { yes = false, purge, without = [], json } = options
+  const { purge, without = [], json } = options
   const { config, setup } = readDeployment(site.directory)
   const hosts: string[] = []
   // This program may be one of the files to delete, so its machine is the last.
@@ -102,6 +105,7 @@ async function remove(site: Site, options: UninstallOptions): Promise<void> {
         : 'The data and the keys stay, so `ringset deploy install` brings the cluster back.'
     )
   }
+  const yes = await isConfirmed(options)
   for (const host of yes ? hosts : []) await uninstall(site, host, deleted)
   if (json) printJson({ hosts, deleted, done: yes })
   else print(yes ? 'Done.' : unchanged)

@@ -1,3 +1,4 @@
+import { isConfirmed, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
 import {
   inMaintenance,
   type MaintenanceOptions,
@@ -43,7 +44,7 @@ export function configureMachine(command: Command): void {
     .argument('<hosts>', 'names or addresses, with commas', hostList)
     .option('--site <name>', 'their data centre, in a deployment with sites', siteName)
   withChange(withStore(adding), example).action((add: string[], options: ChangeOptions) =>
-    change(`machine add ${add}`, { add, remove: [] }, options)
+    change(`deploy machine add ${add}`, { add, remove: [] }, options)
   )
   const replacing = command
     .command('replace')
@@ -53,7 +54,7 @@ export function configureMachine(command: Command): void {
     .option('--site <name>', 'their data centre (default: that of the old ones)', siteName)
   withChange(withStore(replacing), 'ringset machine replace c.example.com d.example.com').action(
     (remove: string[], add: string[], options: ChangeOptions) =>
-      change(`machine replace ${remove} ${add}`, { add, remove }, options)
+      change(`deploy machine replace ${remove} ${add}`, { add, remove }, options)
   )
   const removing = command
     .command('remove')
@@ -61,13 +62,13 @@ export function configureMachine(command: Command): void {
     .argument('<hosts>', 'hosts in the configuration, with commas', hostList)
   withChange(removing, 'ringset machine remove d.example.com').action(
     (remove: string[], options: ChangeOptions) =>
-      change(`machine remove ${remove}`, { add: [], remove }, options)
+      change(`deploy machine remove ${remove}`, { add: [], remove }, options)
   )
   const spreading = command
     .command('rebalance')
     .description('spread the replicas and the store for files over the sites')
   withChange(spreading, 'ringset machine rebalance').action((options: ChangeOptions) =>
-    change('machine rebalance', { add: [], remove: [] }, options)
+    change('deploy machine rebalance', { add: [], remove: [] }, options)
   )
 }
 
@@ -78,15 +79,13 @@ export function withChange(command: Command, example: string): Command {
 
 export function withPlan(command: Command, example: string): Command {
   const data = new Option('--data <dir>', 'the folder of `deploy init`')
-  command
-    .option('--yes', 'do it; without this, only show the plan')
-    .addOption(data.env('RINGSET_DATA').default(defaultDeployDirectory))
+  withPlanOptions(command).addOption(data.env('RINGSET_DATA').default(defaultDeployDirectory))
   return withExample(withSite(command), example)
 }
 
-/** Shows the plan, and with `--yes` follows it. */
+/** Shows the plan, and follows it once it is confirmed. */
 export function change(words: string, hosts: Request, options: ChangeOptions): Promise<void> {
-  const { data, yes = false, abandon = false, json } = options
+  const { data, abandon = false, json } = options
   const request = { ...hosts, zone: options.site, store: storeOf(options) }
   const where = options.site === undefined ? '' : ` --site ${options.site}`
   const place = data === defaultDeployDirectory ? '' : ` --data ${data}`
@@ -104,6 +103,7 @@ export function change(words: string, hosts: Request, options: ChangeOptions): P
     const { weakened = [] } = open
     if (steps.length === 0 && !json) return print('There is nothing to move.')
     if (!json) planLines(open).forEach(print)
+    const yes = await isConfirmed(options)
     if (yes) {
       const run = () =>
         runChange(site, open, i => {

@@ -31,8 +31,8 @@ import { upgradeLines } from '../../output/status-lines.ts'
 import { hostList } from './site-options.ts'
 
 export interface RestartOptions extends ClusterOptions {
-  readonly sets?: readonly string[]
-  readonly machines?: readonly string[]
+  readonly set?: readonly string[]
+  readonly hosts?: readonly string[]
   readonly exec?: string
   readonly timeout: number
   readonly rate?: number
@@ -42,8 +42,8 @@ export interface RestartOptions extends ClusterOptions {
 
 export function withRestartOptions(command: Command): Command {
   return withLeaseOverride(withRate(command))
-    .option('--sets <ids...>', 'only the nodes of these sets')
-    .option('--machines <hosts>', 'only the nodes on these machines, with commas', hostList)
+    .option('--set <sets...>', 'only the nodes of these sets')
+    .option('--hosts <hosts>', 'only the nodes on these machines, with commas', hostList)
     .option(
       '--exec <command>',
       'shell command that restarts the node $RINGSET_NODE on $RINGSET_HOST (default: the node exits, and its supervisor starts it)'
@@ -103,8 +103,8 @@ export class RollingRestart {
     this.#cluster = rolledCluster(control, { ...sample, nodes }, local?.config)
     this.#options = options
     this.roll = new Roll(this.#cluster, {
-      sets: options.sets,
-      hosts: options.machines,
+      sets: options.set,
+      hosts: options.hosts,
       local,
       command: options.exec,
       version: options.version,

@@ -59,13 +59,13 @@ export function configureUpgrade(command: Command): void {
     new Option(
       '--rollback <program>',
       'return to the previous version: its unpacked archive, or its command'
-    ).conflicts(['sets', 'machines'])
+    ).conflicts(['set', 'hosts'])
   )
   command.addOption(
     new Option(
       '--finalize',
       'enable the new features; no rollback is possible afterwards'
-    ).conflicts(['sets', 'machines', 'rollback', 'exec', 'archive'])
+    ).conflicts(['set', 'hosts', 'rollback', 'exec', 'archive'])
   )
   withCluster(
     withProgramChoice(withRestartOptions(command)),
@@ -99,14 +99,14 @@ export function configureUpgrade(command: Command): void {
 
 /** Brings the nodes to the version of this program. */
 async function upgrade(target: Target, options: UpgradeOptions, site?: Site): Promise<void> {
-  const { exec, archive, sets, machines } = options
+  const { exec, archive } = options
   const sample = await sampleOf(target.control)
   const status = clusterStatus(sample)
   mustAllowUpgrade(status)
   const restart = new RollingRestart(target, sample, { ...options, version })
   const { roll } = restart
   await roll.check()
-  const hosts = (sets ?? machines) && roll.hosts
+  const hosts = (options.set ?? options.hosts) && roll.hosts
   const installation = site && !exec ? await planInstallation(site, hosts, !!archive) : undefined
   roll.keepOnly(({ id, host }) => {
     const node = nodeOf(status, id)

@@ -22,7 +22,7 @@ import { figureLines, runningText } from '../../output/handlers/handler-lines.ts
 
 interface SetOptions extends ClusterOptions {
   readonly percent?: number
-  readonly users?: string[]
+  readonly uids?: string[]
   readonly prefix?: string[]
   readonly tenant?: string[]
 }
@@ -39,10 +39,10 @@ export function configureGrey(command: Command): void {
     .argument('<version>', 'version of handlers or of logic services, exactly as they announce it')
     .description('route only the selected users to the handlers and logic services of this version')
     .option('--percent <share>', 'percentage of all users, 0 to 100, in steps of 0.01', share)
-    .option('--users <uids>', 'uids, separated by commas', names)
+    .option('--uids <uids>', 'uids, separated by commas', names)
     .option('--prefix <prefixes>', 'prefixes of uids, separated by commas', names)
     .option('--tenant <tenants>', 'tenants, separated by commas; their prefixes are used', names)
-  withCluster(set, 'ringset grey set 1.2.0 --percent 5', 'ringset grey set 1.2.0 --users ann,bob')
+  withCluster(set, 'ringset grey set 1.2.0 --percent 5', 'ringset grey set 1.2.0 --uids ann,bob')
   set.action((version: string, options: SetOptions) => runSet(version, options))
   const list = command
     .command('list')
@@ -117,16 +117,16 @@ async function runForget(prefix: string, options: ClusterOptions): Promise<void>
 }
 
 async function runSet(version: string, options: SetOptions): Promise<void> {
-  const { percent, users = [], prefix = [], tenant = [] } = options
-  if (percent === undefined && users.length + prefix.length + tenant.length === 0) {
+  const { percent, uids = [], prefix = [], tenant = [] } = options
+  if (percent === undefined && uids.length + prefix.length + tenant.length === 0) {
     const text =
-      'select users with --percent, --users, --prefix or --tenant (--percent 0 selects none)'
+      'select users with --percent, --uids, --prefix or --tenant (--percent 0 selects none)'
     throw new RingsetError('USAGE', text)
   }
   const report = await withControl(options, async control => {
     const table = await control.any(node => node.table())
     const prefixes = [...prefix, ...tenant.map(id => tenantNamed(table, id).prefix)]
-    const rule = { version, percent: percent ?? 0, uids: users, prefixes }
+    const rule = { version, percent: percent ?? 0, uids, prefixes }
     return { ...(await new GreyOperator(control).set(rule)), handlers: await handlersOf(control) }
   })
   if (options.json) return printJson(report)

@@ -1,10 +1,5 @@
 import { isIP } from 'node:net'
-import {
-  type ClusterOptions,
-  matching,
-  withCluster,
-  withExample
-} from '@ringset/operations/cli/options.ts'
+import { type ClusterOptions, matching, withCluster } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import type { ChosenGateway, ResponseOf } from '@ringset/server/services/control/control-source.ts'
@@ -26,9 +21,7 @@ function ipAddress(text: string): string {
 const sdkVersion = matching(/^\d+(\.\d+)*([-+]\S*)?$/, 'a version, such as 1.4.0')
 
 export function configureLbs(command: Command): void {
-  withExample(command, 'ringset lbs explain --uid ann --ip 10.1.2.3')
   const explain = command
-    .command('explain')
     .description('show the gateways that a client gets from an entry point, and the reason')
     .requiredOption('--uid <uid>', 'uid of the user')
     .option('--ip <address>', 'IP address of the client', ipAddress, '')

@@ -13,7 +13,7 @@ import type { Command } from 'commander'
 
 export function configureRoute(command: Command): void {
   command.argument('<uid>', 'uid of the user')
-  withCluster(command, 'ringset route ann')
+  withCluster(command, 'ringset route user ann')
   command.action((uid: string, options: ClusterOptions) => route(uid, options))
 }
 

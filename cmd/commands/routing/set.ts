@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { mustConfirm, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
 import { inMaintenance } from '@ringset/operations/cli/maintenance.ts'
 import {
   type JsonOptions,
@@ -43,6 +44,7 @@ import { type SetTargetOptions, withFile, withSetTarget } from '../../set-target
 import { atSite, type SiteOptions, withSite } from '../machines/site-options.ts'
 
 interface SetOptions extends SetTargetOptions, SiteOptions, MovePace {
+  readonly yes?: true
   readonly dryRun?: true
 }
 interface AddOptions extends SetOptions {
@@ -81,7 +83,7 @@ export function configureSet(command: Command): void {
     .argument('<id>', 'name of the set', setId)
     .description('move the slots of a set to the other sets, then remove it permanently')
   withPace(remove)
-  withDryRun(remove)
+  withPlanOptions(remove)
   finish(remove, 'ringset set remove s3 --dry-run', 'ringset set remove s3')
   remove.action((id: string, options: SetOptions) =>
     run(options, scene => removeSet(scene, id, options))
@@ -254,13 +256,14 @@ async function removeSet(scene: SetScene, id: string, options: SetOptions): Prom
   const leftOver = deployed?.has(id) ?? target.local?.config.sets.some(set => set.id === id)
   const moves = known || !leftOver ? await operator.planDrain(id) : []
   const change = await deployed?.planRemoval(id)
-  if (options.dryRun) {
+  if (options.dryRun || !options.yes) {
     const measured = await operator.measure(moves)
     showRemovePlan(
       { id, moves: measured, nodes: nodesToStop(scene, id), steps: stepsOf(change) },
       options
     )
-    return
+    if (options.dryRun) return
+    await mustConfirm(options, `This removes set ${id} permanently.`)
   }
   const carried = known ? await slowOperator.drain(id, work) : undefined
   const uninstall = change && (() => deployed!.run(change))

@@ -1,5 +1,6 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { confirmingDeletion } from '@ringset/operations/cli/confirm.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import {
   type ClusterOptions,
@@ -107,22 +108,24 @@ async function carry(
   options: TenantOptions,
   planOf: (operator: TenantOperator) => Promise<TenantPlan>
 ): Promise<void> {
-  const { json, dryRun, yes, atOnce, perSecond } = options
+  const { json, dryRun, atOnce, perSecond } = options
   await withControl(options, async control => {
     const operator = new TenantOperator(control)
     const planned = await planOf(operator)
     const plan = { ...planned, moves: await new SlotOperator(control).measure(planned.moves) }
     if (!json) for (const line of tenantPlanLines(plan)) print(line)
     if (dryRun) return json && printJson(plan)
-    const report = await withProgress('Ctrl-C stops; the same command continues', (line, signal) =>
-      operator.carry(plan, {
-        atOnce,
-        perSecond,
-        isConfirmed: yes,
-        signal,
-        onUsers: count => line.show(`the handles of ${counted(count, 'user')} are done`),
-        onProgress: progress => line.show(progressText(progress))
-      })
+    const report = await confirmingDeletion(options, yes =>
+      withProgress('Ctrl-C stops; the same command continues', (line, signal) =>
+        operator.carry(plan, {
+          atOnce,
+          perSecond,
+          isConfirmed: yes,
+          signal,
+          onUsers: count => line.show(`the handles of ${counted(count, 'user')} are done`),
+          onProgress: progress => line.show(progressText(progress))
+        })
+      )
     )
     if (json) printJson(report)
     else for (const line of reportLines(plan, report)) print(line)

@@ -1,5 +1,4 @@
 import { grouped } from '@ringset/core/base/counted.ts'
-import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import {
   type JsonOptions,
@@ -13,11 +12,6 @@ import { note, paint, print, printJson, tableLines } from '@ringset/operations/c
 import { processLayouts, setsMax } from '@ringset/operations/deploy/processes.ts'
 import type { BenchOptions, BenchReport, BenchRun } from '@ringset/verify/bench/bench.ts'
 import { closeBenchClusters } from '@ringset/verify/bench/bench-cluster.ts'
-import { benchConnections } from '@ringset/verify/bench/connections/connections-bench.ts'
-import { serveIfGenerator } from '@ringset/verify/bench/connections/generator.ts'
-import { benchGroupSizes } from '@ringset/verify/bench/fan-out/group-sizes-bench.ts'
-import { benchGroups } from '@ringset/verify/bench/fan-out/groups-bench.ts'
-import { benchRooms } from '@ringset/verify/bench/fan-out/rooms-bench.ts'
 import {
   benchMessages,
   benchPopulation,
@@ -25,7 +19,6 @@ import {
   type PopulationOptions,
   phaseNames
 } from '@ringset/verify/bench/messages-bench.ts'
-import { benchRouter } from '@ringset/verify/bench/router-bench.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 
 interface PopulationFlags extends Omit<PopulationOptions, 'shape'> {
@@ -36,33 +29,12 @@ interface PopulationFlags extends Omit<PopulationOptions, 'shape'> {
 }
 
 /** A generator has one port of its machine for each connection. */
-const onlineMax = 25_000
+export const onlineMax = 25_000
 
 export function configureBench(command: Command): void {
   command.description('Starts a temporary cluster on this machine and measures it.')
-  const router = addSuite(command, 'router', benchRouter)
-    .description('Measures committed appends to one group of three replicas.')
-    .option('--in-flight <list>', 'numbers of unfinished appends', numberList, [1, 8, 64, 512])
-  withExample(router, 'ringset bench router', 'ringset bench router --in-flight 1')
   configureMessages(addSuite(command, 'messages', benchMessages))
   configurePopulation(addSuite(command, 'population', population))
-  configureConnections(addSuite(command, 'connections', benchConnections))
-  configureFanOut(command)
-}
-
-function configureConnections(command: Command): void {
-  const gateways = 'processes with a gateway (default: one for 17,000 connections)'
-  command
-    .description('Measures many connections: silent, with messages, and after their gateways died.')
-    .hook('preAction', serveIfGenerator)
-    .option('--connections <count>', 'one for each user', wholeNumber(100, 1_000_000), 100_000)
-    .option('--gateways <count>', gateways, wholeNumber(1, 64))
-    .option('--replicas <count>', 'processes with a router', wholeNumber(1, 5), 1)
-    .option('--heartbeat <seconds>', 'interval of heartbeats', seconds, 120)
-    .option('--rate <count>', 'messages per second', wholeNumber(1, 1e6), 500)
-    .addOption(transportOption())
-    .option('--program <file>', 'ringset.js of another build, for the nodes')
-  withExample(command, 'ringset bench connections', 'ringset bench connections --connections 20000')
 }
 
 function configureMessages(command: Command): void {
@@ -85,7 +57,7 @@ function configureMessages(command: Command): void {
     .option('--against <file>', 'ringset.js of another build: measure it alternately, with ratios')
     .option('--rounds <count>', 'measurements of each build', wholeNumber(1, 100), 1)
     .addOption(
-      new Option('--only <part>', 'only times, or only counts of calls and bytes').choices([
+      new Option('--only <name>', 'only times, or only counts of calls and bytes').choices([
         'times',
         'counts'
       ])
@@ -96,31 +68,6 @@ function configureMessages(command: Command): void {
     'ringset bench messages --layout three-machines --contacts 10 --rate 50,200 --warm-up 40',
     'ringset bench messages --only counts --layout single --rate 100 --in-flight 512'
   )
-}
-
-function configureFanOut(command: Command): void {
-  const groups = addSuite(command, 'groups', benchGroups)
-    .description('Measures deliveries in a large group, and conversations of two at the same time.')
-    .addOption(layoutOption('single'))
-    .option('--members <count>', 'members, all online', wholeNumber(1, groupLimits.members), 2_000)
-    .option('--rates <list>', 'messages per second in each measurement', numberList, [10, 100, 500])
-    .addOption(transportOption())
-  withExample(groups, 'ringset bench groups', 'ringset bench groups --members 5000 --rates 100')
-  const sizes = addSuite(command, 'group-sizes', benchGroupSizes)
-    .description('Compares groups of different sizes, with the same number of members online.')
-    .addOption(layoutOption('three-machines'))
-    .option('--members <list>', 'members in each measurement', numberList, [5_000, 100_000])
-    .option('--online <count>', 'members who are online', wholeNumber(1, onlineMax), 2_000)
-    .option('--passive <count>', 'further ones, who do not show it', wholeNumber(0, onlineMax), 0)
-    .addOption(transportOption())
-  withExample(sizes, 'ringset bench group-sizes', 'ringset bench group-sizes --online 200')
-  const rooms = addSuite(command, 'rooms', benchRooms)
-    .description('Measures deliveries in a large room, and conversations of two at the same time.')
-    .addOption(layoutOption('single'))
-    .option('--listeners <count>', 'number of listeners', wholeNumber(1, onlineMax), 10_000)
-    .option('--rate <count>', 'messages per second; a room accepts 200', wholeNumber(1, 1e4), 200)
-    .addOption(transportOption())
-  withExample(rooms, 'ringset bench rooms', 'ringset bench rooms --listeners 2000 --transport ws')
 }
 
 function configurePopulation(command: Command): void {
@@ -184,19 +131,19 @@ function population(flags: PopulationFlags): Promise<BenchReport> {
   return benchPopulation({ ...flags, shape: { ...size, online } })
 }
 
-function layoutOption(initial: string): Option {
+export function layoutOption(initial: string): Option {
   const about =
     'name of a file in cluster-configs, or path of a configuration to run on this machine'
   return new Option('--layout <name>', about).default(initial)
 }
 
-function transportOption(): Option {
+export function transportOption(): Option {
   return new Option('--transport <name>', 'how the users connect')
     .choices(['tcp', 'ws'])
     .default('tcp')
 }
 
-function numberList(text: string): number[] {
+export function numberList(text: string): number[] {
   return text.split(',').map(wholeNumber(1, 100_000))
 }
 
@@ -211,7 +158,11 @@ function phaseList(text: string): Phase[] {
 
 type Suite<Options> = (options: Options) => Promise<BenchReport>
 
-function addSuite<O extends BenchOptions>(parent: Command, name: string, suite: Suite<O>): Command {
+export function addSuite<O extends BenchOptions>(
+  parent: Command,
+  name: string,
+  suite: Suite<O>
+): Command {
   return withJson(parent.command(name))
     .option('--seconds <seconds>', 'duration of each measurement', seconds, 10)
     .action((options: O & JsonOptions) => bench(suite, options))

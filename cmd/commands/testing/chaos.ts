@@ -73,7 +73,7 @@ interface SeedOptions extends JsonOptions {
 interface RunOptions extends SeedOptions, TargetOptions {
   readonly duration?: number
   readonly roundTrip?: number
-  readonly with?: string
+  readonly client?: string
   readonly handlers?: string
   readonly programFaults?: readonly ProgramFault[]
   readonly config?: string
@@ -186,7 +186,7 @@ function configureRun(command: Command): void {
       'folder for report.html, report.json, junit.xml, history.jsonl and logs'
     )
     .option(
-      '--with <command>',
+      '--client <command>',
       'run your program in the drill, and check its results',
       shellCommand
     )
@@ -216,7 +216,7 @@ function configureRun(command: Command): void {
     withRate(command),
     'ringset chaos run leader-kill',
     'ringset chaos run leader-kill --seed 7 --report ./report',
-    'ringset chaos run set-down --with "python3 client.py" --keep',
+    'ringset chaos run set-down --client "python3 client.py" --keep',
     'ringset chaos run zone-down --config deploy/cluster.yaml --safety-only',
     'ringset chaos run leader-kill --attach --data .ringset --accept-outages',
     'ringset chaos run observe --attach --connect m1:7011'
@@ -346,8 +346,8 @@ async function runScenario(
   junit: PendingJunit
 ): Promise<void> {
   const { seed = drawnSeed(), duration, report, json } = options
-  if (options.programFaults !== undefined && (options.with ?? options.handlers) === undefined) {
-    throw new RingsetError('USAGE', '--program-faults is only valid with --with or --handlers')
+  if (options.programFaults !== undefined && (options.client ?? options.handlers) === undefined) {
+    throw new RingsetError('USAGE', '--program-faults is only valid with --client or --handlers')
   }
   const config = options.config === undefined ? undefined : loadConfig(options.config)
   const found = findScenario(nameOrFile, options.attach || config ? 'running' : 'temporary')
@@ -374,7 +374,7 @@ async function runScenario(
       roll: rollNodes,
       attach,
       config,
-      program: options.with,
+      program: options.client,
       handlers: options.handlers,
       programFaults: options.programFaults,
       onKept: options.keep && onKept,

@@ -9,7 +9,7 @@ import { parseHistory } from '@ringset/verify/check/history.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 
 interface CheckOptions extends JsonOptions {
-  readonly without: readonly JudgeName[]
+  readonly skip: readonly JudgeName[]
 }
 
 const chunkBytes = 1024 * 1024
@@ -17,12 +17,12 @@ const chunkBytes = 1024 * 1024
 export function configureCheck(command: Command): void {
   command
     .argument('<file>', 'history of a run (see docs/reference/history-format.md)')
-    .option('--without <check>', 'skip a check; may be repeated', collectJudge, [])
+    .option('--skip <check>', 'skip a check; may be repeated', collectJudge, [])
   withExample(withJson(command), 'ringset check report/history.jsonl')
   command.action((file: string, options: CheckOptions) => check(file, options))
 }
 
-function check(file: string, { json, without }: CheckOptions): void {
+function check(file: string, { json, skip: without }: CheckOptions): void {
   const judgement = judge(parseHistory(chunksOf(file)), { without })
   if (json) printJson(judgement)
   else printJudgement(judgement)

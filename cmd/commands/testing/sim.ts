@@ -27,6 +27,7 @@ import { drawSwarm, type Swarm } from '@ringset/verify/sim/swarm.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import {
   printFailure,
+  printMarks,
   printSummary,
   printVerdict,
   type SimFailureReport,
@@ -44,9 +45,10 @@ export interface SimCommandOptions extends JsonOptions {
   readonly faults?: readonly number[]
   readonly world?: Partial<Swarm>
   readonly trace?: true
-  readonly history?: string
-  readonly follow?: string
-  readonly keep?: string
+  readonly saveHistory?: string
+  readonly message?: string
+  readonly verbose?: true
+  readonly report?: string
   readonly shrink: boolean
 }
 
@@ -74,12 +76,12 @@ export function configureSim(command: Command): void {
     .option('--trace', 'print the world of the seed, and the events of the run')
     .addOption(
       new Option(
-        '--follow <message>',
+        '--message <message>',
         `show what happens to one message: ${messageHelp}; needs --seed`
-      ).conflicts(['trace', 'history', 'keep'])
+      ).conflicts(['trace', 'saveHistory', 'report'])
     )
     .option(
-      '--history <file>',
+      '--save-history <file>',
       'write the history of the run to a file, for ringset check; needs --seed'
     )
     .option(
@@ -92,23 +94,24 @@ export function configureSim(command: Command): void {
       'replace parameters that the seed determines, such as {"users":2}',
       world
     )
-    .option('--keep <folder>', 'write each failing seed with its reduced trace to a file there')
+    .option('--verbose', 'also list the rare situations that were reached or missed')
+    .option('--report <dir>', 'write each failing seed with its reduced trace to a file there')
     .option('--no-shrink', 'do not reduce a failing run')
   withExample(
     withJson(command),
     'ringset sim --seeds 1..100',
     'ringset sim --minutes 60 --keep failures',
     'ringset sim --seed 42 --trace',
-    'ringset sim --seed 42 --follow 100'
+    'ringset sim --seed 42 --message 100'
   )
   command.action((options: SimCommandOptions) => sim(options))
 }
 
 async function sim(options: SimCommandOptions): Promise<void> {
-  if (options.history !== undefined && options.seed === undefined) {
-    throw new RingsetError('USAGE', '--history needs --seed: a history describes one run')
+  if (options.saveHistory !== undefined && options.seed === undefined) {
+    throw new RingsetError('USAGE', '--save-history needs --seed: a history describes one run')
   }
-  if (options.follow !== undefined) return followMessage(options.follow, options)
+  if (options.message !== undefined) return followMessage(options.message, options)
   let stopped = false
   process.once('SIGINT', () => {
     stopped = true
@@ -140,11 +143,12 @@ async function sim(options: SimCommandOptions): Promise<void> {
   if (failures.length > 0) process.exitCode = exitCodes.refused
   if (options.json) printJson(summary)
   else printSummary(summary)
+  if (options.verbose && !options.json) printMarks(summary)
 }
 
 function followMessage(message: string, options: SimCommandOptions): void {
   if (options.seed === undefined) {
-    throw new RingsetError('USAGE', '--follow needs --seed: a message belongs to one run')
+    throw new RingsetError('USAGE', '--message needs --seed: a message belongs to one run')
   }
   const { verdict, recording } = recordRun(simOptions(options.seed, options))
   if (!verdict.ok) process.exitCode = exitCodes.refused
@@ -157,7 +161,7 @@ function headerOf({ seed, swarm, faultMs }: SimOptions): string[] {
 }
 
 function run(seed: number, options: SimCommandOptions): SimVerdict {
-  const { history } = options
+  const { saveHistory: history } = options
   if (options.trace && !options.json)
     for (const line of headerOf(simOptions(seed, options))) print(line)
   return simulate({
@@ -180,7 +184,7 @@ function report(verdict: SimVerdict, options: SimCommandOptions): SimFailureRepo
     ? shrink(whole, verdict, simulate, shrinkRunsMax)
     : { options: whole, verdict }
   const failure = failureOf(smallest, last)
-  if (options.json && options.keep === undefined) return failure
+  if (options.json && options.report === undefined) return failure
   const story = storyOf(smallest)
   keepFailure(options, failure, [...headerOf(smallest), ...story])
   if (options.json !== true) printFailure(failure, last, story)
@@ -195,12 +199,12 @@ function failureOf(
 }
 
 function keepFailure(
-  { keep }: SimCommandOptions,
+  { report }: SimCommandOptions,
   { seed, check, text, replay }: SimFailureReport,
   story: readonly string[]
 ): void {
-  if (keep === undefined) return
-  writeLines(join(keep, `seed-${seed}.txt`), [`${check}: ${text}`, replay, '', ...story])
+  if (report === undefined) return
+  writeLines(join(report, `seed-${seed}.txt`), [`${check}: ${text}`, replay, '', ...story])
 }
 
 function replayOf({ seed, faultMs, faults, swarm }: SimOptions): string {

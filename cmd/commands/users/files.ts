@@ -69,7 +69,6 @@ async function upload(files: Files, session: string, path: string): Promise<Atta
 
 export function configureDownload(command: Command): void {
   command
-    .description('save the files of a message')
     .argument('<msgid>', 'the message', msgidArgument)
     .option('-o, --output <dir>', 'folder for the files', '.')
   withCluster(withConversation(command), 'ringset message download 7 --as bob --with ann')

@@ -9,6 +9,7 @@ import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import type { OpenGroup } from '@ringset/core/protocol/records/profile.ts'
 import { groupSession } from '@ringset/core/protocol/session.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { withEntry } from '@ringset/operations/cli/im-session.ts'
 import { listPages } from '@ringset/operations/cli/list-pages.ts'
 import { untilText } from '@ringset/operations/cli/message-text.ts'
@@ -28,6 +29,7 @@ import {
   withClient,
   withUser
 } from '@ringset/operations/cli/user-options.ts'
+import type { BasicClient, Conversation } from '@ringset/sdk/client/api.ts'
 import { Team } from '@ringset/sdk/client/directory/team.ts'
 import type {
   GroupInfo,
@@ -39,7 +41,6 @@ import type {
 import type { Patch } from '@ringset/sdk/client/message-api.ts'
 import { Argument, type Command, Option } from 'commander'
 import { operatorGroup } from '../../operator-group.ts'
-import { allConversations } from './conversation.ts'
 
 interface GroupOptions extends ClusterOptions, Patch<GroupSettings> {
   readonly as?: string
@@ -79,6 +80,7 @@ export function configureGroup(command: Command): void {
   configureMembers(command)
   configureJoining(command)
   const dissolving = subcommand(command, 'dissolve <name>', 'end a group permanently', 'team')
+  destructive(dissolving, name => `This ends the group ${name} permanently, for all its members.`)
   onChange(dissolving, group => group.dissolve())
 }
 
@@ -94,9 +96,7 @@ function configureReads(command: Command): void {
     .option('--invitation <code>', 'shows a closed group to a user who is not a member')
     .action(show)
   subcommand(command, 'members <name> [prefix]', 'list or search the members', 'team bo')
-    .addOption(
-      new Option('--only <class>', 'admins includes the owner').choices(['admins', 'bots'])
-    )
+    .addOption(new Option('--only <name>', 'admins includes the owner').choices(['admins', 'bots']))
     .option(
       '--limit <count>',
       'at most this many (default: all)',
@@ -211,6 +211,17 @@ function withGroup<T>(
   const { as } = options
   if (as === undefined) return withApi(options, api => work(operatorGroup(api, name)))
   return withClient({ ...options, as }, client => work(client.group(name)))
+}
+
+async function allConversations(client: BasicClient): Promise<Conversation[]> {
+  const all: Conversation[] = []
+  let after: string | undefined
+  do {
+    const { items, next } = await client.conversations({ limit: 200, after })
+    all.push(...items)
+    after = next
+  } while (after !== undefined)
+  return all
 }
 
 function onChange(command: Command, change: Change): void {

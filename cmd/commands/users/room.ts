@@ -29,7 +29,7 @@ interface ListenOptions extends UserOptions {
 }
 
 interface SetOptions extends ClusterOptions {
-  readonly keep?: number
+  readonly backlog?: number
   readonly senders?: 'everyone' | 'backends'
   readonly ban?: string[]
   readonly exact?: boolean
@@ -37,7 +37,7 @@ interface SetOptions extends ClusterOptions {
 }
 
 export function configureRoom(command: Command): void {
-  withExample(command, 'ringset room listen lobby --as bob', 'ringset room set lobby --keep 50')
+  withExample(command, 'ringset room listen lobby --as bob', 'ringset room set lobby --backlog 50')
   const listen = command
     .command('listen <name>')
     .alias('join')
@@ -59,12 +59,12 @@ export function configureRoom(command: Command): void {
   const set = command
     .command('set <name>')
     .description('change the settings of a room')
-    .option('--keep <n>', 'messages for those who join', wholeNumber(0, roomLimits.keptMessages))
+    .option('--backlog <n>', 'messages for those who join', wholeNumber(0, roomLimits.keptMessages))
     .addOption(new Option('--senders <who>', 'who may send').choices(['everyone', 'backends']))
     .option('--ban <uids>', 'users who may neither listen nor send, separated by commas', uids)
     .option('--unban <uids>', 'users whose ban ends', uids)
     .option('--exact', 'ban a uid even if it looks like a mistake for another user')
-  withCluster(set, 'ringset room set lobby --keep 50 --ban eve').action(setRoom)
+  withCluster(set, 'ringset room set lobby --backlog 50 --ban eve').action(setRoom)
 }
 
 async function listenTo(name: string, options: ListenOptions): Promise<void> {
@@ -134,9 +134,9 @@ async function showRoom(room: string, options: ClusterOptions): Promise<void> {
 }
 
 async function setRoom(room: string, options: SetOptions): Promise<void> {
-  const { keep, senders, ban = [], unban = [] } = options
+  const { backlog: keep, senders, ban = [], unban = [] } = options
   if (keep === undefined && senders === undefined && ban.length + unban.length === 0) {
-    throw new RingsetError('USAGE', 'give --keep, --senders, --ban or --unban')
+    throw new RingsetError('USAGE', 'give --backlog, --senders, --ban or --unban')
   }
   const readOnly = senders && senders === 'backends'
   const change = { room, keep, readOnly, ban, unban, exact: options.exact }

@@ -16,7 +16,7 @@ import { type Command, Option } from 'commander'
 
 interface SearchOptions extends ConversationOptions {
   readonly limit: number
-  readonly from?: string
+  readonly sender?: string
   readonly openGroups?: boolean
   readonly files?: boolean
   readonly since?: number
@@ -29,7 +29,7 @@ export function configureSearch(command: Command): void {
     .addOption(new Option('--with <uid>', 'only the conversation with a user').conflicts('group'))
     .option('--group <name>', 'only a group')
     .option('--open-groups', 'also the open groups that the user has not joined')
-    .option('--from <uid>', 'only the messages of a user')
+    .option('--sender <uid>', 'only the messages of a user')
     .option('--files', 'only messages with files')
     .option('--since <date>', 'only from this day on, as YYYY-MM-DD', dayStartMs)
     .option('--before <date>', 'only before this day', dayStartMs)
@@ -44,7 +44,7 @@ export function configureSearch(command: Command): void {
 
 async function search(words: string, options: SearchOptions): Promise<void> {
   const session = (options.with ?? options.group) === undefined ? undefined : sessionOf(options)
-  const { from, files: hasFiles, since: sinceMs, before: beforeMs } = options
+  const { sender: from, files: hasFiles, since: sinceMs, before: beforeMs } = options
   const messages: Message[] = []
   let after: string | undefined
   let isPartial = false

@@ -8,6 +8,7 @@ import { pause, waitUntil } from '@ringset/core/base/wait.ts'
 import { isFileId } from '@ringset/core/protocol/files.ts'
 import { checkUid } from '@ringset/core/protocol/session.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { withApi } from '@ringset/operations/cli/target.ts'
@@ -20,11 +21,10 @@ export interface UidOptions extends ClusterOptions {
 }
 
 interface ExportOptions extends UidOptions {
-  readonly files?: string
+  readonly saveFiles?: string
 }
 
 interface EraseOptions extends UidOptions {
-  readonly yes?: boolean
   readonly wait: boolean
 }
 
@@ -34,7 +34,7 @@ const progressMs = 5_000
 /** `user export` and `user erase`. */
 export function addUserDataCommands(user: Command): void {
   const exporting = user.command('export <uid>').description('print the data of a user as JSON')
-  exporting.option('--files <folder>', 'also save the files of the messages there')
+  exporting.option('--save-files <dir>', 'also save the files of the messages there')
   withCluster(exporting, 'ringset user export ann')
   exporting.action((uid: string, options: ExportOptions) =>
     withApi(options, api => printExport(api, uid, options))
@@ -42,8 +42,8 @@ export function addUserDataCommands(user: Command): void {
   const erasing = user
     .command('erase <uid>')
     .description("ban a user, and erase the user's messages and settings")
-    .option('--yes', 'confirm it: an erasure cannot be undone')
     .option('--no-wait', 'return when it has begun')
+  destructive(erasing, uid => `This bans ${uid}, and erases all messages of that user.`)
   withCluster(erasing, 'ringset user erase ann --yes').action(erase)
 }
 
@@ -51,7 +51,7 @@ export function addUserDataCommands(user: Command): void {
 async function printExport(
   api: ApiCalls,
   uid: string,
-  { exact, files }: ExportOptions
+  { exact, saveFiles: files }: ExportOptions
 ): Promise<void> {
   const write = async (text: string): Promise<void> => {
     if (!process.stdout.write(text)) await once(process.stdout, 'drain')
@@ -131,10 +131,6 @@ async function fetchFile(
 
 async function erase(uid: string, options: EraseOptions): Promise<void> {
   checkUid(uid)
-  if (options.yes !== true) {
-    const text = `this erases all messages of ${clean(uid)} and cannot be undone; add --yes`
-    throw new RingsetError('USAGE', text)
-  }
   const { state, finishedAtMs, isPartial } = await withApi(options, async api => {
     let erasure = await api.eraseUser({ uid, exact: options.exact })
     if (!options.json) note(`${clean(uid)} is banned; the erasure continues if this command ends`)

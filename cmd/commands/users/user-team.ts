@@ -35,7 +35,7 @@ export function addTeamCommands(command: Command): void {
   const listing = command
     .command('team-links')
     .description('list the team links')
-    .option('--revoke <id>', 'first end this one')
+    .option('--end <id>', 'first end this one')
   withCluster(listing, 'ringset user team-links').action(listLinks)
   for (const change of ['deactivate', 'reactivate'] as const) {
     withCluster(
@@ -61,10 +61,10 @@ function createLink({ limit, hours, prefix, ...options }: LinkOptions): Promise<
   })
 }
 
-async function listLinks(options: ClusterOptions & { revoke?: string }): Promise<void> {
+async function listLinks(options: ClusterOptions & { end?: string }): Promise<void> {
   const links: ApiResponse<'createTeamLink'>[] = []
   await withApi(options, async api => {
-    if (options.revoke !== undefined) await api.revokeTeamLink({ id: options.revoke })
+    if (options.end !== undefined) await api.revokeTeamLink({ id: options.end })
     for await (const page of listPages(api.listTeamLinks)) links.push(...page.links)
   })
   if (options.json) return printJson({ links })

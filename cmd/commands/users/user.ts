@@ -1,6 +1,7 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { UserChange } from '@ringset/core/protocol/packets/layouts.ts'
 import { isBotUid } from '@ringset/core/protocol/session.ts'
+import { mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { lookUpUser, withApi, withControl } from '@ringset/operations/cli/target.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
@@ -41,7 +42,7 @@ export function configureUser(command: Command): void {
     .description('close all connections of a user, or of many, and revoke earlier tokens')
     .option('--tenant <id>', 'sign out all users of this tenant')
     .option('--all', 'sign out all users of the cluster')
-  withCluster(signOut, 'ringset user sign-out ann', 'ringset user sign-out --all')
+  withCluster(withYes(signOut), 'ringset user sign-out ann', 'ringset user sign-out --all')
   signOut.action(signOutUsers)
   const show = command
     .command('show <uid>')
@@ -83,6 +84,7 @@ async function signOutUsers(
     throw new RingsetError('USAGE', 'name exactly one of a uid, --tenant and --all')
   }
   if (uid !== undefined) return await changeUser(uid, 'sign-out', options)
+  await mustConfirm(options, `This signs out all users of ${tenant ?? 'the cluster'}.`)
   const pending = await withControl(options, async control => {
     const arbiters = new ArbiterCalls(control, operatorTimeoutMs)
     const command = { change: 'signOut', sets: [], tenant }

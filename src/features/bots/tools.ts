@@ -3,14 +3,12 @@ import type { ToolFeature } from '@ringset/operations/cli/tool-feature.ts'
 export const botTools: ToolFeature = {
   commands: [
     {
-      name: 'bot',
-      after: 'key',
+      name: 'app bot',
       summary: 'create, list, change or delete bots',
       load: async () => (await import('./tools/bot-command.ts')).configureBot
     },
     {
-      name: 'webhook',
-      after: 'key',
+      name: 'app webhook',
       summary: 'manage the incoming webhooks of a group',
       load: async () => (await import('./tools/webhook-command.ts')).configureWebhook
     }

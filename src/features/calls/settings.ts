@@ -31,12 +31,6 @@ const turn = z.strictObject({
   secretFile: file({
     about: 'File on each node with the `static-auth-secret` of coturn.',
     tradeOff: keepPrivate
-  }),
-  credentialMs: milliseconds({
-    range: { initial: 600_000, min: 60_000, max: 24 * hourMs },
-    about: 'How long a credential can create allocations. Existing ones continue.',
-    tradeOff:
-      'It must exceed the difference between the clocks of the nodes and of the TURN servers.'
   })
 })
 

@@ -3,8 +3,7 @@ import type { ToolFeature } from '@ringset/operations/cli/tool-feature.ts'
 export const callTools: ToolFeature = {
   commands: [
     {
-      name: 'call',
-      after: 'group',
+      name: 'chat call',
       summary: 'list or end calls, or publish a live stream',
       load: async () => (await import('./tools/call-command.ts')).configureCall
     }

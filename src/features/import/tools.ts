@@ -3,8 +3,7 @@ import type { ToolFeature } from '@ringset/operations/cli/tool-feature.ts'
 export const importTools: ToolFeature = {
   commands: [
     {
-      name: 'import',
-      after: 'key',
+      name: 'user import',
       summary: 'import people and history from Slack',
       load: async () => (await import('./tools/import-command.ts')).configureImport
     }

@@ -95,13 +95,13 @@ it('the command line sets quiet hours, and reads a thread that has notified', as
   )
   expect(shown).toMatchObject([{ replies: 1 }, { body: 'reply', thread: msgid }])
   expect(await bob.threads()).toMatchObject([{ unread: 0 }])
-  const quiet = ['22:00-07:00', '--days', 'sat,sun', '--time-zone', 'europe/berlin']
+  const quiet = ['22:00-07:00', '--weekdays', 'sat,sun', '--time-zone', 'europe/berlin']
   expect(await ringset('push', 'quiet', 'bob', ...quiet)).toMatchObject({
     hours: { to: '07:00', timeZone: 'Europe/Berlin', days: ['sat', 'sun'], keepsTimeZone: true }
   })
-  await ringset('conversation', 'notify-default', 'nothing', '--as', 'bob')
-  await ringset('conversation', 'notify', 'all', '--as', 'bob', '--group', 'team')
-  await ringset('conversation', 'read-all', '--as', 'bob')
+  await bob.setNotifyLevel('nothing')
+  await ringset('api', 'update-conversation', 'uid=bob', 'group=team', 'settings.notify=all')
+  await bob.markAllRead()
   const { items } = await bob.conversations()
   expect(items.map(({ notify }) => notify)).toEqual(
     items.map(item => (item.group ? 'all' : 'nothing'))

@@ -3,8 +3,7 @@ import type { ToolFeature } from '@ringset/operations/cli/tool-feature.ts'
 export const pushTools: ToolFeature = {
   commands: [
     {
-      name: 'push',
-      after: 'privacy',
+      name: 'user push',
       summary: 'list, test or remove the push subscriptions of a user',
       load: async () => (await import('./tools/push-command.ts')).configurePush
     }

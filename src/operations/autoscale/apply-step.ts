@@ -1,5 +1,4 @@
 import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { placesOf } from '../launch/running-cluster.ts'
 import {
@@ -15,6 +14,7 @@ import { type CarriedSlots, SetOperator, type SetWork } from '../operators/set-o
 import { SlotOperator } from '../operators/slot-operator.ts'
 import { TransferOperator } from '../operators/transfer-operator.ts'
 import { leaseEnvironment } from '../roll/maintenance-lease.ts'
+import { superviseGroup } from '../roll/process-group.ts'
 import type { Step } from './advice.ts'
 
 const operatorTimeoutMs = 60_000
@@ -104,9 +104,9 @@ async function runCommand(
     shell: true,
     env,
     stdio: ['ignore', 2, 2],
-    timeout: commandTimeoutMs
+    detached: true
   })
-  const [code, signal] = await once(child, 'exit')
+  const [code, signal] = await superviseGroup(child, commandTimeoutMs)
   if (code !== 0)
     throw new RingsetError('NODE_FAILED', `the command has ended with ${signal ?? code}`)
 }

@@ -1,4 +1,8 @@
 import { createInterface } from 'node:readline/promises'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Command } from 'commander'
+import { exitCodes } from './failure.ts'
+import { clean, noteText } from './terminal.ts'
 
 /** Whether a person can answer a question, so that a command need not require `--yes`. */
 export const isInteractive = ({ json }: { readonly json?: boolean | undefined }): boolean =>
@@ -12,4 +16,58 @@ export async function askYesOrNo(question: string): Promise<boolean> {
   } finally {
     terminal.close()
   }
+}
+
+export interface ConfirmOptions {
+  readonly yes?: boolean | undefined
+  readonly dryRun?: boolean | undefined
+  readonly json?: boolean | undefined
+}
+
+export function withYes(command: Command): Command {
+  return command.option('--yes', 'do not ask for confirmation')
+}
+
+/** For a command whose plan is worth reading by itself. */
+export function withPlanOptions(command: Command): Command {
+  return withYes(command).option('--dry-run', 'print the plan and change nothing')
+}
+
+/**
+ * Call this after printing a plan. Unless it is a dry run, a plan that is not confirmed sets the
+ * exit code, so that a script does not mistake it for a success.
+ */
+export async function isConfirmed(options: ConfirmOptions): Promise<boolean> {
+  if (options.dryRun) return false
+  if (options.yes || (isInteractive(options) && (await askYesOrNo('Proceed?')))) return true
+  process.exitCode = exitCodes.refused
+  return false
+}
+
+/** Shows a short plan and asks. Throws PLAN_UNCONFIRMED. */
+export async function mustConfirm(options: ConfirmOptions, plan: string): Promise<void> {
+  if (options.yes) return
+  if (!isInteractive(options)) throw new RingsetError('PLAN_UNCONFIRMED', plan)
+  noteText(clean(plan))
+  if (!(await isConfirmed(options)))
+    throw new RingsetError('PLAN_UNCONFIRMED', 'nothing was changed')
+}
+
+/** Makes a command ask before it acts. @param planOf gets the command's arguments. */
+export function destructive(command: Command, planOf: (...args: string[]) => string): Command {
+  return withYes(command).hook('preAction', () =>
+    mustConfirm(command.opts(), planOf(...command.args))
+  )
+}
+
+/** For a change of which only the cluster knows whether it deletes data: asks if it does. */
+export function confirmingDeletion<T>(
+  options: ConfirmOptions,
+  work: (isConfirmed: boolean) => Promise<T>
+): Promise<T> {
+  return work(options.yes ?? false).catch(async error => {
+    if (error?.code !== 'DELETION_UNCONFIRMED' || !isInteractive(options)) throw error
+    await mustConfirm(options, error.message)
+    return await work(true)
+  })
 }

@@ -1,4 +1,4 @@
-import { mkdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
@@ -12,6 +12,15 @@ export interface Device {
 
 const maxDevices = 1000
 
+/** A command run with `sudo` must not leave root's files among those of the folder's owner. */
+function ownClientsFolder(dataDirectory: string): string {
+  const { clientsFolder, root } = dataFolder(dataDirectory)
+  const existing = [clientsFolder, root].find(existsSync)
+  const isForeign =
+    process.getuid?.() === 0 && existing !== undefined && statSync(existing).uid !== 0
+  return isForeign ? `${clientsFolder}-root` : clientsFolder
+}
+
 /**
  * The first free device of a user for one command. Two terminals of one user therefore use
  * different devices and do not replace each other's connection, and the next call continues with
@@ -19,7 +28,7 @@ const maxDevices = 1000
  */
 export function claimDevice(dataDirectory: string, uid: string, verb: string): Device {
   const name = encodeURIComponent(uid)
-  const folder = join(dataFolder(dataDirectory).clientsFolder, `${verb}-${name}`)
+  const folder = join(ownClientsFolder(dataDirectory), `${verb}-${name}`)
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   for (let number = 1; number <= maxDevices; number++) {
     const lock = join(folder, `${number}.lock`)

@@ -9,7 +9,7 @@ import { claimDevice } from './device.ts'
 import { gapText, resetText } from './message-text.ts'
 import type { TargetOptions } from './options.ts'
 import { lookUpUser, openTarget, withControl } from './target.ts'
-import { note } from './terminal.ts'
+import { note, writeOut } from './terminal.ts'
 
 const tokenSeconds = 3600
 const connectTimeoutMs = 10_000
@@ -57,12 +57,12 @@ export async function asUser(
     })
     client.on('reset', ({ restored }) => note(resetText(restored)))
     if (listener !== undefined) {
-      client.on('message', listener, { signal: enough })
+      client.on('message', written(listener), { signal: enough })
       client.on('gap', gap => note(gapText(gap)), { signal: enough })
     }
     if (onChange !== undefined) {
-      client.on('update', onChange, { signal: enough })
-      client.on('membership', onChange, { signal: enough })
+      client.on('update', written(onChange), { signal: enough })
+      client.on('membership', written(onChange), { signal: enough })
     }
     try {
       await client.connect({ timeoutMs: connectTimeoutMs })
@@ -74,6 +74,14 @@ export async function asUser(
     }
   } finally {
     control.close()
+  }
+}
+
+/** An event is confirmed only once its output is written. Otherwise the next run gets it again. */
+function written<T>(listener: (event: T) => unknown): (event: T) => Promise<void> {
+  return async event => {
+    await listener(event)
+    if (!(await writeOut())) await new Promise(() => {})
   }
 }
 

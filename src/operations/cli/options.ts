@@ -44,9 +44,10 @@ export function withFoundData(command: Command): Command {
 }
 
 function findData(command: Command): void {
-  const { connect, to } = command.opts()
+  const { connect, repository } = command.opts()
   // Secrets of this machine's deployment are not meant for another cluster or repository.
-  const isOther = connect !== undefined || to !== undefined
+  const readsBackup = command.registeredArguments.some(argument => argument.name() === 'backup')
+  const isOther = connect !== undefined || (repository !== undefined && !readsBackup)
   if (command.getOptionValueSource('data') !== 'default') return
   const found = foundDataDirectory()
   if (found === installed.data && isOther) return

@@ -50,20 +50,34 @@ function write(stream: NodeJS.WriteStream, text: string, isWrapped = stream.isTT
   stream.write(`${isWrapped ? wrapLines(shown, columnsOf(stream)).join('\n') : shown}\n`)
 }
 
+let hasOutputFailed = false
+
 /**
  * A closed terminal must not interrupt the cleanup of a command. When the reader of a pipe ends, as
  * `head` does, commands with a graceful stop are asked to stop, and all others end.
  */
 export function outliveTerminal(): void {
-  let gone = false
   process.stderr.on('error', () => {})
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (gone || error.code === 'EIO') return
-    if (error.code !== 'EPIPE') throw error
-    gone = true
+    if (hasOutputFailed) return
+    hasOutputFailed = true
+    if (error.code === 'EIO') return
+    if (error.code !== 'EPIPE') {
+      note(`error: cannot write the output: ${error.message}`)
+      process.exitCode = 1
+    }
     if (process.listenerCount('SIGHUP') > 0) process.emit('SIGHUP', 'SIGHUP')
     else process.exit()
   })
+}
+
+/**
+ * Writes raw text to stdout. Resolves when that and all earlier output has left this process, with
+ * false if it cannot, for example because the reader has exited.
+ */
+export function writeOut(text = ''): Promise<boolean> {
+  const { stdout } = process
+  return new Promise(resolve => stdout.write(text, error => resolve(!error && !hasOutputFailed)))
 }
 
 /** One indented document. */

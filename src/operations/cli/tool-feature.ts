@@ -6,13 +6,14 @@
 import type { Command } from 'commander'
 import type { FeatureProbe } from '#doctor/doctor.ts'
 
-/** A top-level command. */
+/** A command whose code is loaded separately. */
 export interface CommandEntry {
+  /** With the names of its parents, such as `app bot`. */
   readonly name: string
   /** One line for the list of commands: lower case, without a final period. */
   readonly summary: string
   /** Adds arguments, options, examples and action. Loaded only for the command that runs. */
-  load(): Promise<(command: Command) => void>
+  load?(): Promise<(command: Command) => void>
 }
 
 /** Something that `ringset status` can show instead of the state of the cluster. */
@@ -25,8 +26,8 @@ export interface StatusView {
 
 /** The declaration of a feature. Each part is optional. */
 export interface ToolFeature {
-  /** `after` names the command of the core that precedes it in `ringset help --all`. */
-  readonly commands?: readonly (CommandEntry & { readonly after: string })[]
+  /** Each is a subcommand of a core command. */
+  readonly commands?: readonly CommandEntry[]
   statusView?(): Promise<StatusView>
   doctor?(): Promise<FeatureProbe>
 }

@@ -11,7 +11,8 @@ import { listenPorts, monitorUrl, upstreamPorts } from './nginx.ts'
 import { storeCommand, storeParts, storePorts } from './seaweedfs.ts'
 import { quoted, render } from './templates.ts'
 
-const unitOf = ({ id }: NodeConfig, index: number): string =>
+/** @param index of the node among those of its machine. */
+export const unitOf = ({ id }: NodeConfig, index: number): string =>
   index === 0 ? 'ringset.service' : `ringset-node-${id}.service`
 
 /** The systemd units of a machine and the script that installs them, by file name. */

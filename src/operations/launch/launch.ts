@@ -16,7 +16,7 @@ import type { NodePlace } from '@ringset/server/services/control/cluster-control
 import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
 import { readRecord, removeRecord } from './cluster-record.ts'
 import { withLaunchLock } from './launch-lock.ts'
-import { isRunning } from './node-process.ts'
+import { isRunning, refuseOtherOwner } from './node-process.ts'
 import { placesOf, RunningCluster, type SpawnOptions, type WaitOptions } from './running-cluster.ts'
 import { nodesOf } from './set-change.ts'
 import { supervisedNodes } from './supervised.ts'
@@ -40,6 +40,7 @@ export interface StartOptions extends WaitOptions, SpawnOptions {
 export async function startCluster(options: StartOptions): Promise<RunningCluster> {
   const folder = dataFolder(options.dataDirectory ?? defaultDataDirectory)
   refuseDeployment(folder)
+  refuseOtherOwner(folder)
   const text = configText(options.config)
   mkdirSync(folder.root, { recursive: true, mode: 0o700 })
   const { cluster, failure } = await withLaunchLock(folder, async () => {
@@ -47,8 +48,8 @@ export async function startCluster(options: StartOptions): Promise<RunningCluste
     refuseToForget(folder, text)
     await prepareSecrets(folder.root, checkConfigText(text).config!)
     if (textOf(folder.configFile) !== text) replaceConfigFile(folder.configFile, text)
-    removeRecord(folder)
     await refuseUsedPorts(checkConfigText(text).config!, folder.configFile)
+    removeRecord(folder)
     const cluster = new RunningCluster(folder.root, options)
     try {
       cluster.spawnAll()

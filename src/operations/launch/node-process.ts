@@ -1,5 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
 import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
 import { launchedVariable } from './supervised.ts'
@@ -9,6 +10,8 @@ export interface NodeProcess {
   readonly pid: number
   /** Wall clock, milliseconds since 1970. */
   readonly startedAtMs: number
+  /** The data folder at the start. Its `id` survives a rename, and differs in a copy. */
+  readonly folder?: { readonly path: string; readonly id: string }
 }
 
 /** Exit code or signal of a process that this one started. */
@@ -40,6 +43,7 @@ export function spawnNode(
   enter: readonly string[] = [],
   variables: Readonly<Record<string, string>> = {}
 ): NodeProcess {
+  refuseOtherOwner(folder)
   mkdirSync(folder.nodeFolder(id), { recursive: true, mode: 0o700 })
   const output = openSync(folder.nodeLogFile(id), 'a')
   try {
@@ -50,23 +54,44 @@ export function spawnNode(
     child.once('error', () => onEnd({ code: null, signal: null }))
     child.once('exit', (code, signal) => onEnd({ code, signal }))
     child.unref()
-    return { id, pid: child.pid ?? 0, startedAtMs: Date.now() }
+    return {
+      id,
+      pid: child.pid ?? 0,
+      startedAtMs: Date.now(),
+      folder: { path: folder.root, id: folderIdOf(folder) }
+    }
   } finally {
     closeSync(output)
   }
 }
 
 /** Whether the process is running and is this node of this data folder: process ids are reused. */
-export function isRunning({ id, pid }: NodeProcess, folder: DataFolder): boolean {
+export function isRunning({ id, pid, folder: atStart }: NodeProcess, folder: DataFolder): boolean {
   if (pid <= 0 || !exists(pid)) return false
   const words = commandLine(pid)
   if (words === undefined) return true
   const joined = ` ${words.join(' ')} `
   if (!joined.includes(` node run ${id} `)) return false
   if (joined.includes(` --data ${folder.root} `)) return true
+  if (atStart?.id === folderIdOf(folder) && joined.includes(` --data ${atStart.path} `)) return true
   // The node may have been started with another path of the same folder.
   const data = words[words.indexOf('--data') + 1]
   return data !== undefined && words.includes('--data') && dataFolder(data).root === folder.root
+}
+
+/** A node started with `sudo` would leave files that the owner cannot open. Throws USAGE. */
+export function refuseOtherOwner({ root, nodesFolder }: DataFolder): void {
+  const uid = statSync(nodesFolder, { throwIfNoEntry: false })?.uid ?? 0
+  if (uid === 0 || process.getuid?.() !== 0) return
+  throw new RingsetError(
+    'USAGE',
+    `${root} belongs to the user with id ${uid}: start its nodes as that user, not as root`
+  )
+}
+
+function folderIdOf({ root }: DataFolder): string {
+  const stats = statSync(root, { bigint: true, throwIfNoEntry: false })
+  return `${stats?.dev}:${stats?.ino}`
 }
 
 /** Sends a signal if the process is still this node. Returns whether it was sent. */

@@ -129,7 +129,7 @@ export async function repositoryOnMachines(
     for (const { name } of await repository.backups()) holders.set(name, holders.get(name) ?? host)
   }
   await onMachines(access, copyIndexes, Infinity, hosts).catch(({ message }: Error) => {
-    const text = `${message}\nIf the machines are lost, name a copy of the repository with --from.`
+    const text = `${message}\nIf the machines are lost, name a copy of the repository with --repository.`
     throw new RingsetError('MACHINE_FAILED', text)
   })
   return {

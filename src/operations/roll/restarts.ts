@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import type { RunningCluster } from '../launch/running-cluster.ts'
 import { confirmMaintenanceLease, leaseEnvironment } from './maintenance-lease.ts'
+import { superviseGroup } from './process-group.ts'
 
 export interface RestartOptions {
   /** The processes that `up` has started on this machine, if any. */
@@ -78,8 +78,7 @@ export class Restarts {
       env: { ...process.env, ...leaseEnvironment(), RINGSET_NODE: nodeId, RINGSET_HOST: host },
       stdio: ['ignore', process.stderr, process.stderr]
     })
-    const timer = setTimeout(() => process.kill(-child.pid!, 'SIGKILL'), this.#options.timeoutMs)
-    const [code, signal] = await once(child, 'exit').finally(() => clearTimeout(timer))
+    const [code, signal] = await superviseGroup(child, this.#options.timeoutMs)
     if (code === 0) return
     const text = `the command for node ${nodeId} ended with ${signal ?? `exit code ${code}`}`
     throw new RingsetError('RESTART_FAILED', text, { node: nodeId })

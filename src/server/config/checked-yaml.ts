@@ -30,6 +30,8 @@ export interface ConfigProblem {
 /** What a file may hold. */
 export interface YamlRules<T> {
   readonly schema: z.ZodType<T>
+  /** Unknown fields that are accepted and dropped, such as `a.b`. */
+  readonly ignored?: readonly string[]
   /**
    * Rules that involve several fields.
    * @param written the value in the file, without unknown fields and defaults.
@@ -96,7 +98,7 @@ export function checkYaml<T>(text: string, rules: YamlRules<T>): CheckedYaml<T> 
 /** Checks a value that did not come from text, unless `locate` gives its place. */
 export function checkValue<T>(
   raw: unknown,
-  { schema, violations }: YamlRules<T>,
+  { schema, violations, ignored = [] }: YamlRules<T>,
   locate: Locate = () => [0, 0]
 ): CheckedYaml<T> {
   const parsed = schema.safeParse(raw, { jitless: true })
@@ -108,12 +110,12 @@ export function checkValue<T>(
     issue.code === 'unrecognized_keys' ? unknownFields(issue, schema, raw, locate) : []
   )
   const problems = [
-    ...unknown,
+    ...unknown.filter(({ field }) => !ignored.includes(field)),
     ...(rest.error?.issues ?? []).map(issue => issueProblem(issue, written, locate)),
     ...violations(written, rest.data).map(violation => problem(locate(violation.path), violation))
   ]
   problems.sort((a, b) => a.line - b.line || a.column - b.column)
-  return { value: problems.length === 0 ? parsed.data : undefined, problems, locate, raw }
+  return { value: problems.length === 0 ? rest.data : undefined, problems, locate, raw }
 }
 
 /**

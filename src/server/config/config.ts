@@ -27,8 +27,23 @@ export interface ConfigVerdict {
   readonly raw?: unknown
 }
 
+/** A file with one of these still loads, with a warning that gives the reason. */
+const removedSettings: Readonly<Record<string, string>> = {
+  'arbiter.finalizesUpgrades': 'only `ringset upgrade --finalize` finalizes an upgrade',
+  'calls.turn.credentialMs': 'TURN credentials are valid for ten minutes'
+}
+
+function removalWarnings(raw: unknown) {
+  return Object.entries(removedSettings).flatMap(([field, reason]) => {
+    const path = field.split('.')
+    const isSet = path.reduce((value, name) => Object(value)[name], raw) !== undefined
+    return isSet ? { path, rule: 'removed', text: `was removed and is ignored: ${reason}` } : []
+  })
+}
+
 const rules = (): YamlRules<ClusterConfig> => ({
   schema: configSchema(),
+  ignored: Object.keys(removedSettings),
   violations: (_, config) => (config === undefined ? [] : violations(config))
 })
 
@@ -62,7 +77,12 @@ export function checkConfigText(text: string): ConfigVerdict {
   const warnings =
     config === undefined
       ? []
-      : [...zoneWarnings(config), ...fileWarnings(config), ...allowListWarnings(config)]
+      : [
+          ...removalWarnings(raw),
+          ...zoneWarnings(config),
+          ...fileWarnings(config),
+          ...allowListWarnings(config)
+        ]
   return {
     config,
     raw,

@@ -75,13 +75,20 @@ export async function routersOnly(): Promise<BenchCluster> {
   return startBenchCluster({ cluster: { name: 'bench' }, sets: [{ id: 's1' }], nodes })
 }
 
+let defaultProgram = programArguments()
+
+/** Lets a benchmark that runs from the sources start its nodes from this build. */
+export function useProgram(path: string): void {
+  defaultProgram = [path]
+}
+
 /**
  * The cluster of a configuration, but on this machine, without entry points and without TLS. Throws
  * CONFIG_INVALID, and WRONG_CLUSTER if the data folder belongs to a real cluster.
  */
 export async function startLayout(options: LayoutOptions): Promise<BenchCluster> {
   const { program, nodeArguments = [] } = options
-  const words = program === undefined ? programArguments() : [resolve(program)]
+  const words = program === undefined ? defaultProgram : [resolve(program)]
   return startBenchCluster(await layoutConfig(options), options.data, [...nodeArguments, ...words])
 }
 
@@ -149,7 +156,7 @@ export async function closeBenchClusters(): Promise<void> {
 export function startBenchCluster(
   config: ClusterConfigInput,
   kept?: string,
-  program?: readonly string[]
+  program: readonly string[] = defaultProgram
 ): Promise<BenchCluster> {
   const limits = { ...config.limits, ...generatorLimits }
   const starting = start({ ...config, limits }, kept, program)

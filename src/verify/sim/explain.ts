@@ -83,7 +83,7 @@ export function traceHeader(seed: number, swarm: Swarm, faultMs: number): string
     '  PROCESS  ** TEXT           what the simulation does to a process, or sees it do',
     '  PROCESS  EVENT {FACTS}     a line that a real node would write to its log',
     '  UID/DEVICE STATE [CODE]    the connection of a device changes, because of this error',
-    'Messages have no lines here. They are numbered from 1, and --follow NUMBER shows one of them.',
+    'Messages have no lines here. They are numbered from 1, and --message NUMBER shows one of them.',
     ''
   ]
 }

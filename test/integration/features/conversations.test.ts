@@ -61,8 +61,8 @@ describe('on two sets', () => {
     const [groups, chat] = await Promise.all([
       run(`group list --as ${ann}`),
       cli.run('chat', '--as', bob, '--group', 'team'),
-      run(`message react 3 👍 --as ${cid} --group team`),
-      run(`conversation read --as ${cid} --group team`)
+      run(`api add-reaction uid=${cid} group=team msgid=3 emoji=👍`),
+      run(`api mark-read uid=${cid} group=team msgid=3`)
     ])
     expect(groups).toMatchObject([{ name: 'team', role: 'owner', unread: 1, unreadMentions: 1 }])
     expect(chat.stdout).toMatch(/#1 \* \S+ created the group.*#3 \S+ \(@\S+\) hello/s)

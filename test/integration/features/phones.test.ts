@@ -52,7 +52,7 @@ afterAll(async () => {
 it('APNs and FCM get alerts that fit, and only dead tokens are removed', async () => {
   const ann = test.client('ann')
   const bob = test.client('bob', { entry })
-  await cli.json('profile', 'set', 'bob', '--name', 'Bob')
+  await cli.json('api', 'update-profile', 'uid=bob', 'name=Bob')
   const pushOf = (deviceId: string) => new Push({ deviceId, request: bob.request.bind(bob) })
   for (const service of ['apns', 'fcm'] as const) {
     for (const state of ['live', 'dead', 'bad']) {

@@ -69,7 +69,7 @@ state | diff before.txt -
 
 echo '== Change the domain'
 printf '10.99.0.%s talk.example.com\n' 1 2 3 >>/mnt/hosts
-admin ringset deploy domain talk.example.com | grep Passkeys
+admin ringset deploy domain talk.example.com --dry-run | grep Passkeys
 admin ringset deploy domain talk.example.com --yes
 curl --fail --silent https://talk.example.com/v1/sign-in
 healthy | grep 'web https://talk.example.com'

@@ -16,10 +16,10 @@ healthy
 level=$(fact status.level)
 version=$(fact status.clusterVersion)
 previous_proxy=$(proxy)
-ringset profile set ann --name Ann
+archives/previous/ringset profile set ann --name Ann
 
 echo '== A rollback needs no quorum'
-ringset upgrade --machines a.example.com --rate 5
+ringset upgrade --hosts a.example.com --rate 5
 for name in b c; do
   ip link set "port-$name" down
   mv /mnt/machines/$name.example.com/{pid,away}
@@ -41,11 +41,11 @@ grep "the cluster version stays $version" plan.txt
 [[ $(ssh a.example.com readlink /usr/local/bin/ringset) == "$program" ]]
 
 echo '== roll only restarts'
-ringset roll --machines a.example.com --rate 5
+ringset node restart --hosts a.example.com --rate 5
 [[ $(upgraded) == 0 ]]
 
 echo '== One machine goes first'
-ringset upgrade --machines b.example.com --rate 5
+ringset upgrade --hosts b.example.com --rate 5
 [[ $(upgraded) == 1 && $(ssh a.example.com readlink /usr/local/bin/ringset) == "$program" ]]
 healthy | grep "cluster version $version"
 refused 'first upgrade and start m1, m3' ringset upgrade --finalize
@@ -57,7 +57,7 @@ healthy
 [[ $(upgraded) == 0 ]]
 
 echo '== The other machines follow the first, which is not restarted again'
-ringset upgrade --machines b.example.com --rate 5
+ringset upgrade --hosts b.example.com --rate 5
 ringset upgrade --rate 5 | tee report.txt
 grep '^2 nodes restarted' report.txt
 [[ $(upgraded) == 3 && $(fact status.clusterVersion) == "$version" ]]

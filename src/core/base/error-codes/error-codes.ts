@@ -9,6 +9,7 @@ import { outboundErrors } from './outbound-errors.ts'
 import { requestErrors } from './request-errors.ts'
 import { roomErrors } from './room-errors.ts'
 import { serverErrors } from './server-errors.ts'
+import { toolErrors } from './tool-errors.ts'
 
 /** Every code by name, in the order of the documentation. */
 export const errorCodes = {
@@ -22,7 +23,8 @@ export const errorCodes = {
   ...outboundErrors,
   ...handlerErrors,
   ...featureErrors,
-  ...serverErrors
+  ...serverErrors,
+  ...toolErrors
 } as const
 
 export type ErrorCode = keyof typeof errorCodes

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { requireDecoded } from '@ringset/operations/cli/decoded-input.ts'
 import { listPages } from '@ringset/operations/cli/list-pages.ts'
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
@@ -44,9 +45,10 @@ export function configureBot(command: Command): void {
     'ringset bot list'
   ).action(list)
   withCluster(
-    command
-      .command('delete <bot>')
-      .description('delete a bot and retire its uid; the messages stay'),
+    destructive(
+      command.command('delete <bot>'),
+      bot => `This deletes ${bot} and retires its uid.`
+    ).description('delete a bot and retire its uid; the messages stay'),
     'ringset bot delete deploy'
   ).action(remove)
   const streaming = command

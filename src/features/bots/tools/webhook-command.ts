@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { destructive } from '@ringset/operations/cli/confirm.ts'
 import { withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
 import { type UserOptions, withClient, withUser } from '@ringset/operations/cli/user-options.ts'
@@ -18,7 +19,10 @@ export function configureWebhook(command: Command): void {
     'create team Alerts'
   ).action(create)
   add('list <group>', 'list the webhooks of a group', 'list team').action(list)
-  add('remove <group> <id>', 'make an address invalid', 'remove team 3fa85f645717').action(remove)
+  destructive(
+    add('remove <group> <id>', 'make an address invalid', 'remove team 3fa85f645717'),
+    (group, id) => `This revokes the webhook ${id} of ${group}.`
+  ).action(remove)
 }
 
 const withBots = <T>(options: UserOptions, work: (bots: Bots) => Promise<T>): Promise<T> =>

@@ -1,8 +1,8 @@
 import { appendFileSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
-import { createInterface } from 'node:readline/promises'
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { isConfirmed, withPlanOptions } from '@ringset/operations/cli/confirm.ts'
 import { type ClusterOptions, withCluster, withExample } from '@ringset/operations/cli/options.ts'
 import { ProgressLine } from '@ringset/operations/cli/progress-line.ts'
 import { withApi } from '@ringset/operations/cli/target.ts'
@@ -15,7 +15,7 @@ interface ImportOptions extends ClusterOptions {
   readonly yes?: true
   readonly files: boolean
   readonly prefix?: string
-  readonly users?: string
+  readonly userMap?: string
   readonly report?: string
 }
 
@@ -26,17 +26,16 @@ export function configureImport(command: Command): void {
   const slack = command
     .command('slack <file>')
     .description('show the plan for an export of Slack, and import it; a retry continues')
-    .option('--yes', 'do not ask')
     .option('--no-files', 'link to the files at Slack instead of copying them')
-    .option('--users <file>', 'lines with a name or id of Slack, a space, and its uid')
+    .option('--user-map <file>', 'lines with a name or id of Slack, a space, and its uid')
     .option('--prefix <prefix>', 'import into the tenant with this prefix')
     .option('--report <file>', 'gets all that is not converted (default: FILE.report.txt)')
-  withCluster(slack, 'ringset import slack export.zip --yes').action(run)
+  withCluster(withPlanOptions(slack), 'ringset import slack export.zip --yes').action(run)
 }
 
 async function run(path: string, options: ImportOptions): Promise<void> {
   const { files, json, prefix = '', report = `${basename(path)}.report.txt` } = options
-  const uids = readUids(options.users)
+  const uids = readUids(options.userMap)
   const losses: Record<string, number> = {}
   const line = new ProgressLine('after Ctrl-C, retry the command')
   let shownMs = 0
@@ -100,8 +99,8 @@ const listed = (counts: Record<string, number>): string =>
     .map(([name, count]) => `${name} ${count}`)
     .join(', ') || 'none'
 
-async function confirm(plan: ImportPlan, { yes, json }: ImportOptions): Promise<boolean> {
-  const show = json ? note : printText
+async function confirm(plan: ImportPlan, options: ImportOptions): Promise<boolean> {
+  const show = options.json ? note : printText
   show(`People and bots: ${listed(plan.people)}`)
   show(
     `Conversations: ${
@@ -115,11 +114,7 @@ async function confirm(plan: ImportPlan, { yes, json }: ImportOptions): Promise<
   )
   show('Public channels become open groups. An import cannot be undone.')
   for (const warning of plan.warnings) show(`Warning: ${clean(warning)}`)
-  if (yes || !process.stdin.isTTY) return yes === true
-  const input = createInterface({ input: process.stdin, output: process.stderr, terminal: false })
-  return /^y(es)?$/i.test(
-    (await input.question('Import? [y/N] ').finally(() => input.close())).trim()
-  )
+  return await isConfirmed(options)
 }
 
 function append(file: string, text: string): void {

@@ -142,7 +142,7 @@ class SlackImport {
           user.handle
         )
       else if (signIn !== 'accounts' && !this.#chosenUid(user))
-        warn('your sign-in method must use these uids; --users chooses others', uid)
+        warn('your sign-in method must use these uids; --user-map chooses others', uid)
     }
     let done = 0
     await this.#eachConversation(warn, async conversation => {
@@ -241,7 +241,7 @@ class SlackImport {
       if (length !== 1)
         throw new RingsetError(
           'USAGE',
-          `--users: the export has ${length} users ${JSON.stringify(name)}`
+          `--user-map: the export has ${length} users ${JSON.stringify(name)}`
         )
     }
     let signIn = ''

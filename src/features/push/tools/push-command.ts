@@ -18,7 +18,7 @@ export function configurePush(command: Command): void {
   ofUser('test', 'send a test notification to these devices').action(test)
   ofUser('quiet', 'show or set the hours without notifications')
     .argument('[hours]', 'such as 22:00-07:00, or off')
-    .option('--days <list>', 'days that are quiet as a whole, such as sat,sun')
+    .option('--weekdays <list>', 'days that are quiet as a whole, such as sat,sun')
     .option(
       '--time-zone <name>',
       "a fixed one, such as Europe/Berlin (default: this machine's, until the chat page reports another)"
@@ -69,14 +69,14 @@ async function test(uid: string, options: ClusterOptions): Promise<void> {
 async function quiet(
   uid: string,
   given: string | undefined,
-  options: ClusterOptions & { readonly timeZone?: string; readonly days?: string }
+  options: ClusterOptions & { readonly timeZone?: string; readonly weekdays?: string }
 ): Promise<void> {
   const [, from, to] = /^(\d\d:\d\d)-(\d\d:\d\d)$/.exec(given ?? '') ?? []
   if (given !== undefined && given !== 'off' && !from)
     throw new RingsetError('USAGE', 'give hours such as 22:00-07:00, or off')
-  if (!from && (options.days ?? options.timeZone) !== undefined)
+  if (!from && (options.weekdays ?? options.timeZone) !== undefined)
     throw new RingsetError('USAGE', 'give the hours too; 00:00-00:00 for none')
-  const days = options.days?.split(',') as Weekday[] | undefined
+  const days = options.weekdays?.split(',') as Weekday[] | undefined
   if (days?.some(day => !weekdays.includes(day)))
     throw new RingsetError('USAGE', `give days out of ${weekdays.join(',')}`)
   const keepsTimeZone = options.timeZone === undefined ? undefined : true

@@ -7,45 +7,45 @@ import { Option } from 'commander'
 import { statisticsLines } from './statistics-lines.ts'
 
 interface StatusOptions extends ClusterOptions {
-  readonly history?: number
+  readonly daily?: number
   readonly until?: string
   readonly set?: string
   readonly tenant?: string
   readonly csv?: true
 }
 
-/** `ringset status --history`. */
+/** `ringset status --daily`. */
 export const historyView: StatusView = {
   examples: [
-    'ringset status --history',
-    'ringset status --history 31 --until 2027-03-31 --csv > march.csv'
+    'ringset status --daily',
+    'ringset status --daily 31 --until 2027-03-31 --csv > march.csv'
   ],
   addOptions(command) {
     command
       .addOption(
-        new Option('--history [days]', 'show users, messages and bytes for each day, up to 731')
+        new Option('--daily [days]', 'show users, messages and bytes for each day, up to 731')
           .preset('30')
           .argParser(wholeNumber(1, 731))
       )
-      .option('--until <date>', 'with --history: the last day in UTC (default: today)')
-      .option('--set <id>', 'with --history: only this set')
-      .option('--tenant <name>', 'with --history: only this tenant')
-      .addOption(new Option('--csv', 'with --history: print CSV').conflicts('json'))
+      .option('--until <date>', 'with --daily: the last day in UTC (default: today)')
+      .option('--set <id>', 'with --daily: only this set')
+      .option('--tenant <name>', 'with --daily: only this tenant')
+      .addOption(new Option('--csv', 'with --daily: print CSV').conflicts('json'))
   },
   async show(command) {
     const options = command.opts<StatusOptions>()
-    if (options.history !== undefined) {
+    if (options.daily !== undefined) {
       await history(options)
       return true
     }
     const stray = (['until', 'set', 'tenant', 'csv'] as const).find(name => name in options)
-    if (stray !== undefined) command.error(`error: --${stray} needs --history`)
+    if (stray !== undefined) command.error(`error: --${stray} needs --daily`)
     return false
   }
 }
 
 async function history(options: StatusOptions): Promise<void> {
-  const { history: days, until, set, tenant } = options
+  const { daily: days, until, set, tenant } = options
   const request = { days, until, set, tenant, format: options.csv && 'csv' }
   const statistics = await withApi(options, api => api.getStatistics(request))
   if (options.json) printJson(statistics)

@@ -69,7 +69,7 @@ export class LabFiles {
     this.#write(join(this.#orders, name), order)
     if (this.#isRunning()) return
     const output = openSync(join(this.#folder.labFolder, 'lab.log'), 'w', 0o600)
-    const words = [...programArguments(), 'lab', '--data', this.#folder.root]
+    const words = [...programArguments(), 'chaos', 'lab', '--data', this.#folder.root]
     const child = spawn(process.execPath, words, {
       detached: true,
       stdio: ['ignore', output, output]

@@ -184,11 +184,6 @@ const dependencies: readonly Dependency[] = [
     missing: ({ entry }) => entry.signIn !== 'oidc' && `\`entry.signIn\` is ${entry.signIn}`
   },
   {
-    field: 'arbiter.finalizesUpgrades',
-    among: fieldNames,
-    missing: () => 'only `ringset upgrade --finalize` finalizes an upgrade'
-  },
-  {
     field: 'events.paused',
     missing: config =>
       unknown(

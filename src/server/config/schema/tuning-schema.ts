@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { bytes, count, kib, mib, milliseconds, word, yesOrNo } from './fields.ts'
+import { bytes, count, kib, mib, milliseconds, word } from './fields.ts'
 
 export const raft = z.strictObject({
   tickMs: milliseconds({
@@ -220,11 +220,6 @@ export const arbiter = z.strictObject({
       'Time without a heartbeat after which the arbiter marks a process as down, unless other nodes still reach it.',
     tradeOff:
       'Shorter reacts sooner, but changes the routing table more often when processes stall.'
-  }),
-  finalizesUpgrades: yesOrNo(false, {
-    about:
-      'Has no effect: only `ringset upgrade --finalize` raises the [cluster version](../operate/operations.md#cluster-version).',
-    tradeOff: 'It is accepted so that a configuration of version 3.0 stays valid. Remove it.'
   })
 })
 

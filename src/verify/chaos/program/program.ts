@@ -122,7 +122,7 @@ export class Program {
     if (status === 0 || (this.#hasPrinted && !notExecutedCodes.includes(status))) return
     await this.#end(0)
     const reason = child.uncaught ?? child.lastErrors.at(-1) ?? `${command} ended with ${status}`
-    throw new RingsetError('USAGE', `--with cannot be run: ${reason}`)
+    throw new RingsetError('USAGE', `--client cannot be run: ${reason}`)
   }
 
   /** Resolves when a fault of the cluster would meet a running program, or cannot wait longer. */

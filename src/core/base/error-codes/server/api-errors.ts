@@ -56,7 +56,6 @@ export const apiErrors = {
     'Another API key has this name.',
     'Choose another name, or revoke that key first.'
   ),
-  API_KEY_UNKNOWN: refusal(464, 'No API key has this name.', '`ringset key list` shows all keys.'),
   TOO_MANY_API_KEYS: refusal(
     465,
     'The cluster has 256 API keys.',

@@ -7,11 +7,6 @@ export const operationErrors = {
     'A process already uses this data folder or port.',
     'If the message names a port, `ss -ltnp` shows which process uses it: stop that process, or choose another port. If it names a drill or another command, wait until that ends. Otherwise stop the cluster of this data folder (`ringset down`), or choose another `--data`.'
   ),
-  NOT_RUNNING: refusal(
-    102,
-    'No cluster runs from this data folder.',
-    'If a supervisor such as systemd runs the nodes, name their data folder with `--data`, or a node with `--connect`. To start a cluster on this machine, run `ringset up`.'
-  ),
   NODE_UNKNOWN: refusal(
     103,
     'The cluster has no node of that name.',
@@ -104,16 +99,6 @@ export const operationErrors = {
     'The tenant has API keys, or was declared before the first start.',
     'Revoke its keys with `ringset key revoke`. A declared tenant cannot be removed.'
   ),
-  PREFIX_REUSED: refusal(
-    925,
-    'Users, groups or invitations of a removed tenant have this prefix, and would join the new tenant.',
-    'Nothing was changed. Choose another prefix, or rerun the command with `--yes`.'
-  ),
-  SINK_BEHIND: refusal(
-    926,
-    'A sink lacks events. After a new tenant, no slot could move until the sink has them.',
-    'Nothing was changed. Repair or remove the sink, and resolve its refused events: see `ringset events sinks`.'
-  ),
   EPOCH_NOT_KEPT: refusal(
     875,
     'The routing table of this epoch is no longer kept, or does not exist yet.',
@@ -152,57 +137,12 @@ export const operationErrors = {
   SET_LOST: refusal(
     161,
     'The set is lost. It accepts no slots or users; its data is read from one replica until the last slot has moved away.',
-    'Choose another set. To continue the recovery, run `ringset recover` again without `--from`.'
-  ),
-  SET_ALIVE: refusal(
-    162,
-    'The set has a leader or can elect one, so it is not lost.',
-    'If the set has a leader, `ringset set remove` moves its slots away without data loss. If it has none, wait for the election.'
-  ),
-  NO_SURVIVOR: temporaryRefusal(
-    163,
-    'No replica of the set that holds data responds.',
-    'Start a node whose data folder still exists. If no data folder exists, see docs/operate/recovery.md.'
-  ),
-  SURVIVOR_BEHIND: refusal(
-    164,
-    'Another reachable replica has newer data than the given one, so avoidable data loss would follow.',
-    'Omit `--from`. If the other replica must not be used, stop its node first.'
-  ),
-  HISTORIES_DIVERGED: refusal(
-    990,
-    'Replicas of a group have different histories, because some were started from older folders.',
-    'Run `ringset recover` to see which node has what, and choose a history with `--from`.'
-  ),
-  PLAN_UNCONFIRMED: refusal(
-    991,
-    'The command cannot be undone and needs a confirmation.',
-    'Read the plan, and rerun the command with `--yes`.'
-  ),
-  LOSS_NOT_ACCEPTED: refusal(
-    165,
-    'The command may lose acknowledged messages and needs explicit consent.',
-    'Read the output of the command, switch off the machines that it names as not responding, and rerun it with `--yes`.'
-  ),
-  HISTORY_INVALID: refusal(
-    120,
-    'A line of the history has an invalid format.',
-    'Compare the line with docs/reference/history-format.md. The last line may be incomplete if the run was interrupted.'
+    'Choose another set. To continue the recovery, run `ringset recover` again without `--history-of`.'
   ),
   FAULT_CONTROL_OFF: refusal(
     125,
     'Fault injection is disabled on the node: `cluster.faultControl` is off.',
     'A drill that starts its own cluster needs no preparation. For a running cluster see docs/operate/chaos.md.'
-  ),
-  DRILL_UNABLE: refusal(
-    126,
-    'This cluster or machine does not support a step of the scenario.',
-    'Remove what the message names, choose another scenario, or omit the option.'
-  ),
-  RECORD_DAMAGED: refusal(
-    169,
-    'A file in which a command records its processes or changes is malformed.',
-    'No messages are affected. For `cluster.json`, end the processes of the nodes, delete the file, and run `ringset up`. For `drill.json`, delete the file; `ringset status` then shows nodes that are down and gateways that are draining.'
   ),
   REPLICA_UNKNOWN: refusal(
     130,
@@ -213,11 +153,6 @@ export const operationErrors = {
     131,
     'The number of a new replica must be higher than all numbers that its group has used.',
     'Give the new replica a higher number in the configuration and start its node again.'
-  ),
-  NOT_JOINING: refusal(
-    132,
-    'The node runs no replica of the group that is waiting to be added.',
-    'Give the node a router role of the set, or an arbiter role, with a new number and `join: true`, and start it. Its folder must have no data of an earlier replica of the group.'
   ),
   NOT_VOTER: refusal(
     133,
@@ -269,21 +204,6 @@ export const operationErrors = {
     'The data is from a version of ringset before 3.0.0, or its upgrade to 3.0.0 was not finalized. It was not changed.',
     'Run version 3.0.0 on all nodes, finalize that upgrade with its `upgrade --finalize`, and then upgrade to this version. Restore an older backup with 3.0.0 first. To start without the data, move the data folder away, or name another one with `--data`.'
   ),
-  ZONE_DECIDES: temporaryRefusal(
-    142,
-    'After the change, the failure of one zone would cost the group its majority.',
-    'Choose a node in another zone, or use `--force`.'
-  ),
-  ZONE_UNKNOWN: refusal(
-    936,
-    'No node of the cluster is in this zone.',
-    'See `ringset status` for the zones of the nodes.'
-  ),
-  ZONE_NEEDED: temporaryRefusal(
-    937,
-    'The other zones lack a majority, a role or the capacity to do the work of this zone.',
-    'Repair or add nodes in the other zones. With `--force`, the work that can move does so.'
-  ),
   HAND_OVER_FAILED: entry(
     141,
     'unknown',
@@ -301,40 +221,10 @@ export const operationErrors = {
     'No other gateway or logic service of the set is up.',
     'Start another one or cancel its drain. `--force` drains a gateway anyway.'
   ),
-  NOT_LOCAL: refusal(
-    581,
-    'Test traffic and faults need a cluster that `ringset up` has started.',
-    'For other clusters, use `ringset chaos run --attach`.'
-  ),
   SIGN_IN_TOO_OLD: refusal(
     660,
     'This action needs a sign-in of the last 15 minutes.',
     'Sign in again, and retry it.'
-  ),
-  CONSOLE_SECRET_WRONG: refusal(
-    661,
-    'The secret of the console is missing or wrong.',
-    'Open the link that `ringset console` prints.'
-  ),
-  LAST_ENTRY_POINT: refusal(
-    582,
-    'This node has the last working entry point, so the console could not restore it.',
-    'Restore another entry point first, or use `ringset node`.'
-  ),
-  ACTION_IN_PROGRESS: temporaryRefusal(
-    583,
-    'Another long action of the console is running.',
-    'Wait for its end, or stop it.'
-  ),
-  SET_NOT_PREPARED: refusal(
-    584,
-    'The configuration has no new set, and the console cannot start nodes on other machines.',
-    'Add the set and its roles to the configuration of all machines, and start or restart their nodes. Then add it here. See docs/operate/machines.md.'
-  ),
-  BACKUP_HAS_NO_ROOM: refusal(
-    585,
-    'The disk for backups of the console has less than twice `storage.reserveBytes` free.',
-    'Delete old backups, or set `console.backupFolder` to a folder on another disk.'
   ),
   TOO_MANY_ROOM_BANS: refusal(
     355,

@@ -1,6 +1,9 @@
 import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from '../error-code-entry.ts'
 
-/** Errors of links, routing and replication. Gateways never send them to clients. */
+/**
+ * Errors of links, routing and replication. Gateways never send them to clients. The numbers 83, 86
+ * and 87 are retired.
+ */
 export const routingErrors = {
   UNAUTHENTICATED: refusal(
     42,
@@ -65,17 +68,6 @@ export const routingErrors = {
     70,
     'The nodes have a routing table that the arbiter group did not issue.',
     'If the arbiters have all their data, stop all nodes, delete `table.bin` in the folder of each node, and start the nodes. If they have lost data, run `ringset recover`.'
-  ),
-  UNKNOWN_SESSION: refusal(83, 'The session does not exist.', 'Check the id.'),
-  NOT_CONTIGUOUS: temporaryRefusal(
-    86,
-    'The copy of a session lacks messages before an imported one.',
-    'Nothing: the copy fetches the missing messages automatically.'
-  ),
-  UNKNOWN_COMMAND: refusal(
-    87,
-    'The router does not support this command version.',
-    'Upgrade the routers before the logic services.'
   ),
   QUOTA_NEEDED: refusal(
     342,

@@ -1,11 +1,17 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { programArguments } from '@ringset/operations/launch/entry.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
-import { Driver } from '../../traffic/driver.ts'
-import { ConversationGraph, type PopulationShape } from '../population/conversation-graph.ts'
-import { type BenchTransport, OnlineUsers, type UserRange } from '../population/online-users.ts'
+import {
+  ConversationGraph,
+  type PopulationShape
+} from '@ringset/verify/bench/population/conversation-graph.ts'
+import {
+  type BenchTransport,
+  OnlineUsers,
+  type UserRange
+} from '@ringset/verify/bench/population/online-users.ts'
+import { Driver } from '@ringset/verify/traffic/driver.ts'
 
 /** Longer than any storm that is worth measuring. */
 const messageTimeoutMs = 600_000
@@ -124,11 +130,10 @@ export class Generator {
   #requests = 0
 
   constructor() {
-    const words = programArguments()
     const env = { ...process.env, [variable]: '1' }
-    const options = { execArgv: words.slice(0, -1), env, serialization: 'advanced' } as const
+    const options = { env, serialization: 'advanced' } as const
     // Linux shares the CPU equally among sessions, and each node has its own.
-    this.#child = fork(words.at(-1)!, ['bench', 'connections'], { ...options, detached: true })
+    this.#child = fork(process.argv[1]!, ['connections'], { ...options, detached: true })
     this.#child.on('message', (reply: Reply) => this.#waiting.get(reply.id)?.(reply))
     this.#child.on('error', () => {})
     this.#child.on('exit', () => {

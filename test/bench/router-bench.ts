@@ -5,9 +5,9 @@ import {
   type BenchRun,
   describeEnvironment,
   measured
-} from './bench.ts'
-import { logicClientOf, routersOnly } from './bench-cluster.ts'
-import { closedLoop, type Operation } from './load.ts'
+} from '@ringset/verify/bench/bench.ts'
+import { logicClientOf, routersOnly } from '@ringset/verify/bench/bench-cluster.ts'
+import { closedLoop, type Operation } from '@ringset/verify/bench/load.ts'
 
 const body = Buffer.alloc(128, 'x')
 const peersPerWorker = 16

@@ -6,12 +6,16 @@ import {
   describeEnvironment,
   measured,
   rounded
-} from '../bench.ts'
-import { type BenchCluster, logicClientOf, startLayout } from '../bench-cluster.ts'
-import { LatencyRecorder } from '../latency.ts'
-import { type Operation, openLoop } from '../load.ts'
-import { ConversationGraph } from '../population/conversation-graph.ts'
-import { type BenchTransport, OnlineUsers } from '../population/online-users.ts'
+} from '@ringset/verify/bench/bench.ts'
+import {
+  type BenchCluster,
+  logicClientOf,
+  startLayout
+} from '@ringset/verify/bench/bench-cluster.ts'
+import { LatencyRecorder } from '@ringset/verify/bench/latency.ts'
+import { type Operation, openLoop } from '@ringset/verify/bench/load.ts'
+import { ConversationGraph } from '@ringset/verify/bench/population/conversation-graph.ts'
+import { type BenchTransport, OnlineUsers } from '@ringset/verify/bench/population/online-users.ts'
 
 /** The probe: conversations of two, at a rate that costs little. */
 const probeShape = { online: 100, conversationsEach: 4 }

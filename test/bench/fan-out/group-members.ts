@@ -9,7 +9,7 @@ import { groupAckDelayMs } from '@ringset/sdk/client/client-core.ts'
 import { readIntervalMs } from '@ringset/sdk/client/conversations/read-marks.ts'
 import { CatchUp } from '@ringset/sdk/client/receiving/catch-up.ts'
 import { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
-import { Driver } from '../../traffic/driver.ts'
+import { Driver } from '@ringset/verify/traffic/driver.ts'
 import { type FanOutMeter, sampleEvery } from './fan-out-meter.ts'
 import { kindAt, type Listener, type ListenerScript, listenerUid } from './listeners.ts'
 

@@ -2,9 +2,14 @@ import { grouped } from '@ringset/core/base/counted.ts'
 import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import { groupSession } from '@ringset/core/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import { type BenchReport, type BenchRun, cpuMicrosEach, rounded } from '../bench.ts'
-import type { BenchCluster } from '../bench-cluster.ts'
-import { UsageMeter } from '../usage.ts'
+import {
+  type BenchReport,
+  type BenchRun,
+  cpuMicrosEach,
+  rounded
+} from '@ringset/verify/bench/bench.ts'
+import type { BenchCluster } from '@ringset/verify/bench/bench-cluster.ts'
+import { UsageMeter } from '@ringset/verify/bench/usage.ts'
 import { FanOutMeter, type FanOutOptions } from './fan-out-meter.ts'
 import { GroupMembers } from './group-members.ts'
 import { Listeners, listenerUid } from './listeners.ts'

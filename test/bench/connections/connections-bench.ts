@@ -15,13 +15,13 @@ import {
   type BenchRun,
   cpuMicrosEach,
   describeEnvironment
-} from '../bench.ts'
-import { type BenchCluster, startBenchCluster } from '../bench-cluster.ts'
-import { LatencyRecorder } from '../latency.ts'
-import { ConversationGraph } from '../population/conversation-graph.ts'
-import type { BenchTransport } from '../population/online-users.ts'
-import { StoredPopulation } from '../population/populate.ts'
-import { type Usage, UsageMeter } from '../usage.ts'
+} from '@ringset/verify/bench/bench.ts'
+import { type BenchCluster, startBenchCluster } from '@ringset/verify/bench/bench-cluster.ts'
+import { LatencyRecorder } from '@ringset/verify/bench/latency.ts'
+import { ConversationGraph } from '@ringset/verify/bench/population/conversation-graph.ts'
+import type { BenchTransport } from '@ringset/verify/bench/population/online-users.ts'
+import { StoredPopulation } from '@ringset/verify/bench/population/populate.ts'
+import { type Usage, UsageMeter } from '@ringset/verify/bench/usage.ts'
 import { Generator, type GeneratorState, type Sent } from './generator.ts'
 
 export interface ConnectionsOptions extends BenchOptions {

@@ -16,30 +16,43 @@ import {
 
 export function configureRoll(command: Command): void {
   withCluster(
-    withRestartOptions(command),
+    withRestartOptions(command.argument('[ids...]', 'the nodes (default: all)')),
     'ringset roll',
+    'ringset roll s1-a',
     'ringset roll --machines a.example.com',
     'ringset roll --connect m1:7011,m2:7011 --credential ./credential',
     `ringset roll --exec 'kubectl delete pod \${RINGSET_HOST%%.*}'`
   )
-  command.action((options: RestartOptions) =>
+  command.action((ids: string[], options: RestartOptions) =>
     atTarget(command, target =>
       target.exclusively(() =>
-        inMaintenance(target.control, 'a rolling restart', options, () => roll(target, options))
+        inMaintenance(target.control, 'a rolling restart', options, () =>
+          roll(target, ids, options)
+        )
       )
     )
   )
 }
 
-async function roll(target: Target, options: RestartOptions): Promise<void> {
+async function roll(
+  target: Target,
+  ids: readonly string[],
+  options: RestartOptions
+): Promise<void> {
   const sample = await sampleOf(target.control)
   const restart = new RollingRestart(target, sample, options)
+  const { left } = restart.roll
+  const unknown = ids.find(id => !left.includes(id))
+  if (unknown !== undefined) {
+    throw new RingsetError('NODE_UNKNOWN', `${unknown} is not among the nodes ${left.join(', ')}`)
+  }
+  if (ids.length > 0) restart.roll.keepOnly(({ id }) => ids.includes(id))
   await restart.roll.check()
   const other = clusterStatus(sample).nodes.find(
     node => restart.roll.left.includes(node.id) && !runsThisProgram(node)
   )
   if (other === undefined || options.exec) return restart.run([])
-  const text = `node ${other.id} has version ${other.version}, and \`roll\` only restarts: \`ringset upgrade\` changes to ${version}`
+  const text = `node ${other.id} has version ${other.version}, and this command only restarts: \`ringset upgrade\` changes to ${version}`
   // The nodes of `up` would start with this program.
   if (target.local) throw new RingsetError('USAGE', text)
   await restart.run([text])

@@ -12,11 +12,11 @@ import {
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import { wholeShare } from '@ringset/core/protocol/share.ts'
+import type { BenchCluster } from '@ringset/verify/bench/bench-cluster.ts'
+import type { BenchTransport } from '@ringset/verify/bench/population/online-users.ts'
+import { gatewayAddresses } from '@ringset/verify/traffic/addresses.ts'
+import { Driver, lastingToken, signInAll } from '@ringset/verify/traffic/driver.ts'
 import { WebSocket } from 'ws'
-import { gatewayAddresses } from '../../traffic/addresses.ts'
-import { Driver, lastingToken, signInAll } from '../../traffic/driver.ts'
-import type { BenchCluster } from '../bench-cluster.ts'
-import type { BenchTransport } from '../population/online-users.ts'
 
 const signInTimeoutMs = 60_000
 const heartbeatMs = 30_000

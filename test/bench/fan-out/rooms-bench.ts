@@ -4,7 +4,7 @@ import { headerBytes } from '@ringset/core/protocol/packets/frame.ts'
 import { kinds } from '@ringset/core/protocol/packets/kinds.ts'
 import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { roomName } from '@ringset/core/protocol/packets/room-kinds.ts'
-import type { BenchReport } from '../bench.ts'
+import type { BenchReport } from '@ringset/verify/bench/bench.ts'
 import { FanOutMeter, type FanOutOptions, sampleEvery } from './fan-out-meter.ts'
 import { kindAt, type ListenerScript, Listeners } from './listeners.ts'
 

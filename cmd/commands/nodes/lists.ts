@@ -1,0 +1,34 @@
+/* `ringset node list` and `ringset set list`: one table of `ringset status` each. */
+
+import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
+import { sampleOf, withControl } from '@ringset/operations/cli/target.ts'
+import { durationText, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import type { Command } from 'commander'
+
+export function configureNodeList(command: Command): void {
+  withCluster(command, 'ringset node list').action(async (options: ClusterOptions) => {
+    const { nodes } = clusterStatus(await withControl(options, sampleOf))
+    if (options.json) return printJson({ nodes })
+    const rows = nodes.map(({ id, state, zone, controlAddress, version, uptimeMs, roles }) => {
+      const uptime = uptimeMs > 0 ? durationText(uptimeMs) : ''
+      return [id, state, zone, controlAddress, version, uptime, roles.join(', ')]
+    })
+    tableLines(['node', 'state', 'zone', 'address', 'version', 'uptime', 'roles'], rows).forEach(
+      print
+    )
+  })
+}
+
+export function configureSetList(command: Command): void {
+  withCluster(command, 'ringset set list').action(async (options: ClusterOptions) => {
+    const { sets } = clusterStatus(await withControl(options, sampleOf))
+    if (options.json) return printJson({ sets })
+    const rows = sets.map(({ id, state, slots, router, transfers }) => {
+      const replicas = router.replicas.map(replica => `${replica.id}:${replica.node}`)
+      const gateways = transfers.map(gateway => gateway.id)
+      return [id, state, slots, router.leader ?? 'none', replicas.join(' '), gateways.join(' ')]
+    })
+    tableLines(['set', 'state', 'slots', 'leader', 'replicas', 'gateways'], rows).forEach(print)
+  })
+}

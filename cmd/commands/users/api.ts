@@ -1,0 +1,135 @@
+import { readFileSync } from 'node:fs'
+import { type DescField, type DescMessage, type DescMethod, ScalarType } from '@bufbuild/protobuf'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { MethodName } from '@ringset/net/rpc/api-calls.ts'
+import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { isStruct } from '@ringset/net/rpc/plain.ts'
+import { mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
+import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
+import { withApi } from '@ringset/operations/cli/target.ts'
+import { print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import { jsonOf, requestOfJson } from '@ringset/server/services/api/wire.ts'
+import type { Command } from 'commander'
+
+interface ApiOptions extends ClusterOptions {
+  readonly yes?: true
+  readonly input?: string
+  readonly describe?: true
+}
+
+type Body = Record<string, unknown>
+
+const destructiveMethods: readonly string[] = [
+  'deleteBot',
+  'dissolveGroup',
+  'eraseUser',
+  'recallMessage'
+] satisfies MethodName[]
+
+const nameOf = ({ localName }: DescMethod): string =>
+  localName.replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)
+
+export function configureApi(command: Command): void {
+  command
+    .argument('[method]', 'such as send-message (default: list the methods)')
+    .argument('[fields...]', 'NAME=VALUE or OUTER.INNER=VALUE; repeat the name of a list')
+    .option('--input <file>', 'read the request as JSON from this file, or from stdin for -')
+    .option('--describe', 'list the fields of the method instead of calling it')
+  withCluster(
+    withYes(command),
+    'ringset api list-conversations uid=ann',
+    'ringset api update-conversation --describe',
+    'ringset api update-conversation uid=ann to=eve settings.blocked=true'
+  ).action(call)
+}
+
+async function call(name: string | undefined, pairs: string[], options: ApiOptions): Promise<void> {
+  if (name === undefined) {
+    const names = ServerApi.methods.map(nameOf).sort()
+    return options.json ? printJson(names) : print(names.join('\n'))
+  }
+  const method = ServerApi.methods.find(one =>
+    [nameOf(one), one.localName, one.name].includes(name)
+  )
+  if (method === undefined) {
+    throw new RingsetError('USAGE', `there is no method ${name}; \`ringset api\` lists them`)
+  }
+  if (options.describe) {
+    const fields = fieldsOf(method.input)
+    if (options.json) return printJson(Object.fromEntries(fields))
+    return tableLines(['field', 'type'], fields).forEach(print)
+  }
+  const { input } = options
+  if (input !== undefined && pairs.length > 0) {
+    throw new RingsetError('USAGE', 'give either fields or --input')
+  }
+  const json =
+    input === undefined
+      ? JSON.stringify(bodyOf(method.input, pairs))
+      : readFileSync(input === '-' ? 0 : input, 'utf8')
+  const request = requestOfJson(method.input, json)
+  if (destructiveMethods.includes(method.localName)) {
+    await mustConfirm(options, `This calls ${name} with ${json}, which cannot be undone.`)
+  }
+  const response = await withApi<object>(options, api =>
+    api[method.localName as MethodName](request)
+  )
+  printJson(jsonOf(method.output, response))
+}
+
+/** The request for `NAME=VALUE` pairs. Strings are taken literally, and other values are JSON. */
+export function bodyOf(schema: DescMessage, pairs: readonly string[]): Body {
+  const body: Body = {}
+  for (const pair of pairs) {
+    const [, path, text = ''] = /^([^=]+)=(.*)$/s.exec(pair) ?? []
+    if (path === undefined) throw new RingsetError('USAGE', `${pair} is not NAME=VALUE`)
+    setField(body, schema, path.split('.'), text)
+  }
+  return body
+}
+
+function setField(
+  body: Body,
+  schema: DescMessage,
+  [name = '', ...inner]: string[],
+  text: string
+): void {
+  const field = schema.fields.find(({ jsonName }) => jsonName === name)
+  if (field === undefined) {
+    const known = schema.fields.map(({ jsonName }) => jsonName).join(', ') || 'none'
+    throw new RingsetError('USAGE', `there is no field ${name}; the fields are: ${known}`)
+  }
+  if (inner.length === 0) {
+    const value = parseValue(field, text)
+    body[name] = field.fieldKind === 'list' ? [body[name] ?? [], value].flat() : value
+  } else if (isNested(field)) {
+    body[name] = { ...(body[name] as Body) }
+    setField(body[name] as Body, field.message!, inner, text)
+  } else throw new RingsetError('USAGE', `give ${name} as one value (${typeOf(field)})`)
+}
+
+function parseValue(field: DescField, text: string): unknown {
+  if (['string', 'base64'].includes(typeOf(field))) return text
+  try {
+    return JSON.parse(text)
+  } catch {
+    throw new RingsetError('USAGE', `${field.jsonName} must have the type ${typeOf(field)}`)
+  }
+}
+
+const isNested = (field: DescField): boolean => field.fieldKind === 'message' && !isStruct(field)
+
+function typeOf({ fieldKind, scalar }: DescField): string {
+  if (scalar === undefined || fieldKind === 'map') return 'JSON'
+  if (scalar === ScalarType.STRING) return 'string'
+  if (scalar === ScalarType.BYTES) return 'base64'
+  return scalar === ScalarType.BOOL ? 'boolean' : 'number'
+}
+
+function fieldsOf(schema: DescMessage, prefix = ''): [name: string, type: string][] {
+  return schema.fields.flatMap((field): [string, string][] => {
+    const name = prefix + field.jsonName
+    if (isNested(field) && prefix === '') return fieldsOf(field.message!, `${name}.`)
+    return [[name, typeOf(field) + (field.fieldKind === 'list' ? ', repeatable' : '')]]
+  })
+}

@@ -1,0 +1,19 @@
+import type { ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+
+/**
+ * Waits for a detached child, and resolves with its exit code and signal. Its whole process group
+ * is killed after the timeout or when this process exits, so that it cannot outlive the maintenance
+ * lease.
+ */
+export async function superviseGroup(child: ChildProcess, timeoutMs: number): Promise<unknown[]> {
+  const kill = (): void => void process.kill(-child.pid!, 'SIGKILL')
+  const timer = setTimeout(kill, timeoutMs)
+  process.once('exit', kill)
+  try {
+    return await once(child, 'exit')
+  } finally {
+    clearTimeout(timer)
+    process.off('exit', kill)
+  }
+}
