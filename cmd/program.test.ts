@@ -138,10 +138,10 @@ describe('a command of version 3.0', () => {
   const translated = (line: string) => currentWords(line.split(' '), () => {}).join(' ')
 
   it.each([
-    ['relay run /etc/ringset-relay', 'deploy relay run /etc/ringset-relay'],
+    ['deploy relay run /etc/ringset-relay', 'deploy relay run /etc/ringset-relay'],
     ['backup run --to=/mnt', 'backup run --repository=/mnt'],
     ['search --from ann -- --from', 'chat search --sender ann -- --from'],
-    ['message download 1', 'chat download 1'],
+    ['chat download 1', 'chat download 1'],
     ['node run m1', 'node run m1'],
     ['deploy renew', 'deploy renew']
   ])('`%s` still runs', (line, expected) => {

@@ -19,7 +19,7 @@ type ForcedOptions = ClusterOptions & { readonly force?: true; readonly acceptRi
 export const replicaNumber = wholeNumber(1, 255)
 const forceText = 'proceed even if the group would then lose its majority with one zone'
 
-/** Adds `add`, `promote` and `remove` to `ringset router`, or to `ringset arbiter`. */
+/** Adds `add`, `promote` and `remove` to `ringset set replica`, or to `ringset node arbiter`. */
 export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): void {
   const isRouter = role === 'router'
   const subcommand = (name: string, about: string, example: string): Command => {
@@ -97,7 +97,7 @@ export function reportHandOver({ set, from, to, term, gapMs }: HandOverReport): 
 function reportAdded(report: ChangeReport): void {
   const done = report.changed ? 'is now a learner' : 'is already a learner'
   print(`${report.set}: ${placeText(report)} ${done}; ${membersText(report)}`)
-  const command = report.set === 'arbiter' ? 'arbiter promote' : `router promote ${report.set}`
+  const command = report.set === 'arbiter' ? 'arbiter promote' : `set replica promote ${report.set}`
   note(`next: ringset ${command} ${report.replica}`)
 }
 

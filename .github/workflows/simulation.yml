@@ -27,7 +27,7 @@ jobs:
           node-version-file: cmd/packaging/node-version
           cache: npm
       - run: npm ci
-      - run: node dist/bin/ringset.js sim --minutes 120 --seconds ${{ matrix.seconds }} --keep failures
+      - run: node dist/bin/ringset.js chaos sim --minutes 120 --seconds ${{ matrix.seconds }} --report failures
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: ${{ !success() }}
         with:

@@ -1,4 +1,4 @@
-# The configuration of all machines. After a change, run `ringset deploy install` and `ringset roll`.
+# The configuration of all machines. After a change, run `ringset deploy install` and `ringset node restart`.
 # `ringset config explain` describes all fields.
 cluster:
   name: {{name}}

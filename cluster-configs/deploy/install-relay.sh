@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs this folder on the machine of a relay, and starts it. Run it as root, and again after each
-# `ringset relay init`. A running relay uses new certificates at once. It is restarted only if its
+# `ringset deploy relay init`. A running relay uses new certificates at once. It is restarted only if its
 # configuration has changed; its clients then reconnect.
 set -eu
 cd "$(dirname "$0")"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs this folder on its machine, and starts the services. Run it as root, and again after each
 # `ringset deploy update`. Running nodes use new secrets at once, and a new configuration after
-# `ringset roll`. It fails if a service does not start.
+# `ringset node restart`. It fails if a service does not start.
 set -eu
 cd "$(dirname "$0")"
 PATH=/usr/local/bin:$PATH

@@ -158,7 +158,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Repeated elections: {{ $labels.subject }}"
-          description: "Check the CPUs, the disks and the network of its nodes with `ringset top`."
+          description: "Check the CPUs, the disks and the network of its nodes with `ringset node top`."
       - alert: RingsetNoRoutingTable
         expr: max by (cluster, subject) (ringset_health_finding{code="NoRoutingTable"})
         for: 5m
@@ -172,7 +172,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Users not served: {{ $labels.subject }}"
-          description: "Check the CPUs, the disks and the network of its nodes with `ringset top`."
+          description: "Check the CPUs, the disks and the network of its nodes with `ringset node top`."
       - alert: RingsetDeliveryDelayed
         expr: max by (cluster, subject) (ringset_health_finding{code="DeliveryDelayed"})
         for: 1m
@@ -368,7 +368,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Backend certificate expires: {{ $labels.subject }}"
-          description: "Run `ringset pki renew NAME`, and restart the back end with the new file: it cannot reconnect with an expired one."
+          description: "Run `ringset deploy pki renew NAME`, and restart the back end with the new file: it cannot reconnect with an expired one."
       - alert: RingsetSignInFailing
         expr: max by (cluster, subject) (ringset_health_finding{code="SignInFailing"})
         for: 2m
@@ -410,56 +410,56 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Archive down: {{ $labels.subject }}"
-          description: "Check the address of the sink, and then the database; `ringset archive status` names the remedy."
+          description: "Check the address of the sink, and then the database; `ringset backup archive status` names the remedy."
       - alert: RingsetArchiveRefilled
         expr: max by (cluster, subject) (ringset_health_finding{code="ArchiveRefilled"})
         for: 0m
         labels: { severity: warning }
         annotations:
           summary: "Archive refilled: {{ $labels.subject }}"
-          description: "Run `ringset archive status`. Expected after taking the archive back; otherwise find the cause."
+          description: "Run `ringset backup archive status`. Expected after taking the archive back; otherwise find the cause."
       - alert: RingsetArchiveLostRows
         expr: max by (cluster, subject) (ringset_health_finding{code="ArchiveLostRows"})
         for: 0m
         labels: { severity: critical }
         annotations:
           summary: "Archive lost rows: {{ $labels.subject }}"
-          description: "Check that the sink has the right address. `ringset archive status` names the messages, and `ringset archive refill BACKUP` puts them back."
+          description: "Check that the sink has the right address. `ringset backup archive status` names the messages, and `ringset backup archive refill BACKUP` puts them back."
       - alert: RingsetSinkPaused
         expr: max by (cluster, subject) (ringset_health_finding{code="SinkPaused"})
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Sink paused: {{ $labels.subject }}"
-          description: "Run `ringset events resume SINK`."
+          description: "Run `ringset app events resume SINK`."
       - alert: RingsetSinkBehind
         expr: max by (cluster, subject) (ringset_health_finding{code="SinkBehind"})
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Sink behind: {{ $labels.subject }}"
-          description: "Repair a failing receiver, and check it with `ringset events test SINK`. For a slow one, raise `concurrency` of the sink. If `ringset events attempts` shows none, start a node with a logic of each set, and give all nodes the same `events.sinks`."
+          description: "Repair a failing receiver, and check it with `ringset app events test SINK`. For a slow one, raise `concurrency` of the sink. If `ringset app events attempts` shows none, start a node with a logic of each set, and give all nodes the same `events.sinks`."
       - alert: RingsetSinkMisconfigured
         expr: max by (cluster, subject) (ringset_health_finding{code="SinkMisconfigured"})
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Sink misconfigured: {{ $labels.subject }}"
-          description: "Correct the receiver, and check it with `ringset events test SINK`."
+          description: "Correct the receiver, and check it with `ringset app events test SINK`."
       - alert: RingsetSinkRefusesEvents
         expr: max by (cluster, subject) (ringset_health_finding{code="SinkRefusesEvents"})
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Sink refuses events: {{ $labels.subject }}"
-          description: "See `ringset events refused SINK`, correct the receiver, and run `ringset events resend SINK`."
+          description: "See `ringset app events refused SINK`, correct the receiver, and run `ringset app events resend SINK`."
       - alert: RingsetSinkMissedEvents
         expr: max by (cluster, subject) (ringset_health_finding{code="SinkMissedEvents"})
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Sink missed events: {{ $labels.subject }}"
-          description: "Recover what the history still has; `ringset events replay SINK` clears this warning."
+          description: "Recover what the history still has; `ringset app events replay SINK` clears this warning."
       - alert: RingsetPromiseBroken
         expr: max by (cluster, subject) (ringset_health_finding{code="PromiseBroken"})
         for: 15m
@@ -480,21 +480,21 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Handler gone: {{ $labels.subject }}"
-          description: "Start its instances. If the handler is retired: ringset grey forget NAME."
+          description: "Start its instances. If the handler is retired: ringset app canary forget NAME."
       - alert: RingsetHandlerStopped
         expr: max by (cluster, subject) (ringset_health_finding{code="HandlerStopped"})
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Handler stopped: {{ $labels.subject }}"
-          description: "Start its instances. If the handler is retired: ringset grey forget NAME."
+          description: "Start its instances. If the handler is retired: ringset app canary forget NAME."
       - alert: RingsetHandlerFailing
         expr: max by (cluster, subject) (ringset_health_finding{code="HandlerFailing"})
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "Handler failing: {{ $labels.subject }}"
-          description: "Read the logs of its instances. If a new version fails: ringset grey undo VERSION. The gateways log `handler_user_paused` for a user who crashes instances."
+          description: "Read the logs of its instances. If a new version fails: ringset app canary undo VERSION. The gateways log `handler_user_paused` for a user who crashes instances."
       - alert: RingsetHandlerSaturated
         expr: max by (cluster, subject) (ringset_health_finding{code="HandlerSaturated"})
         for: 2m
@@ -522,11 +522,11 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Handler rejected version: {{ $labels.subject }}"
-          description: "Start the stable version, and stop the rejected one. To accept it after all: ringset grey promote VERSION."
+          description: "Start the stable version, and stop the rejected one. To accept it after all: ringset app canary promote VERSION."
       - alert: RingsetPushFailing
         expr: max by (cluster, subject) (ringset_health_finding{code="PushFailing"})
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Push failing: {{ $labels.subject }}"
-          description: "Allow it to resolve names and to open HTTPS connections; `push_failed` in the log has the reason, and `ringset push test UID` tries again."
+          description: "Allow it to resolve names and to open HTTPS connections; `push_failed` in the log has the reason, and `ringset user push test UID` tries again."

@@ -215,9 +215,9 @@ function commonComponents(): object {
   ])
   return {
     securitySchemes: {
-      key: { type: 'http', scheme: 'bearer', description: 'A key from `ringset key create`.' },
+      key: { type: 'http', scheme: 'bearer', description: 'A key from `ringset app key create`.' },
       user: { type: 'http', scheme: 'bearer', description: 'The connect token of a user.' },
-      bot: { type: 'http', scheme: 'bearer', description: 'A key from `ringset bot create`.' }
+      bot: { type: 'http', scheme: 'bearer', description: 'A key from `ringset app bot create`.' }
     },
     parameters: {
       IdempotencyKey: {

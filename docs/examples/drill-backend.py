@@ -1,7 +1,7 @@
 # A back end in a drill (docs/operate/your-program.md). It sends the drill's messages by the line
 # protocol, and writes a history of the sequence numbers that it takes:
 #
-#   npx ringset chaos run set-down --with "python3 docs/examples/drill-backend.py"
+#   npx ringset chaos run set-down --client "python3 docs/examples/drill-backend.py"
 import asyncio
 import json
 import sys

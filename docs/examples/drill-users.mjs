@@ -1,6 +1,6 @@
 // The users of a drill, by its line protocol (docs/operate/your-program.md):
 //
-//   npx ringset chaos run leader-kill --with "node docs/examples/drill-users.mjs"
+//   npx ringset chaos run leader-kill --client "node docs/examples/drill-users.mjs"
 import { createInterface } from 'node:readline'
 import { createClient } from 'ringset/client'
 

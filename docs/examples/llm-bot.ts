@@ -1,7 +1,7 @@
 // A bot that streams answers from any OpenAI-compatible address. It answers direct messages, and
 // `/ask` in groups. See docs/build/bots.md.
 //
-//   export $(ringset bot create helper --webhook http://127.0.0.1:3000)
+//   export $(ringset app bot create helper --webhook http://127.0.0.1:3000)
 //   export RINGSET_API=http://127.0.0.1:7090 OPENAI_BASE_URL=http://127.0.0.1:11434/v1
 //   OPENAI_MODEL=llama3 npx tsx docs/examples/llm-bot.ts
 import { createServer } from 'node:http'

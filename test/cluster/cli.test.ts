@@ -130,7 +130,7 @@ describe('a cluster', () => {
     })
 
     const looks = (
-      await ringset('top', '--data', data, '--json', '--count', '2', '--interval', '0.3')
+      await ringset('node', 'top', '--data', data, '--json', '--count', '2', '--interval', '0.3')
     ).out
     const [look] = looks.split('\n').map(line => JSON.parse(line || '{}'))
     expect(looks.trimEnd().split('\n')).toHaveLength(2)
@@ -190,7 +190,7 @@ describe('a cluster', () => {
     expect((await ringset('down', '--data', data)).code).toBe(3)
     const asleep = await json('doctor')
     expect(asleep.findings.at(-1)).toMatchObject({ check: 'cluster', level: 'warn' })
-    expect((await ringset('top', '--data', data)).code).toBe(3)
+    expect((await ringset('node', 'top', '--data', data)).code).toBe(3)
   })
 
   it('in the foreground is shown by `top` in lines, and both stop cleanly on Ctrl-C', async () => {

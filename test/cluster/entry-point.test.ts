@@ -73,7 +73,7 @@ it('refuses an invalid name', async () => {
   await expect(refused).rejects.toMatchObject({ code: 'BAD_UID' })
 })
 
-it('gives the gateways that `ringset lbs explain` shows', async () => {
+it('gives the gateways that `ringset route gateways` shows', async () => {
   const { body } = await post(`${entry}/v1/login`, { user: 'ann' })
   const question = { uid: 'ann', address: '', sdkVersion: '', environment: '', schemes: ['ws'] }
   // A node waits only 100 ms for the loads of the gateways, and then answers without them.

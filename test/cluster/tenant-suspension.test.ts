@@ -22,7 +22,7 @@ beforeAll(async () => {
   })
   cli = new CommandLine(node.test.directory, node.test.directory)
   await cli.json('tenant', 'add', 'acme', '--prefix', 'acme-')
-  const words = ['key', 'create', 'acme', '--scope', 'all', '--tenant', 'acme']
+  const words = ['app', 'key', 'create', 'acme', '--scope', 'all', '--tenant', 'acme']
   key = (await cli.json<{ key: string }>(...words)).key
 })
 afterAll(() => node?.test.close())

@@ -237,11 +237,17 @@ export class FuzzTarget implements Access, CorpusContext {
     const cli = new CommandLine(directory, directory)
     const { certificate, key: keyFile } = certificateFiles('first')
     const files = this.isEncrypted ? ['--certificate', certificate, '--key', keyFile] : []
-    const { folder } = await cli.json<{ folder: string }>('relay', 'init', 'hub', ...files)
+    const { folder } = await cli.json<{ folder: string }>(
+      'deploy',
+      'relay',
+      'init',
+      'hub',
+      ...files
+    )
     this.#startRelay([...program, 'relay', 'run', folder])
     await this.#issueCertificates()
     const options = ['--scope', Object.keys(apiScopes).join(), '--rate', '100000']
-    const { key } = await cli.json<{ key: string }>('key', 'create', 'fuzzer', ...options)
+    const { key } = await cli.json<{ key: string }>('app', 'key', 'create', 'fuzzer', ...options)
     const ofConsole = this.isEncrypted
       ? await this.#createAccounts(key)
       : consoleSecret(this.#cluster.secret)

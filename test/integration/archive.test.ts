@@ -124,13 +124,13 @@ it('a rewound archive is refilled, shows nothing that was removed, and names its
 
   await postgres.emptyArchive()
   await site.erase('eve')
-  await site.cli.json('events', 'pause', 'archive')
+  await site.cli.json('app', 'events', 'pause', 'archive')
   rewind()
   await expect(textsOf('ann', session)).rejects.toMatchObject({ code: 'ARCHIVE_UNAVAILABLE' })
   expect(await ann.search('secret')).toMatchObject({ messages: [], partial: true })
   await ann.send(session, 'later')
-  await site.cli.json('events', 'resume', 'archive')
-  const status = await site.cli.run('archive', 'status')
+  await site.cli.json('app', 'events', 'resume', 'archive')
+  const status = await site.cli.run('backup', 'archive', 'status')
   expect(status.stdout).toMatch(/p2p\/ann\/eve +\d+ +\d+ +missing/)
   expect(status.stderr).toContain('ARCHIVE_INCOMPLETE')
   expect([...new Set(await textsOf('ann', session))]).toEqual(['', '…', 'later'])
@@ -144,10 +144,10 @@ it('a rewound archive is refilled, shows nothing that was removed, and names its
     'ARCHIVE_INCOMPLETE'
   )
 
-  await site.cli.run('archive', 'refill', backup)
+  await site.cli.run('backup', 'archive', 'refill', backup)
   expect([...new Set(await textsOf('ann', session))]).toEqual(['', 'kept', '…', 'later'])
   expect(await provenOf(session)).toBeUndefined()
-  await site.cli.json('archive', 'accept-loss', '--yes')
+  await site.cli.json('backup', 'archive', 'accept-loss', '--yes')
   expect(await provenOf(session)).toEqual(new Set([session]))
 })
 

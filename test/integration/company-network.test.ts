@@ -66,7 +66,7 @@ it('ClickHouse counts each event once, after a crash and a replay, through the p
       "SELECT max(max_block_number) FROM system.parts WHERE table = 'ringset_events'"
     )
   const before = await inserts()
-  await cli.json('events', 'replay', 'plain', '--from', 'oldest')
+  await cli.json('app', 'events', 'replay', 'plain', '--from', 'oldest')
   await expect.poll(inserts, patiently).not.toBe(before)
 
   const logged = 'SELECT name, outcome, uid FROM ringset_events_requests FINAL ORDER BY type'

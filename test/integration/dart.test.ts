@@ -65,7 +65,14 @@ it('passes its tests against a cluster', async () => {
   const push = await PushEndpoint.start()
   const cli = new CommandLine(cluster.directory, cluster.directory)
   onTestFinished(() => push.close())
-  const { key } = await cli.json<{ key: string }>('key', 'create', 'echo', '--scope', 'handlers')
+  const { key } = await cli.json<{ key: string }>(
+    'app',
+    'key',
+    'create',
+    'echo',
+    '--scope',
+    'handlers'
+  )
   const echo = async ({ data }: { data: unknown }) => {
     if (data === 'refuse') throw new HandlerError('NO', 'It is refused.')
     return data as never

@@ -72,13 +72,13 @@ describe('the sinks of a cluster', () => {
     expect(inConversation(await receivers.nats.events(), 'group/team')).toEqual(hooked)
     const texts = (await archived('group/team')).map(({ text }) => text)
     expect(texts).toEqual([null, 'hello\ufffd', 'hello, Bob', null])
-    const { stdout } = await ringset.run('events', 'list', '--from', 'oldest', '--json')
+    const { stdout } = await ringset.run('app', 'events', 'list', '--from', 'oldest', '--json')
     const listed = stdout.trim().split('\n')
     const printed = listed.map(line => JSON.parse(line))
     expect(inConversation(printed, 'group/team')).toEqual(hooked)
 
     const last = ['--type', 'conversation.read', '--count', '1', '--json']
-    const following = ringset.start('events', 'list', '--follow', ...last)
+    const following = ringset.start('app', 'events', 'list', '--follow', ...last)
     bob.markRead(team, msgid)
     await bob.flushReads()
     expect(JSON.parse((await following.finished).stdout).data).toMatchObject({ uid: 'bob', msgid })
@@ -86,7 +86,7 @@ describe('the sinks of a cluster', () => {
 
   it('get no recalled body and no withheld one, and the archive erases what it had', async () => {
     const [cid, dan] = await Promise.all([connected('cid'), connected('dan')])
-    await ringset.json('events', 'pause', 'hook')
+    await ringset.json('app', 'events', 'pause', 'hook')
     // A split would block all slot moves until the sink has caught up.
     const tenant = await ringset.run('tenant', 'add', 'acme', '--prefix', 'acme-')
     expect(tenant.stderr).toMatch(/SINK_BEHIND.*hook is paused/)
@@ -97,7 +97,7 @@ describe('the sinks of a cluster', () => {
     await cid.recall({ to: 'dan' }, msgid)
     await dan.block('cid')
     await cid.send({ to: 'dan' }, 'unwanted')
-    await ringset.json('events', 'resume', 'hook')
+    await ringset.json('app', 'events', 'resume', 'hook')
     await sinksAreUpToDate()
 
     const hooked = inConversation(receivers.webhook.events, 'p2p/cid/dan')
@@ -123,7 +123,7 @@ describe('the sinks of a cluster', () => {
     await expect
       .poll(async () => (await ringset.json<{ warnings: string[] }>('status')).warnings.join())
       .toMatch(/sink hook fails: status 503; waiting: 600 events/)
-    const { stdout } = await ringset.run('events', 'attempts', 'hook', '--failed')
+    const { stdout } = await ringset.run('app', 'events', 'attempts', 'hook', '--failed')
     expect(stdout).toContain('status 503')
 
     const before = webhook.requests.length
@@ -143,9 +143,9 @@ describe('the sinks of a cluster', () => {
     const ids = new Set(webhook.events.splice(0).map(({ id }) => id))
     await postgres.query('TRUNCATE ringset.messages')
     await Promise.all([
-      ringset.json('events', 'replay', 'hook', '--from', 'oldest'),
-      ringset.json('events', 'replay', 'queue', '--from', '1h'),
-      ringset.json('events', 'replay', 'archive', '--from', 'oldest')
+      ringset.json('app', 'events', 'replay', 'hook', '--from', 'oldest'),
+      ringset.json('app', 'events', 'replay', 'queue', '--from', '1h'),
+      ringset.json('app', 'events', 'replay', 'archive', '--from', 'oldest')
     ])
     await sinksAreUpToDate()
     expect(new Set(webhook.events.map(({ id }) => id))).toEqual(ids)
@@ -192,8 +192,8 @@ describe('the sinks of a cluster', () => {
     expect(await received()).toEqual(['1,3', '1,3'])
     const [status, test, listed] = await Promise.all([
       ringset.json<{ warnings: string[] }>('status'),
-      ringset.run('events', 'test', 'hook', '--json'),
-      ringset.json<{ events: { id: string }[] }>('events', 'refused', 'hook')
+      ringset.run('app', 'events', 'test', 'hook', '--json'),
+      ringset.json<{ events: { id: string }[] }>('app', 'events', 'refused', 'hook')
     ])
     expect(status.warnings.join()).toMatch(/hook has refused 1 event.*queue has refused 1 event/)
     expect(test.stdout).toContain('status 413 for a request of 98304 bytes')
@@ -201,8 +201,8 @@ describe('the sinks of a cluster', () => {
 
     await setLimit(100 * 1024)
     await Promise.all([
-      ringset.json('events', 'resend', 'hook', listed.events[0]!.id),
-      ringset.json('events', 'resend', 'queue')
+      ringset.json('app', 'events', 'resend', 'hook', listed.events[0]!.id),
+      ringset.json('app', 'events', 'resend', 'queue')
     ])
     await poll(received).toEqual(['1,3,2', '1,3,2'])
     for (const id of ['hook', 'queue']) await poll(() => sinkOf(id)).toMatchObject({ setAside: 0 })
@@ -263,7 +263,7 @@ describe('the sinks of a cluster', () => {
   })
 
   it('can be tested, and the archive refuses another cluster', async () => {
-    await Promise.all(receivers.sinks.map(({ id }) => ringset.json('events', 'test', id)))
+    await Promise.all(receivers.sinks.map(({ id }) => ringset.json('app', 'events', 'test', id)))
     expect(receivers.webhook.events.at(-1)!.type).toBe('sink.test')
     const options = { url: receivers.postgres.url, schema: 'ringset', timeoutMs: withinMs }
     const archive = new Archive(options, () => ({ clusterId: 'other' }))

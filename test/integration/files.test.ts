@@ -204,7 +204,7 @@ it('scheduled backups in a bucket are encrypted, incremental, repaired, pruned a
       'backup',
       'verify',
       'latest',
-      '--from',
+      '--repository',
       settings.to!,
       '--s3-credentials',
       credentialsFile,

@@ -104,6 +104,6 @@ it('a Python client that slept through the removal of its only set replays its k
   python = pythonConsole(cluster.backend.credentialFile, [cluster.backend.addresses[1]!])
   const pid = await python.evaluate<number>('__import__("os").getpid()')
   process.kill(pid, 'SIGSTOP')
-  await cluster.run('set', 'remove', 's2').finally(() => process.kill(pid, 'SIGCONT'))
+  await cluster.run('set', 'remove', '--yes', 's2').finally(() => process.kill(pid, 'SIGCONT'))
   expect(await replayInPython(ofSecond[0]!)).toEqual(batch)
 })

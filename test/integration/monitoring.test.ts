@@ -110,7 +110,7 @@ describe('Prometheus and a cluster of three machines', () => {
     const cli = new CommandLine(cluster.directory, cluster.directory)
     onTestFinished(() => cli.close())
     const connectAfter = async (...words: string[]) => {
-      await cli.json('pki', ...words)
+      await cli.json('deploy', 'pki', ...words)
       const credential = readFileSync(`${cluster.directory}/pki/backend-shop.pem`, 'utf8')
       const logic = cluster.logicClient({ credential })
       await logic.route('ann')

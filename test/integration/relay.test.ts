@@ -43,7 +43,12 @@ it('the page reaches a standby through two relays when the active gateway is kil
   const cli = new CommandLine(directory, directory, 120_000)
   onTestFinished(() => cli.close())
   for (const { id } of relays) {
-    cli.start('relay', 'run', (await cli.json<{ folder: string }>('relay', 'init', id)).folder)
+    cli.start(
+      'deploy',
+      'relay',
+      'run',
+      (await cli.json<{ folder: string }>('deploy', 'relay', 'init', id)).folder
+    )
   }
   const edgeView = async () => (await cluster.status()).relays!.at(-1)!
   await eventually('edge is linked', withinMs, async () => (await edgeView()).linked.length === 2)

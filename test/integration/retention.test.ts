@@ -199,7 +199,7 @@ it('amendments of archived messages count at once, also while the archive does n
   const archived = (msgid: number) =>
     poll(() => codeOf(eve.unpin(session, msgid))).toBe('MESSAGE_NOT_FOUND')
   await archived(recalled)
-  await cli.json('events', 'pause', 'archive')
+  await cli.json('app', 'events', 'pause', 'archive')
 
   expect(await codeOf(fay.recall(session, recalled))).toBe('NOT_AUTHOR')
   expect(await codeOf(fay.edit(session, edited, 'mine'))).toBe('NOT_AUTHOR')
@@ -249,12 +249,12 @@ it('amendments of archived messages count at once, also while the archive does n
   const uid = parseSession(session).routingKey
   const { slot } = await cluster.cluster.control.any(({ calls }) => calls.route({ uid }))
   for (const setId of uid === eve.uid ? ['s2', 's1'] : ['s1', 's2'])
-    await cli.json('slot', 'move', `${slot}`, setId)
+    await cli.json('set', 'slot', 'move', `${slot}`, setId)
   await expectAmended()
-  const events = await cli.run('events', 'list', '--from', 'oldest', '--json')
+  const events = await cli.run('app', 'events', 'list', '--from', 'oldest', '--json')
   expect(JSON.stringify(events)).not.toContain('secret')
 
-  await cli.json('events', 'resume', 'archive')
+  await cli.json('app', 'events', 'resume', 'archive')
   const { msgid } = await eve.send(session, 'after the amendments')
   await eve.send(session, 'last')
   await archived(msgid)

@@ -67,9 +67,11 @@ it('search, export and erasure cover the messages that are only in the archive',
   )
   expect(await found(bob, '上海')).toEqual(expected)
   expect([await found(bob, 'old'), await found(bob, 'NEW')]).toEqual([[], ['newest', '上海 new']])
-  expect(await cli.json('search', '--as', ann.uid, '上海', 'before')).toMatchObject([{ msgid: 2 }])
+  expect(await cli.json('chat', 'search', '--as', ann.uid, '上海', 'before')).toMatchObject([
+    { msgid: 2 }
+  ])
   const filtered = (...flags: string[]) =>
-    cli.json('search', '--as', bob.uid, '--from', ann.uid, ...flags)
+    cli.json('chat', 'search', '--as', bob.uid, '--sender', ann.uid, ...flags)
   expect(await filtered('--since', '2020-01-01')).toHaveLength(2)
   expect(await filtered('--before', '2020-01-01')).toEqual([])
   const [, { atMs }] = (await ann.search('', { from: bob.uid })).messages as [never, Message]

@@ -44,11 +44,11 @@ uses_c() {
   sleep 0.1
   [[ $(count) != "$before" ]]
 }
-ringset zone drain machine-3 --force
+ringset node zone drain machine-3 --force
 while uses_c; do :; done
 [[ $(marks) == 1 ]]
-curl -fsk -H "Authorization: Bearer $(ringset token ann)" https://c.example.com:7080/v1/gateways | grep '"isDrained":true'
-ringset zone undrain machine-3
+curl -fsk -H "Authorization: Bearer $(ringset user token ann)" https://c.example.com:7080/v1/gateways | grep '"isDrained":true'
+ringset node zone undrain machine-3
 until [[ $(marks) == 0 ]] && uses_c; do :; done
 `
 
@@ -88,7 +88,7 @@ curl -s --max-time 5 http://b.example.com:7051/metrics && exit 1
 const afterwards = `
 curl --fail --silent https://chat.example.com/v1/sign-in
 curl --fail --silent https://chat.example.com/ | grep -i '<title>'
-mqtt() { "mosquitto_$1" -h chat.example.com -p 8883 --cafile public-ca.pem -u "$2" -P "$(ringset token "$2")" -q 1 "\${@:3}"; }
+mqtt() { "mosquitto_$1" -h chat.example.com -p 8883 --cafile public-ca.pem -u "$2" -P "$(ringset user token "$2")" -q 1 "\${@:3}"; }
 mqtt sub bob -i lamp -c -t 'inbox/#' -E
 mqtt pub cleo -t users/bob/messages -m 'through nginx'
 mqtt sub bob -i lamp -c -t 'inbox/#' -v -C 1 -W 20
@@ -97,7 +97,7 @@ node -p "'failed: ' + require('./doctor.json').findings.filter(f => f.level === 
 (ringset doctor --verbose || true) | grep files
 head -c 20000000 /dev/urandom >large
 ringset send --as ann --to ann --file large
-ringset message download 1 --as ann --with ann -o saved
+ringset chat download 1 --as ann --with ann -o saved
 cmp large saved/large
 echo '== Failures that only users would notice'
 fails() { ringset "\${@:2}" --json >failed.json && exit 1; grep -o "$1" failed.json; }
@@ -116,7 +116,7 @@ ssh a.example.com 'setpriv --reuid ringset --regid ringset --clear-groups find /
 echo '== A stale folder changes nothing, and is rebuilt'
 ringset deploy install stale 2>refused.txt && exit 1
 grep 'stale is older than the deployment' refused.txt
-ringset deploy pull stale --from b.example.com
+ringset deploy pull stale --machine b.example.com
 diff -r -x clients -x changed-at.json -x recovery.age deploy stale
 ssh a.example.com 'setpriv --reuid ringset-proxy --regid ringset-proxy --clear-groups cat /etc/ringset/secrets/secret || echo no secret'
 ssh a.example.com 'sed /listenHost/d /etc/ringset/cluster.yaml >/tmp/c.yaml; ringset node run m1 -c /tmp/c.yaml --data /tmp/d --secrets /etc/ringset/secrets 2>&1 || true'

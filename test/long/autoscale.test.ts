@@ -40,11 +40,11 @@ it('sets and gateways follow the load, without oscillation or loss', {
     return timer
   }
   const high = sendEach(50)
-  const advice = async () => (await cli.run('autoscale')).stdout
+  const advice = async () => (await cli.run('set', 'autoscale')).stdout
   await expect.poll(advice, { ...patiently, interval: 5_000 }).toContain('Add a set')
   expect((await test.newestTable()).sets).toHaveLength(2)
 
-  const scaler = cli.start('autoscale', '--apply', '--json')
+  const scaler = cli.start('set', 'autoscale', '--apply', '--json')
   onTestFinished(() => console.log(scaler.stdout, scaler.stderr))
   const done = () =>
     scaler.stdout

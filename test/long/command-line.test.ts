@@ -76,7 +76,7 @@ describe('the command line', () => {
       ringset.run('fly'),
       ringset.run('status', '--fast'),
       ringset.run('send', '--as', 'ann', 'hello'),
-      ringset.run('token', 'ann', '--ttl', '-1'),
+      ringset.run('user', 'token', 'ann', '--ttl', '-1'),
       ringset.run('status'),
       ringset.run('explain', 'NO_SUCH_CODE')
     ])
@@ -120,10 +120,10 @@ describe('the command line', () => {
 
     const status = await ringset.status<StatusJson>()
     expect(status.sets).toMatchObject([{ state: 'active', router: { leader: up.sets[0]!.leader } }])
-    const table = await ringset.json<{ epoch: number; slotCount: number }>('table')
+    const table = await ringset.json<{ epoch: number; slotCount: number }>('route', 'table')
     expect(table.epoch).toBe(status.epoch)
     expect(await ringset.json('route', 'ann')).toMatchObject({ uid: 'ann', set: 's1', online: [] })
-    const { token } = await ringset.json<{ token: string }>('token', 'ann', '--ttl', '60')
+    const { token } = await ringset.json<{ token: string }>('user', 'token', 'ann', '--ttl', '60')
     expect(token).toMatch(/^rs2\./)
 
     const listening = ringset.start('listen', '--as', 'bob', '--count', '2', '--timeout', '50')
@@ -136,7 +136,7 @@ describe('the command line', () => {
     expect(heard.code).toBe(0)
     expect(heard.stdout).toMatch(/#1 ann: hello\n.*#2 ann: two/)
     expect(heard.stdout).not.toContain('\u001b')
-    const messages = await ringset.json<object[]>('history', '--as', 'bob', '--with', 'ann')
+    const messages = await ringset.json<object[]>('chat', 'history', '--as', 'bob', '--with', 'ann')
     expect(messages).toMatchObject([
       { msgid: 1, from: 'ann', body: 'hello' },
       { msgid: 2, from: 'ann' }

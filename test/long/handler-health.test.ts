@@ -192,9 +192,14 @@ it('a missing instance and a crash loop raise alerts', async () => {
 it('a rejected version serves only while the stable one is down, and raises an alert', async () => {
   const stable = await startInstance('old', 'orders', 'good')
   await startInstance('new', 'orders', 'bad')
-  for (const version of ['bad', 'other']) await cli.json('grey', 'set', version, '--percent', '50')
-  expect((await cli.run('grey', 'undo')).stderr).toContain('there are rules for bad, other')
-  expect((await cli.run('grey', 'undo', 'bad')).stdout).toContain('bad of orders is rejected')
+  for (const version of ['bad', 'other'])
+    await cli.json('app', 'canary', 'set', version, '--percent', '50')
+  expect((await cli.run('app', 'canary', 'undo')).stderr).toContain(
+    'there are rules for bad, other'
+  )
+  expect((await cli.run('app', 'canary', 'undo', 'bad')).stdout).toContain(
+    'bad of orders is rejected'
+  )
   stable.kill('SIGKILL')
   const returnAtMs = Date.now() + 70_000
   await expectAlert('RejectedVersion', 'subject="orders"')

@@ -20,6 +20,6 @@ it('a failing seed is kept with its reduced world and its trace', {
   await expect(run).rejects.toMatchObject({ code: 1 })
   const [reason, replay, ...trace] = readFileSync(join(folder, 'seed-1.txt'), 'utf8').split('\n')
   expect(reason).toMatch(/^liveness: /)
-  expect(replay).toMatch(/^ringset sim --seed 1 --seconds 0\.\d+ --faults none/)
+  expect(replay).toMatch(/^ringset chaos sim --seed 1 --seconds 0\.\d+ --faults none/)
   expect(trace.join('\n')).toContain('router_started')
 })

@@ -59,31 +59,49 @@ describe('a set with traffic', () => {
 
     await startAnother('s1-new')
     expect((await roles())[newcomer]).toBe('waiting')
-    expect(await refusalOf('router', 'promote', 's1', String(newcomer))).toBe('REPLICA_UNKNOWN')
-    const added = await set.ringset.json<ChangeReport>('router', 'add', 's1', '--node', 's1-new')
+    expect(await refusalOf('set', 'replica', 'promote', 's1', String(newcomer))).toBe(
+      'REPLICA_UNKNOWN'
+    )
+    const added = await set.ringset.json<ChangeReport>(
+      'set',
+      'replica',
+      'add',
+      's1',
+      '--node',
+      's1-new'
+    )
     expect(added).toMatchObject({ replica: newcomer, changed: true, learners: [newcomer] })
-    expect(await refusalOf('router', 'hand-over', 's1', '--to', String(newcomer))).toBe('NOT_VOTER')
+    expect(
+      await refusalOf('set', 'replica', 'hand-over', 's1', '--replica', String(newcomer))
+    ).toBe('NOT_VOTER')
     await eventually('the learner has caught up', 30_000, async () => {
-      const { code } = await set.ringset.run('router', 'promote', 's1', String(newcomer))
+      const { code } = await set.ringset.run('set', 'replica', 'promote', 's1', String(newcomer))
       return code === 0
     })
     chat.history.fault(`promote ${newcomer}`)
     await more('with four voters')
 
     const handOver = await set.ringset.json<HandOverReport>(
-      ...['router', 'hand-over', 's1', '--to', String(newcomer)]
+      ...['set', 'replica', 'hand-over', 's1', '--replica', String(newcomer)]
     )
     expect(handOver).toMatchObject({ from: { replica: first }, to: { node: 's1-new' } })
     console.log(`  hand-over: ${handOver.gapMs.toFixed(1)} ms`)
     await more('under the new leader')
 
-    const removed = await set.ringset.json<ChangeReport>('router', 'remove', 's1', String(first))
+    const removed = await set.ringset.json<ChangeReport>(
+      'set',
+      'replica',
+      'remove',
+      '--yes',
+      's1',
+      String(first)
+    )
     expect(removed).toMatchObject({ changed: true, learners: [], handOver: null })
     expect(removed.voters).toEqual([1, 2, 3, newcomer].filter(id => id !== first))
     await eventually('the removed replica knows', 10_000, async () => {
       return (await roles())[first] === 'removed'
     })
-    expect(await refusalOf('router', 'add', 's1', '--node', firstNode)).toBe('REPLICA_USED')
+    expect(await refusalOf('set', 'replica', 'add', 's1', '--node', firstNode)).toBe('REPLICA_USED')
     await more('after the removal')
 
     expect((await roles())[newcomer]).toBe('leader')
@@ -92,7 +110,9 @@ describe('a set with traffic', () => {
     await more('though one of three is dead')
     expect((await roles())[first]).toBe('removed')
     const [left] = removed.voters.filter(id => id !== newcomer)
-    expect(await refusalOf('router', 'remove', 's1', String(left))).toBe('QUORUM_AT_RISK')
+    expect(await refusalOf('set', 'replica', 'remove', '--yes', 's1', String(left))).toBe(
+      'QUORUM_AT_RISK'
+    )
     await set.ringset.json('node', 'start', 's1-new')
     await more('when it is back')
   }

@@ -51,10 +51,10 @@ const replacements: Readonly<Record<string, string>> = {
   'chaos run': 'chaos run observe --attach --duration 2',
   'backup run': 'backup run',
   'backup list': 'backup list',
-  'files copy': 'files copy former -c deploy/cluster.yaml',
+  'deploy files copy': 'deploy files copy former -c deploy/cluster.yaml',
   'deploy pull': 'deploy pull pulled --from a.example.com',
   'config check': 'config check deploy/cluster.yaml',
-  'relay init': 'relay init sydney'
+  'deploy relay init': 'deploy relay init sydney'
 }
 
 /** The first example of each command. */
@@ -78,7 +78,7 @@ it('each command works on a deployment, or names the one that does', { timeout }
       --public-url https://chat.example.com --certificate fullchain.pem --key privkey.pem --files-folder /mnt/files
     ringset deploy install
     healthy
-    for uid in ann bob cleo; do ringset profile set $uid --name $uid; done
+    for uid in ann bob cleo; do ringset api update-profile uid=$uid name=$uid; done
     set +x
     while read -r words; do
       status=0

@@ -27,6 +27,7 @@ afterAll(async () => {
 async function webhookOf(group: string) {
   await test.cluster.control.api.createGroup({ group, owner: 'ann' })
   const { url } = await cli.json<{ url: string }>(
+    'app',
     'webhook',
     'create',
     group,

@@ -37,7 +37,14 @@ describe('a replica that was removed while it was stopped', () => {
     const gone = before.replicas.find(({ role }) => role === 'follower')!
     await client.send({ to: bob }, 'with all')
     await set.cluster.cluster.killNode(gone.node)
-    const removed = await set.ringset.json<ChangeReport>('router', 'remove', 's1', String(gone.id))
+    const removed = await set.ringset.json<ChangeReport>(
+      'set',
+      'replica',
+      'remove',
+      '--yes',
+      's1',
+      String(gone.id)
+    )
     expect(removed).toMatchObject({ changed: true })
     await client.send({ to: bob }, 'without it')
 
@@ -57,7 +64,7 @@ describe('a replica that was removed while it was stopped', () => {
         leader: before.leader
       })
       const { code, stderr } = await set.ringset.run(
-        ...['router', 'add', 's1', '--node', gone.node, '--json']
+        ...['set', 'replica', 'add', 's1', '--node', gone.node, '--json']
       )
       expect(code).toBe(1)
       expect(stderr).toContain('REPLICA_USED')

@@ -83,7 +83,7 @@ describe('a cluster with traffic', () => {
       const before = await gateway('s1-t1')
       expect(before.connections).toBeGreaterThan(0)
       const drained = await ringset.json<DrainReport>(
-        ...['transfer', 'drain', 's1-t1', '--over', '1']
+        ...['node', 'gateway', 'drain', 's1-t1', '--over', '1']
       )
       expect(drained).toMatchObject({ transfer: 's1-t1', state: 'draining', changed: true })
       expect(drained).toMatchObject({ connections: 0, moved: before.connections })
@@ -98,22 +98,22 @@ describe('a cluster with traffic', () => {
       await connectToFirstGateway(chat)
       expect((await gateway('s1-t1')).connections).toBe(0)
 
-      expect((await refusalOf('transfer', 'drain', 's1-t2')).code).toBe('LAST_TRANSFER')
-      expect((await refusalOf('transfer', 'drain', 's1-t9')).code).toBe('TRANSFER_UNKNOWN')
-      const again = await ringset.json<DrainReport>('transfer', 'drain', 's1-t1')
+      expect((await refusalOf('node', 'gateway', 'drain', 's1-t2')).code).toBe('LAST_TRANSFER')
+      expect((await refusalOf('node', 'gateway', 'drain', 's1-t9')).code).toBe('TRANSFER_UNKNOWN')
+      const again = await ringset.json<DrainReport>('node', 'gateway', 'drain', 's1-t1')
       expect(again).toMatchObject({ state: 'draining', changed: false })
-      expect((await refusalOf('roll', '--sets', 's1')).code).toBe('LAST_TRANSFER')
+      expect((await refusalOf('node', 'restart', '--set', 's1')).code).toBe('LAST_TRANSFER')
 
-      const undrained = await ringset.json<DrainReport>('transfer', 'undrain', 's1-t1')
+      const undrained = await ringset.json<DrainReport>('node', 'gateway', 'undrain', 's1-t1')
       expect(undrained).toMatchObject({ state: 'up', connections: 0, changed: true })
       await eventually('the table says that, too', 5_000, async () => {
         return (await stateInTable('s1-t1')) === 'up'
       })
-      const twice = await ringset.json<DrainReport>('transfer', 'undrain', 's1-t1')
+      const twice = await ringset.json<DrainReport>('node', 'gateway', 'undrain', 's1-t1')
       expect(twice).toMatchObject({ state: 'up', changed: false })
-      const moving = await ringset.json<DrainReport>('transfer', 'drain', 's1-t2')
+      const moving = await ringset.json<DrainReport>('node', 'gateway', 'drain', 's1-t2')
       expect(moving).toMatchObject({ moved: uids.length, connections: 0 })
-      await ringset.json('transfer', 'undrain', 's1-t2')
+      await ringset.json('node', 'gateway', 'undrain', 's1-t2')
     } finally {
       over = true
       await run
@@ -154,9 +154,9 @@ describe('a cluster with traffic', () => {
       await workload.connect()
       const before = cluster.pids()
       workload.start()
-      const roll = ringset.start('roll', '--sets', 's1', '--json')
+      const roll = ringset.start('node', 'restart', '--set', 's1', '--json')
       await eventually('the first node is on its way', 30_000, () => /1\/3 /.test(roll.stderr))
-      expect((await refusalOf('roll')).code).toBe('ALREADY_RUNNING')
+      expect((await refusalOf('node', 'restart')).code).toBe('ALREADY_RUNNING')
       const { code, stdout, stderr } = await roll.finished
       await workload.end()
       expect(code, stderr).toBe(0)
@@ -188,14 +188,14 @@ describe('a cluster with traffic', () => {
   it('is not restarted while a replica is down, and is complete after Ctrl-C', async () => {
     await cluster.cluster.killNode('s2-c')
     const before = cluster.pids()
-    const refused = await refusalOf('roll')
+    const refused = await refusalOf('node', 'restart')
     expect(refused.code).toBe('REPLICA_DOWN')
     expect(refused.text).toMatch(/^set s2: replica 3 \(s2-c\)/)
     expect(cluster.pids()).toEqual(before)
     await cluster.startAll()
-    expect((await refusalOf('roll', '--sets', 's7')).code).toBe('SET_UNKNOWN')
+    expect((await refusalOf('node', 'restart', '--set', 's7')).code).toBe('SET_UNKNOWN')
 
-    const roll = ringset.start('roll', '--sets', 's2', '--json')
+    const roll = ringset.start('node', 'restart', '--set', 's2', '--json')
     await eventually('the first node is on its way', 30_000, () => /1\/3 /.test(roll.stderr))
     roll.signal('SIGINT')
     const { code, stdout, stderr } = await roll.finished

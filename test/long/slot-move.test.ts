@@ -83,7 +83,7 @@ describe('slots with active users', () => {
     const called: number[] = []
     let killed = false
     for (;;) {
-      const command = ringset.start('slot', 'move', list, to, '--json')
+      const command = ringset.start('set', 'slot', 'move', list, to, '--json')
       if (!killed) {
         await eventually('some have arrived', 30_000, async () => {
           const { length } = (await cluster.status()).moves
@@ -119,16 +119,16 @@ describe('slots with active users', () => {
 
   it('are not affected by plans and aborts', async () => {
     const [planned, nowhere, none] = await Promise.all([
-      ringset.json<{ moves: PlannedMove[] }>('slot', 'move', list, 's2', '--dry-run'),
-      ringset.run('slot', 'move', list, 's9', '--json'),
-      ringset.json('slot', 'abort')
+      ringset.json<{ moves: PlannedMove[] }>('set', 'slot', 'move', list, 's2', '--dry-run'),
+      ringset.run('set', 'slot', 'move', list, 's9', '--json'),
+      ringset.json('set', 'slot', 'abort')
     ])
     expect(planned.moves).toMatchObject(movers.map(slot => ({ slot, from: 's1', to: 's2' })))
     expect([nowhere.code, JSON.parse(nowhere.stderr).error.code]).toEqual([1, 'SET_UNKNOWN'])
     expect(none).toEqual({ aborted: [], moved: [] })
     expect((await cluster.newestTable()).moves).toEqual([])
 
-    const begun = await ringset.json<MoveReport>('slot', 'move', list, 's2', '--no-wait')
+    const begun = await ringset.json<MoveReport>('set', 'slot', 'move', list, 's2', '--no-wait')
     expect(begun).toMatchObject({ moved: 0, total: slots, aborted: [] })
     const operator = new SlotOperator(cluster.cluster.control)
     const elsewhere = operator.plan(movers, 's1').catch((error: RingsetError) => error.code)
@@ -143,7 +143,7 @@ describe('slots with active users', () => {
   })
 
   it('continue to move after the command has ended', async () => {
-    const command = ringset.start('slot', 'move', list, 's2')
+    const command = ringset.start('set', 'slot', 'move', list, 's2')
     await eventually('the command waits', 30_000, () => / slots moved/.test(command.stderr))
     command.signal('SIGINT')
     const { code, stderr } = await command.finished
@@ -161,7 +161,9 @@ describe('slots with active users', () => {
     for (const [arbiter, to] of legs) {
       cluster.cluster.pauseNode(arbiter)
       await eventually(`they set out without ${arbiter}`, 20_000, async () => {
-        return (await ringset.run('slot', 'move', list, to, '--no-wait', '--json')).code === 0
+        return (
+          (await ringset.run('set', 'slot', 'move', list, to, '--no-wait', '--json')).code === 0
+        )
       })
       await eventually(`they arrive without ${arbiter}`, 20_000, async () => {
         const owners = await ownersNow()

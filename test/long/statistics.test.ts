@@ -98,7 +98,7 @@ async function reportedConnections(): Promise<number> {
 
 it('real nodes have the true counts of 60 days, through a failover and `set add`', async () => {
   for (let day = 0; day < dayCount; day++) await liveThrough(day)
-  const { days, sets } = await cli.json<ApiResponse<'getStatistics'>>('status', '--history', '60')
+  const { days, sets } = await cli.json<ApiResponse<'getStatistics'>>('status', '--daily', '60')
   const usersIn = (last: number, length: number): number => {
     const span = Array.from({ length }, (_, i) => last - i).filter(day => day >= 0)
     return new Set(span.flatMap(usersOn)).size
@@ -116,7 +116,7 @@ it('real nodes have the true counts of 60 days, through a failover and `set add`
       peakConnections: usersIn(day, 1)
     }))
   )
-  const { stdout } = await cli.run('status', '--history', '2', '--set', 's3', '--csv')
+  const { stdout } = await cli.run('status', '--daily', '2', '--set', 's3', '--csv')
   expect(stdout.trim().split('\n')).toHaveLength(3)
 }, 900_000)
 

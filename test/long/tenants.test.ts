@@ -118,7 +118,9 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
     const view = compileTable(await cluster.newestTable())
     const isInOwnSet = (name: string) => view.owner(view.slotOf(name))!.setId === 's3'
     expect([...uids, ...Object.keys(groups)].filter(isInOwnSet)).toEqual([...members, 'acme-team'])
-    expect((await ringset.run('slot', 'move', '0', 's3')).stderr).toContain('has s3 for itself')
+    expect((await ringset.run('set', 'slot', 'move', '0', 's3')).stderr).toContain(
+      'has s3 for itself'
+    )
     await expectData()
   })
 

@@ -19,7 +19,15 @@ it('a detached node accepts webhooks after its working folder is deleted', async
   await new CommandLine(work, data).json('up', '-c', 'c.yaml', '--detach')
   rmSync(work, { recursive: true })
   await cli.json('group', 'create', 'team', '--as', 'ann')
-  const { url } = await cli.json<{ url: string }>('webhook', 'create', 'team', 'CI', '--as', 'ann')
+  const { url } = await cli.json<{ url: string }>(
+    'app',
+    'webhook',
+    'create',
+    'team',
+    'CI',
+    '--as',
+    'ann'
+  )
   const headers = { 'content-type': 'application/json' }
   const answer = await fetch(url, { method: 'POST', headers, body: '{"text": "*green*"}' })
   expect(answer.status).toBe(200)

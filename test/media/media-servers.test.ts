@@ -25,7 +25,7 @@ let browser: Browser
 let ann: Person
 let bob: Person
 let cy: Person
-const running = () => cli.json<{ server?: string; uids: string[] }[]>('call', 'list')
+const running = () => cli.json<{ server?: string; uids: string[] }[]>('chat', 'call', 'list')
 
 beforeAll(async () => {
   servers = await Promise.all(['j1', 'j2'].map(id => startJanus(folder, id)))
@@ -99,7 +99,7 @@ it('a room has a stream from a page, and one from ffmpeg', async () => {
   await cy.picture('stream')
   const input = '-re -f lavfi -i testsrc=size=160x120:rate=5 -re -f lavfi -i sine'.split(' ')
   programPath('ffmpeg')
-  const publish = (room: string) => ['call', 'stream', room, '--as', 'dan', '--', ...input]
+  const publish = (room: string) => ['chat', 'call', 'stream', room, '--as', 'dan', '--', ...input]
   expect((await cli.run(...publish('stage'))).stderr).toContain('CALL_FULL')
   for (const person of [bob, cy, ann]) await person.choose('Leave')
 
@@ -107,7 +107,7 @@ it('a room has a stream from a page, and one from ffmpeg', async () => {
   const stream = cli.run(...publish('cinema'))
   await cy.choose('Watch')
   await expectMedia(cy, 1)
-  await cli.json('call', 'end', 'room/cinema')
+  await cli.json('chat', 'call', 'end', 'room/cinema')
   expect((await stream).stderr).toContain('the stream has ended: stopped')
   await cy.choose('Close')
 })

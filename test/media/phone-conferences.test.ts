@@ -68,7 +68,9 @@ function withCluster(services: ('api' | 'entry')[][], ofPhone = {}): void {
       calls: { mediaServers: [janus.config, unfit.config], phone: { ...phone, ...ofPhone } }
     })
     cli = new CommandLine(test.directory, test.directory)
-    key = (await cli.json<{ key: string }>('key', 'create', 'dialer', '--scope', 'calls:dial')).key
+    key = (
+      await cli.json<{ key: string }>('app', 'key', 'create', 'dialer', '--scope', 'calls:dial')
+    ).key
   })
   afterAll(async () => {
     await test?.close()
@@ -109,7 +111,7 @@ const expectHungUp = (legs: Telephone[]) =>
 /** Waits for the last event of a call. Each is its type, the index of its leg, and a reason. */
 async function eventsOf(id: string, legs: Pick<Telephone, 'number'>[]): Promise<string[]> {
   const read = async () => {
-    const { stdout } = await cli.run('events', 'list', '--from', 'oldest', '--json')
+    const { stdout } = await cli.run('app', 'events', 'list', '--from', 'oldest', '--json')
     const events = stdout
       .trim()
       .split('\n')
@@ -135,10 +137,10 @@ describe('in one process', () => {
     const { id, place } = dialed
     await expectTalk(legs)
     expect((await dial('two', legs)).code).toBe('LINE_BUSY')
-    expect(await cli.json('call', 'list')).toMatchObject([
+    expect(await cli.json('chat', 'call', 'list')).toMatchObject([
       { id, place, kind: 'phone', state: 'active', uids: ['two'] }
     ])
-    await cli.json('call', 'end', place)
+    await cli.json('chat', 'call', 'end', place)
     await expectHungUp(legs)
     expect((await eventsOf(id, legs)).toSorted()).toEqual([
       'call.answered',
@@ -157,7 +159,7 @@ describe('in one process', () => {
     await test.killAll()
     await test.startAll()
     expect(await retry()).toEqual(dialed)
-    expect(await cli.json('call', 'list')).toEqual([])
+    expect(await cli.json('chat', 'call', 'list')).toEqual([])
   })
 
   it('three hear each other, although a fourth is busy and a fifth does not answer', async () => {
@@ -191,7 +193,7 @@ describe('in one process', () => {
   it('the scope, the tenant, the prefixes and the limits apply', async () => {
     const legs = await answering(2)
     const keyWith = async (name: string, ...options: string[]) => {
-      const created = await cli.json('key', 'create', name, '--scope', ...options)
+      const created = await cli.json('app', 'key', 'create', name, '--scope', ...options)
       return { authorization: `Bearer ${created.key}` }
     }
     const ofTenant = await keyWith('acme', 'calls:dial', '--tenant', 'acme')

@@ -35,7 +35,7 @@ describe('a move whose leaders die', () => {
       for (let seed = 1; seed <= seeds; seed++) {
         const swarm = { ...world, stepKill: { step, victim } }
         const verdict = simulate({ seed, faultMs: 2_500, swarm })
-        const replay = `ringset sim --seed ${seed} --seconds 2.5 --world '${JSON.stringify(swarm)}'`
+        const replay = `ringset chaos sim --seed ${seed} --seconds 2.5 --world '${JSON.stringify(swarm)}'`
         expect(verdict.ok, `${verdict.check}: ${verdict.text}\n${replay}`).toBe(true)
         kills += verdict.counts.step_kill ?? 0
         moved += verdict.marks['slot moved'] ?? 0

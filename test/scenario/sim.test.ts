@@ -40,7 +40,7 @@ describe('the simulation', () => {
     const seeds = sample([1, 2, 3, 4, 5, 6, 7, 8, 9], 2)
     for (const seed of seeds) {
       const verdict = simulate({ seed, faultMs })
-      const replay = `ringset sim --seed ${seed} --seconds ${faultMs / 1_000} --trace`
+      const replay = `ringset chaos sim --seed ${seed} --seconds ${faultMs / 1_000} --trace`
       expect(verdict.ok, `${verdict.check}: ${verdict.text}\n${replay}`).toBe(true)
       acked += verdict.acked
       received += verdict.received

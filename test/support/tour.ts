@@ -27,38 +27,38 @@ const preparations = [
 type Listing = readonly [words?: string, printed?: string]
 
 const listings: Readonly<Record<string, Listing>> = {
-  'arbiter list': [],
+  'node arbiter list': [],
   'backup list': ['--to "$PWD"'],
-  'bot list': [],
-  'call list': [],
+  'app bot list': [],
+  'chat call list': [],
   'chaos list': [],
   'config history': [],
   'api list-conversations': [`uid=${uid}`, group],
-  'events list': ['', group],
-  'events sinks': [],
-  'grey list': [],
+  'app events list': ['', group],
+  'app events sinks': [],
+  'app canary list': [],
   'group find': [`--as ${uid}`, group],
   'group list': ['', group],
   'group members': [group, uid],
   'chat history': [inGroup, name],
-  'key list': [],
-  'pin list': [],
+  'app key list': [],
+  'set pin list': [],
   'tenant list': [],
-  'pki show': [],
+  'deploy pki show': [],
   'node list': [],
   'set list': ['', 's1'],
   'api find-profiles': ['text=Jürgen', uid],
-  'push list': [uid],
+  'user push list': [uid],
   'chat search': [`--as ${uid} Юлия`, 'Юлия'],
   'user devices': [uid],
   'user guests': [],
   'user list': ['', 'Jürgen'],
   'user sign-ins': [uid],
   'user team-links': [],
-  'webhook list': [`${group} --as ${uid}`]
+  'app webhook list': [`${group} --as ${uid}`]
 }
 /** They need a sink of events. */
-const notRun = ['events attempts', 'events refused']
+const notRun = ['app events attempts', 'app events refused']
 
 async function listingCommands(): Promise<string[]> {
   return leavesOf(await createProgram()).flatMap(([name, command]) =>

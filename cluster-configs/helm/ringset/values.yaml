@@ -10,7 +10,7 @@ secretName: ringset-secrets
 
 # Pods. Each has an arbiter, an entry point, and a router, a gateway and a logic of each set.
 replicas: 3
-# Pods of the first installation. Later ones wait for `ringset arbiter add` and `router add`.
+# Pods of the first installation. Later ones wait for `ringset node arbiter add` and `set replica add`.
 founders: 3
 sets: 3
 # The cores that each pod can use. They decide `processes` at the first installation.
@@ -58,7 +58,7 @@ backupResources:
 topologyKey: kubernetes.io/hostname
 nodeSelector: {}
 tolerations: []
-# With OnDelete, restart pods with `ringset roll --exec 'kubectl delete pod ${RINGSET_HOST%%.*}'`.
+# With OnDelete, restart pods with `ringset node restart --exec 'kubectl delete pod ${RINGSET_HOST%%.*}'`.
 updateStrategy: RollingUpdate
 # For files that `config` names, such as the client secret for OpenID Connect.
 extraVolumes: []

@@ -102,7 +102,7 @@ export function configureRestore(command: Command): void {
   withCluster(
     command,
     'ringset restore latest',
-    'ringset restore latest --from /mnt/backups --recovery-key recovery-key.txt --hosts 192.0.2.7',
+    'ringset restore latest --repository /mnt/backups --recovery-key recovery-key.txt --hosts 192.0.2.7',
     'ringset restore backups/monday --trial -c test.yaml --data test'
   ).action((backup: string | undefined, options: RestoreOptions) => {
     if (options.storesOnly) {

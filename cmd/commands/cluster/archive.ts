@@ -26,15 +26,19 @@ import { backupArgument, withBackupFolder, withBackupSource } from '../backups/b
 const noteEveryMs = 5_000
 
 export function configureArchive(command: Command): void {
-  withExample(command, 'ringset archive status', 'ringset archive refill backups/monday')
+  withExample(
+    command,
+    'ringset backup archive status',
+    'ringset backup archive refill backups/monday'
+  )
   const status = command.command('status').description('check the archive, and list lost messages')
   status.option('--full', 'look for every message, not only at the positions')
-  withCluster(status, 'ringset archive status').action(showStatus)
+  withCluster(status, 'ringset backup archive status').action(showStatus)
   const refill = command
     .command('refill')
     .argument('<backup>', backupArgument)
     .description('put lost messages back from a backup')
-  withCluster(withBackupSource(refill), 'ringset archive refill backups/monday').action(
+  withCluster(withBackupSource(refill), 'ringset backup archive refill backups/monday').action(
     (backup: string, options: ClusterOptions) =>
       withBackupFolder(backup, options, folder => refillFrom(folder, options))
   )
@@ -42,7 +46,7 @@ export function configureArchive(command: Command): void {
     .command('accept-loss')
     .description('end the alert for messages that no backup has')
   withPlanOptions(accept)
-  withCluster(accept, 'ringset archive accept-loss --yes').action(acceptLoss)
+  withCluster(accept, 'ringset backup archive accept-loss --yes').action(acceptLoss)
 }
 
 /** The state of the archive after the routers have refilled it. */

@@ -42,7 +42,7 @@ const times = 'oldest, now, an age such as 15m, or a time such as 2026-03-01T12:
 const passingErrors = /^(TIMEOUT|UNREACHABLE|NO_LEADER|NOT_LEADER|SET_UNAVAILABLE|CANCELLED)$/
 
 export function configureEvents(command: Command): void {
-  withExample(command, 'ringset events list --from oldest --json', 'ringset events sinks')
+  withExample(command, 'ringset app events list --from oldest --json', 'ringset app events sinks')
   const sub = (usage: string, summary: string): Command =>
     command.command(usage).description(summary)
   const list = sub('list', 'print the journal, one event per line')
@@ -50,35 +50,38 @@ export function configureEvents(command: Command): void {
     .option('--follow', 'continue with new events until Ctrl-C')
     .option('--type <types>', 'only these types, such as message.*,group.changed', typesOf)
     .option('--count <n>', 'stop after this number of events', wholeNumber(1, 1e12))
-  const examples = ['ringset events list --from oldest --json', 'ringset events list --follow']
+  const examples = [
+    'ringset app events list --from oldest --json',
+    'ringset app events list --follow'
+  ]
   withCluster(list, ...examples).action(listEvents)
   const sinks = sub('sinks', 'show the state and the lag of each sink')
-  withCluster(sinks, 'ringset events sinks').action(showSinks)
+  withCluster(sinks, 'ringset app events sinks').action(showSinks)
   const test = sub('test <sink>', 'check the receiver from each node that can export')
-  withCluster(test, 'ringset events test crm').action(testSink)
+  withCluster(test, 'ringset app events test crm').action(testSink)
   const attempts = sub('attempts [sink]', 'list recent deliveries and their results')
   attempts.option('--failed', 'only the failed ones')
-  withCluster(attempts, 'ringset events attempts crm --failed').action(listAttempts)
+  withCluster(attempts, 'ringset app events attempts crm --failed').action(listAttempts)
   const pause = sub('pause <sink>', 'stop the deliveries to a sink; its events wait')
-  withCluster(pause, 'ringset events pause crm').action((sink, options) =>
+  withCluster(pause, 'ringset app events pause crm').action((sink, options) =>
     setPaused(sink, true, options)
   )
   const resume = sub('resume <sink>', 'continue the deliveries to a paused sink')
-  withCluster(resume, 'ringset events resume crm').action((sink, options) =>
+  withCluster(resume, 'ringset app events resume crm').action((sink, options) =>
     setPaused(sink, false, options)
   )
   const replay = sub('replay <sink>', 'deliver events again, or skip them')
   replay.requiredOption('--from <start>', `${times}; or the id of an event, for its slot`, startOf)
-  withCluster(replay, 'ringset events replay crm --from 2h').action(replayEvents)
+  withCluster(replay, 'ringset app events replay crm --from 2h').action(replayEvents)
   const refused = sub('refused <sink>', 'list the events that are set aside after a refusal')
-  withCluster(refused, 'ringset events refused crm').action(listRefused)
+  withCluster(refused, 'ringset app events refused crm').action(listRefused)
   const resend = sub('resend <sink> [ids...]', 'send refused events again; all without ids')
-  withCluster(resend, 'ringset events resend crm').action((sink, ids, options) =>
+  withCluster(resend, 'ringset app events resend crm').action((sink, ids, options) =>
     resolveRefused({ sink, ids, discard: false }, options)
   )
   const discard = sub('discard <sink> <ids...>', 'delete refused events; the sink never gets them')
   destructive(discard, (sink, ...ids) => `The sink ${sink} will never get ${ids.join(', ')}.`)
-  withCluster(discard, 'ringset events discard crm 627-2').action((sink, ids, options) =>
+  withCluster(discard, 'ringset app events discard crm 627-2').action((sink, ids, options) =>
     resolveRefused({ sink, ids, discard: true }, options)
   )
 }
@@ -264,7 +267,7 @@ async function resolveRefused(
   if (unknown > 0) {
     throw new RingsetError(
       'USAGE',
-      `${result}; ${unknown} not found in \`ringset events refused ${sink}\``
+      `${result}; ${unknown} not found in \`ringset app events refused ${sink}\``
     )
   }
   if (options.json) printJson({ sink, count })

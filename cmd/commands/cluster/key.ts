@@ -44,15 +44,17 @@ export function configureKey(command: Command): void {
     )
   withCluster(
     creating,
-    'ringset key create shop --scope messages:write,tokens --expires 90d'
+    'ringset app key create shop --scope messages:write,tokens --expires 90d'
   ).action(create)
-  withCluster(command.command('list').description('list the keys'), 'ringset key list').action(list)
+  withCluster(command.command('list').description('list the keys'), 'ringset app key list').action(
+    list
+  )
   withCluster(
     destructive(
       command.command('revoke <name>').description('make a key invalid on all nodes'),
       name => `This revokes the key ${name}: back ends that use it are refused at once.`
     ),
-    'ringset key revoke shop'
+    'ringset app key revoke shop'
   ).action(revoke)
 }
 

@@ -49,7 +49,7 @@ type RotateOptions = ClusterOptions & { readonly force?: true }
 const reloadWaitMs = 6_000
 
 export function configurePki(command: Command): void {
-  withExample(command, 'ringset pki show', 'ringset pki issue backend orders')
+  withExample(command, 'ringset deploy pki show', 'ringset deploy pki issue backend orders')
   const add = (usage: string, summary: string, ...examples: string[]): Command => {
     const added = command.command(usage).description(summary)
     const withFolder = usage === 'init' ? withData : withFoundData
@@ -57,24 +57,32 @@ export function configurePki(command: Command): void {
   }
   const days = wholeTime('d', 1, 3_650)
 
-  add('init', 'create the authority and the cluster secret', 'ringset pki init -c cluster.yaml')
+  add(
+    'init',
+    'create the authority and the cluster secret',
+    'ringset deploy pki init -c cluster.yaml'
+  )
     .option('-c, --config <file>', 'also issue a certificate for each node of this file')
     .action(init)
-  add('issue', 'issue a credential', 'ringset pki issue node m4 --host 10.0.0.4')
+  add('issue', 'issue a credential', 'ringset deploy pki issue node m4 --host 10.0.0.4')
     .addArgument(new Argument('<role>', 'what its holder may do').choices(credentialRoles))
     .argument('<name>', 'id of the node, or a name for the logs', subjectName)
     .option('--host <host...>', 'names and addresses of a node, for standard gRPC tools', host)
     .option('--days <n>', `lifetime (default: ${defaultDays})`, days)
     .action(issue)
-  add('renew [name...]', 'replace keys and certificates; default: all', 'ringset pki renew m1')
+  add(
+    'renew [name...]',
+    'replace keys and certificates; default: all',
+    'ringset deploy pki renew m1'
+  )
     .option('--days <n>', 'lifetime (default: as before)', days)
     .action(renew)
   add(
     'show [file]',
     'list the authority, the secret and the credentials',
-    'ringset pki show'
+    'ringset deploy pki show'
   ).action(show)
-  withCluster(command.command('rotate'), 'ringset pki rotate ca begin')
+  withCluster(command.command('rotate'), 'ringset deploy pki rotate ca begin')
     .description('replace the authority or the cluster secret online, in three steps')
     .addArgument(new Argument('<key>', 'what to replace').choices(rotatedKeys))
     .addArgument(new Argument('<step>', 'in this order').choices(rotationSteps))
@@ -93,7 +101,7 @@ async function init(options: PkiOptions & { readonly config?: string }): Promise
   const nodes = options.config === undefined ? [] : loadConfig(options.config).nodes
   const pki = new Pki(options.data)
   if (!pki.isEmpty) {
-    const text = `${pki.folder.pkiFolder} exists; to replace its authority, use \`ringset pki rotate ca begin\``
+    const text = `${pki.folder.pkiFolder} exists; to replace its authority, use \`ringset deploy pki rotate ca begin\``
     throw new RingsetError('USAGE', text)
   }
   pki.createSecret()
@@ -142,7 +150,7 @@ function show(file: string | undefined, options: PkiOptions): void {
   print(`secret  ${secret.current}`)
   for (const [key, ids] of Object.entries({ ca, secret })) {
     if (ids === undefined || nextStep(ids) === 'begin') continue
-    const command = withProgram(`ringset pki rotate ${key} ${nextStep(ids)}`)
+    const command = withProgram(`ringset deploy pki rotate ${key} ${nextStep(ids)}`)
     print(`${key} ${acceptedKeys(ids)[1]} is accepted too. Next: ${command}`)
   }
   print('')
@@ -195,7 +203,8 @@ async function rotateStep(key: RotatedKey, step: RotationStep, options: RotateOp
   print(`${key} in use: ${ids.current}; accepted: ${acceptedKeys(ids).join(', ')}`)
   print('Copy these files to the machines and back ends that have copies:')
   for (const file of files) print(`  ${shortPath(file)}`)
-  if (step !== 'finish') print(`Then: ${withProgram(`ringset pki rotate ${key} ${nextStep(ids)}`)}`)
+  if (step !== 'finish')
+    print(`Then: ${withProgram(`ringset deploy pki rotate ${key} ${nextStep(ids)}`)}`)
 }
 
 /** A device that has been offline since the switch has only a renewal secret of the old key. */

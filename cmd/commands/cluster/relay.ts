@@ -23,7 +23,8 @@ interface InitOptions extends DataOptions, JsonOptions {
   readonly key?: string
 }
 
-const example = 'ringset relay init sydney --data deploy --certificate chain.pem --key key.pem'
+const example =
+  'ringset deploy relay init sydney --data deploy --certificate chain.pem --key key.pem'
 
 export function configureRelay(command: Command): void {
   withExample(command, example)
@@ -39,8 +40,8 @@ export function configureRelay(command: Command): void {
   const run = command
     .command('run')
     .description('run a relay in the foreground; the log goes to stdout')
-    .argument('<dir>', 'the folder of `relay init`')
-  withExample(run, 'ringset relay run /etc/ringset-relay').action(runHere)
+    .argument('<dir>', 'the folder of `deploy relay init`')
+  withExample(run, 'ringset deploy relay run /etc/ringset-relay').action(runHere)
 }
 
 async function writeFolder(id: string, options: InitOptions): Promise<void> {
@@ -60,7 +61,7 @@ async function writeFolder(id: string, options: InitOptions): Promise<void> {
   }
   for (const warning of warnings) note(`${paint('warning', 'yellow')}: ${warning}`)
   print(`Copy ${folder} to the machine of the relay, and run its install.sh as root.`)
-  print(`Without systemd: ${withProgram(`ringset relay run ${folder}`)}`)
+  print(`Without systemd: ${withProgram(`ringset deploy relay run ${folder}`)}`)
 }
 
 async function runHere(folder: string): Promise<void> {

@@ -9,7 +9,7 @@ import {
 } from '../../replica-changes.ts'
 
 export function configureRouter(command: Command): void {
-  withExample(command, 'ringset router hand-over s1', 'ringset router add s1 --node s1-d')
+  withExample(command, 'ringset set replica hand-over s1', 'ringset set replica add s1 --node s1-d')
   configureHandOver(command)
   addMemberCommands(command, 'router')
 }
@@ -27,8 +27,8 @@ function configureHandOver(command: Command): void {
     .option('--arbiters', 'use the arbiter group instead of a set')
   withCluster(
     handOver,
-    'ringset router hand-over s1 --replica 2',
-    'ringset router hand-over --arbiters'
+    'ringset set replica hand-over s1 --replica 2',
+    'ringset set replica hand-over --arbiters'
   )
   handOver.action(
     (set: string | undefined, options: ClusterOptions & { replica?: number; arbiters?: true }) => {

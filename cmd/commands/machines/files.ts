@@ -16,7 +16,7 @@ interface CopyOptions extends ClusterOptions {
 }
 
 export function configureFiles(command: Command): void {
-  const example = 'ringset files move --s3 https://s3.example.com/bucket --s3-key key.txt'
+  const example = 'ringset deploy files move --s3 https://s3.example.com/bucket --s3-key key.txt'
   withExample(command, example)
   const move = command
     .command('move')
@@ -35,7 +35,7 @@ export function configureFiles(command: Command): void {
     .argument('<folder>', 'the former store')
     .requiredOption('-c, --config <file>', 'configuration with the new store')
     .option('--finish', 'when all nodes use the new store: also check it, and empty the folder')
-  withCluster(copy, 'ringset files copy .ringset/files -c new.yaml').action(run)
+  withCluster(copy, 'ringset deploy files copy .ringset/files -c new.yaml').action(run)
 }
 
 async function run(folder: string, options: CopyOptions): Promise<void> {

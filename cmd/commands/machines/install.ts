@@ -91,5 +91,8 @@ async function run(
   promiseLines(deployment.promises).forEach(printText)
   print(`The cluster runs at ${deployment.publicUrl}.`)
   if (link) print(`Open this link to choose the password of ${admin}:\n${link}`)
-  else print('Nodes that ran before use a changed configuration or program after `ringset roll`.')
+  else
+    print(
+      'Nodes that ran before use a changed configuration or program after `ringset node restart`.'
+    )
 }

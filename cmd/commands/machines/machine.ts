@@ -36,7 +36,7 @@ export interface ChangeOptions extends MaintenanceOptions, SiteOptions, StoreOpt
 }
 
 export function configureMachine(command: Command): void {
-  const example = 'ringset machine add b.example.com,c.example.com --seaweedfs'
+  const example = 'ringset deploy machine add b.example.com,c.example.com --seaweedfs'
   withExample(command, example)
   const adding = command
     .command('add')
@@ -52,22 +52,24 @@ export function configureMachine(command: Command): void {
     .argument('<old>', 'its host in the configuration; several with commas', hostList)
     .argument('<new>', 'names or addresses, with commas', hostList)
     .option('--site <name>', 'their data centre (default: that of the old ones)', siteName)
-  withChange(withStore(replacing), 'ringset machine replace c.example.com d.example.com').action(
-    (remove: string[], add: string[], options: ChangeOptions) =>
-      change(`deploy machine replace ${remove} ${add}`, { add, remove }, options)
+  withChange(
+    withStore(replacing),
+    'ringset deploy machine replace c.example.com d.example.com'
+  ).action((remove: string[], add: string[], options: ChangeOptions) =>
+    change(`deploy machine replace ${remove} ${add}`, { add, remove }, options)
   )
   const removing = command
     .command('remove')
     .description('give the work of a machine, running or lost, to the others')
     .argument('<hosts>', 'hosts in the configuration, with commas', hostList)
-  withChange(removing, 'ringset machine remove d.example.com').action(
+  withChange(removing, 'ringset deploy machine remove d.example.com').action(
     (remove: string[], options: ChangeOptions) =>
       change(`deploy machine remove ${remove}`, { add: [], remove }, options)
   )
   const spreading = command
     .command('rebalance')
     .description('spread the replicas and the store for files over the sites')
-  withChange(spreading, 'ringset machine rebalance').action((options: ChangeOptions) =>
+  withChange(spreading, 'ringset deploy machine rebalance').action((options: ChangeOptions) =>
     change('deploy machine rebalance', { add: [], remove: [] }, options)
   )
 }

@@ -70,7 +70,7 @@ export function configureUpgrade(command: Command): void {
   withCluster(
     withProgramChoice(withRestartOptions(command)),
     'ringset upgrade --dry-run',
-    'ringset upgrade --machines a.example.com',
+    'ringset upgrade --hosts a.example.com',
     'ringset upgrade',
     'ringset upgrade --rollback ringset-3.0.0-linux-x64',
     'ringset upgrade --finalize'

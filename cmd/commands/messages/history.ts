@@ -35,7 +35,7 @@ export function configureHistory(command: Command): void {
         .conflicts('from')
     )
     .option('--limit <n>', 'maximum number of messages', wholeNumber(1, 1000), 50)
-  withCluster(command, 'ringset history --as ann --with bob --limit 20')
+  withCluster(command, 'ringset chat history --as ann --with bob --limit 20')
   command.action((options: HistoryOptions) => history(options))
 }
 

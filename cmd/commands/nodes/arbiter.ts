@@ -7,9 +7,9 @@ import type { Command } from 'commander'
 import { addMemberCommands } from '../../replica-changes.ts'
 
 export function configureArbiter(command: Command): void {
-  withExample(command, 'ringset arbiter list', 'ringset arbiter add --node m4')
+  withExample(command, 'ringset node arbiter list', 'ringset node arbiter add --node m4')
   const list = command.command('list').description('show the arbiters and their progress')
-  withCluster(list, 'ringset arbiter list')
+  withCluster(list, 'ringset node arbiter list')
   list.action((options: ClusterOptions) => withControl(options, control => show(control, options)))
   addMemberCommands(command, 'arbiter')
 }

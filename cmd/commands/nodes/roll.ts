@@ -17,11 +17,11 @@ import {
 export function configureRoll(command: Command): void {
   withCluster(
     withRestartOptions(command.argument('[ids...]', 'the nodes (default: all)')),
-    'ringset roll',
-    'ringset roll s1-a',
-    'ringset roll --machines a.example.com',
-    'ringset roll --connect m1:7011,m2:7011 --credential ./credential',
-    `ringset roll --exec 'kubectl delete pod \${RINGSET_HOST%%.*}'`
+    'ringset node restart',
+    'ringset node restart s1-a',
+    'ringset node restart --hosts a.example.com',
+    'ringset node restart --connect m1:7011,m2:7011 --credential ./credential',
+    `ringset node restart --exec 'kubectl delete pod \${RINGSET_HOST%%.*}'`
   )
   command.action((ids: string[], options: RestartOptions) =>
     atTarget(command, target =>

@@ -30,9 +30,9 @@ export function configureTop(command: Command): void {
     .option('--count <n>', 'number of samples (default: until Ctrl-C)', wholeNumber(1, 1_000_000))
   withCluster(
     command,
-    'ringset top',
-    'ringset top --interval 10 >> top.log',
-    'ringset top --json --count 1'
+    'ringset node top',
+    'ringset node top --interval 10 >> top.log',
+    'ringset node top --json --count 1'
   )
   command.action((options: TopOptions) => withControl(options, control => top(control, options)))
 }

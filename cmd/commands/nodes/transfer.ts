@@ -29,7 +29,7 @@ function windowSeconds(text: string): number {
 }
 
 export function configureTransfer(command: Command): void {
-  withExample(command, 'ringset transfer drain s1-t1', 'ringset transfer undrain s1-t1')
+  withExample(command, 'ringset node gateway drain s1-t1', 'ringset node gateway undrain s1-t1')
   const drain = command
     .command('drain <id>')
     .description(
@@ -46,12 +46,12 @@ export function configureTransfer(command: Command): void {
       wholeNumber(0, 1_000_000)
     )
     .option('--force', 'drain even if no other gateway of the set is up')
-  withCluster(drain, 'ringset transfer drain s1-t1 --over 60')
+  withCluster(drain, 'ringset node gateway drain s1-t1 --over 60')
   drain.action((id: string, options: DrainOptions) => runDrain(id, options))
   const undrain = command
     .command('undrain <id>')
     .description('cancel the drain of a gateway: it accepts clients again')
-  withCluster(undrain, 'ringset transfer undrain s1-t1')
+  withCluster(undrain, 'ringset node gateway undrain s1-t1')
   undrain.action(async (id: string, options: ClusterOptions) => {
     report(
       options,
@@ -73,7 +73,7 @@ async function runDrain(id: string, options: DrainOptions): Promise<void> {
   ).finally(() => view.end())
   report(options, drained)
   if (!options.json)
-    note(`next: ringset node stop ${drained.node}, or ringset transfer undrain ${id}`)
+    note(`next: ringset node stop ${drained.node}, or ringset node gateway undrain ${id}`)
 }
 
 function report({ json }: JsonOptions, done: DrainReport): void {

@@ -13,20 +13,20 @@ interface DrainOptions extends ClusterOptions {
 }
 
 export function configureZone(command: Command): void {
-  withExample(command, 'ringset zone drain east', 'ringset zone undrain east')
+  withExample(command, 'ringset node zone drain east', 'ringset node zone undrain east')
   const drain = command
     .command('drain <name>')
     .description('move leaders, connections and background work out of a zone, and keep them away')
     .option('--dry-run', 'show the plan, and change nothing')
     .option('--force', 'drain even if the other zones cannot do all its work')
-  withCluster(drain, 'ringset zone drain east --dry-run')
+  withCluster(drain, 'ringset node zone drain east --dry-run')
   drain.action((name: string, options: DrainOptions) =>
     options.dryRun ? runPlan(name, options) : runDrain(name, options)
   )
   const undrain = command
     .command('undrain <name>')
     .description('end the drain of a zone: work returns to it gradually')
-  withCluster(undrain, 'ringset zone undrain east')
+  withCluster(undrain, 'ringset node zone undrain east')
   undrain.action(async (name: string, options: ClusterOptions) => {
     const done = await withControl(options, control => new ZoneOperator(control).undrain(name))
     if (options.json) printJson(done)
@@ -60,7 +60,7 @@ async function runDrain(name: string, options: DrainOptions): Promise<void> {
   print(
     `zone ${name} ${state}: no leader, connection or export is left, ${done.seconds.toFixed(1)} s`
   )
-  note(`next: ringset zone undrain ${name}`)
+  note(`next: ringset node zone undrain ${name}`)
 }
 
 function printPlan({ zone, nodes, work, obstacles }: DrainPlan): void {

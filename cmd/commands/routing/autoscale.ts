@@ -38,7 +38,11 @@ export function configureAutoscale(command: Command): void {
     .option('--command <command>', 'shell command that provides and removes nodes and machines')
     .option('-c, --config <file>', 'configuration file, for a cluster that `up` did not start')
     .option('--credential <file>', 'credential file for --config (default: the one in --data)')
-  withExample(withJson(withFoundData(command)), 'ringset autoscale', 'ringset autoscale --apply')
+  withExample(
+    withJson(withFoundData(command)),
+    'ringset set autoscale',
+    'ringset set autoscale --apply'
+  )
   command.action((options: Options) => {
     const deployed =
       options.data === installed.data ? installed.config : join(options.data, 'cluster.yaml')

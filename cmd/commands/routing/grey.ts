@@ -30,9 +30,9 @@ interface SetOptions extends ClusterOptions {
 export function configureGrey(command: Command): void {
   withExample(
     command,
-    'ringset grey set 1.2.0 --percent 5',
-    'ringset grey promote 1.2.0',
-    'ringset grey undo 1.2.0'
+    'ringset app canary set 1.2.0 --percent 5',
+    'ringset app canary promote 1.2.0',
+    'ringset app canary undo 1.2.0'
   )
   const set = command
     .command('set')
@@ -42,31 +42,39 @@ export function configureGrey(command: Command): void {
     .option('--uids <uids>', 'uids, separated by commas', names)
     .option('--prefix <prefixes>', 'prefixes of uids, separated by commas', names)
     .option('--tenant <tenants>', 'tenants, separated by commas; their prefixes are used', names)
-  withCluster(set, 'ringset grey set 1.2.0 --percent 5', 'ringset grey set 1.2.0 --uids ann,bob')
+  withCluster(
+    set,
+    'ringset app canary set 1.2.0 --percent 5',
+    'ringset app canary set 1.2.0 --uids ann,bob'
+  )
   set.action((version: string, options: SetOptions) => runSet(version, options))
   const list = command
     .command('list')
     .description('show the rules, and the handlers and logic services of each version')
-  withCluster(list, 'ringset grey list')
+  withCluster(list, 'ringset app canary list')
   list.action((options: ClusterOptions) => runList(options))
   const undo = command
     .command('undo')
     .argument('[version]', 'version of the rule (default: that of the only rule)')
     .description('remove a rule at once, and reject its version of handlers')
-  withCluster(undo, 'ringset grey undo 1.2.0')
+  withCluster(undo, 'ringset app canary undo 1.2.0')
   undo.action((version: string | undefined, options: ClusterOptions) => runUndo(version, options))
   const promote = command
     .command('promote')
     .argument('<version>', 'version of running instances')
     .argument('[name]', 'only the handlers NAME and NAME.* (default: all of this version)')
     .description('make a version of handlers the stable one, and remove its rule')
-  withCluster(promote, 'ringset grey promote 1.2.0', 'ringset grey promote 1.2.0 orders')
+  withCluster(
+    promote,
+    'ringset app canary promote 1.2.0',
+    'ringset app canary promote 1.2.0 orders'
+  )
   promote.action(runPromote)
   const forget = command
     .command('forget')
     .argument('<name>', 'the handlers NAME and NAME.*')
     .description('remove the stable version of retired handlers, which ends their alert')
-  withCluster(forget, 'ringset grey forget orders')
+  withCluster(forget, 'ringset app canary forget orders')
   forget.action(runForget)
 }
 
@@ -87,7 +95,7 @@ async function runPromote(
       const of = prefix === undefined ? '' : ` of ${prefix}`
       throw new RingsetError(
         'USAGE',
-        `no instance${of} has version ${version}: see \`ringset grey list\``
+        `no instance${of} has version ${version}: see \`ringset app canary list\``
       )
     }
     const operator = new GreyOperator(control)
@@ -234,7 +242,7 @@ async function runUndo(given: string | undefined, options: ClusterOptions): Prom
   const stable = servicesOf(figures.filter(({ isStable }) => isStable))
   if (stable.length > 0) {
     note(
-      `${version} is the stable version of ${briefly(stable)}. To roll back, run \`ringset grey promote\` with the earlier version`
+      `${version} is the stable version of ${briefly(stable)}. To roll back, run \`ringset app canary promote\` with the earlier version`
     )
   }
 }

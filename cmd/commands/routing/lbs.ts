@@ -28,7 +28,7 @@ export function configureLbs(command: Command): void {
     .option('--sdk <version>', 'version of its SDK (default: older than any other)', sdkVersion, '')
     .option('--environment <label>', 'its environment label', '')
     .option('--schemes <list>', 'schemes of the addresses that it can use', 'ws,wss')
-  withCluster(explain, 'ringset lbs explain --uid ann --ip 10.1.2.3')
+  withCluster(explain, 'ringset route gateways --uid ann --ip 10.1.2.3')
   explain.action((options: ExplainOptions) => run(options))
 }
 

@@ -31,7 +31,7 @@ interface RemoveOptions extends PinOptions {
 }
 
 export function configurePin(command: Command): void {
-  withExample(command, 'ringset pin add ann --set s2', 'ringset pin list')
+  withExample(command, 'ringset set pin add ann --set s2', 'ringset set pin list')
   const add = command
     .command('add')
     .description('pin the slot of a user or group, or the slots of a tenant, to a set')
@@ -39,7 +39,7 @@ export function configurePin(command: Command): void {
     .option('--dry-run', 'print the plan and change nothing')
     .option('--no-wait', 'return as soon as the moves have started')
   withPinned(add)
-  withCluster(add, 'ringset pin add ann --set s2', 'ringset pin add --tenant acme --set s2')
+  withCluster(add, 'ringset set pin add ann --set s2', 'ringset set pin add --tenant acme --set s2')
   add.action((uid: string | undefined, options: AddOptions) =>
     runAdd(pinnedOf(uid, options), options)
   )
@@ -49,14 +49,14 @@ export function configurePin(command: Command): void {
     .option('--now', 'move the slots back now instead of at the next rebalance')
     .option('--no-wait', 'with --now: return as soon as the moves have started')
   withPinned(remove)
-  withCluster(remove, 'ringset pin remove ann', 'ringset pin remove ann --now')
+  withCluster(remove, 'ringset set pin remove ann', 'ringset set pin remove ann --now')
   remove.action((uid: string | undefined, options: RemoveOptions) =>
     runRemove(pinnedOf(uid, options), options)
   )
   const list = command
     .command('list')
     .description('show all pins and tenants, and the sets of their slots')
-  withCluster(list, 'ringset pin list')
+  withCluster(list, 'ringset set pin list')
   list.action((options: PinOptions) => runList(options))
 }
 
@@ -115,7 +115,7 @@ async function runRemove(pinned: Pinned, options: RemoveOptions): Promise<void> 
   const what = report.changed ? 'is no longer pinned' : 'was not pinned'
   print(`${paint(nameOf(report), 'bold')} ${what}: ${rangeText(report)}`)
   for (const line of whereLines(report)) print(line)
-  if (!now) note('`ringset slot rebalance` moves slots without a pin to their sets in the ring')
+  if (!now) note('`ringset set slot rebalance` moves slots without a pin to their sets in the ring')
 }
 
 async function runList(options: PinOptions): Promise<void> {

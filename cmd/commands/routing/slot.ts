@@ -28,10 +28,10 @@ interface MoveOptions extends ClusterOptions, MovePace {
   readonly wait?: boolean
 }
 
-const hint = '`ringset status` shows them, `ringset slot abort` aborts them'
+const hint = '`ringset status` shows them, `ringset set slot abort` aborts them'
 
 export function configureSlot(command: Command): void {
-  withExample(command, 'ringset slot move 3..20 s2', 'ringset slot rebalance --dry-run')
+  withExample(command, 'ringset set slot move 3..20 s2', 'ringset set slot rebalance --dry-run')
   const move = command
     .command('move')
     .argument('<slots>', '17, 3..20 or 1,5,9..12', parseSlots)
@@ -40,7 +40,7 @@ export function configureSlot(command: Command): void {
     .option('--dry-run', 'print the plan and change nothing')
     .option('--no-wait', 'return as soon as the moves have started')
   withPace(move, 'all of them')
-  withCluster(move, 'ringset slot move 17 s2', 'ringset slot move 1,5,9..12 s2 --dry-run')
+  withCluster(move, 'ringset set slot move 17 s2', 'ringset set slot move 1,5,9..12 s2 --dry-run')
   move.action((slots: number[], set: string, options: MoveOptions) =>
     carry(options, operator => operator.plan(slots, set), {
       atOnce: options.atOnce,
@@ -52,14 +52,18 @@ export function configureSlot(command: Command): void {
     .command('abort')
     .argument('[slots]', 'slots that are moving (default: all)', parseSlots)
     .description('abort moves: the slots stay in their present sets')
-  withCluster(abort, 'ringset slot abort', 'ringset slot abort 17')
+  withCluster(abort, 'ringset set slot abort', 'ringset set slot abort 17')
   abort.action((slots: number[] | undefined, options: ClusterOptions) => runAbort(slots, options))
   const rebalance = command
     .command('rebalance')
     .description('move slots until each set has its share by weight')
     .option('--dry-run', 'print the plan and change nothing')
   withPace(rebalance)
-  withCluster(rebalance, 'ringset slot rebalance --dry-run', 'ringset slot rebalance --at-once 4')
+  withCluster(
+    rebalance,
+    'ringset set slot rebalance --dry-run',
+    'ringset set slot rebalance --at-once 4'
+  )
   rebalance.action((options: MoveOptions) =>
     carry(options, operator => operator.planRebalance(), {
       atOnce: options.atOnce,

@@ -48,7 +48,12 @@ export function configureTable(command: Command): void {
     )
     .addOption(new Option('--watch', 'show how each new epoch reaches each node').conflicts('diff'))
     .option('--seconds <n>', 'with --watch: end after this time', wholeTime('s', 1, 86_400))
-  withCluster(command, 'ringset table', 'ringset table --diff', 'ringset table --watch')
+  withCluster(
+    command,
+    'ringset route table',
+    'ringset route table --diff',
+    'ringset route table --watch'
+  )
   command.action((options: TableOptions) => {
     if (options.seconds !== undefined && !options.watch) {
       throw new RingsetError('USAGE', '--seconds needs --watch')
@@ -159,7 +164,8 @@ function describe(table: RoutingTable): string[] {
     ...(table.placements ?? []).map(placementText),
     ...pins.map(pin => `pin ${pin.match} ${pin.value} → ${pin.setId}`),
     ...grey.map(
-      ({ version }) => `a rule for logic services of version ${version}: see \`ringset grey list\``
+      ({ version }) =>
+        `a rule for logic services of version ${version}: see \`ringset app canary list\``
     )
   ]
 }

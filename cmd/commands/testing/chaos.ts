@@ -501,8 +501,8 @@ async function stoppable<T>(
 }
 
 /**
- * Restarts the nodes as `ringset roll --sets` does: all nodes of the sets that have a role on
- * `nodes`.
+ * Restarts the nodes as `ringset node restart --set` does: all nodes of the sets that have a role
+ * on `nodes`.
  */
 const rollNodes: RollWork = async (cluster, nodes, signal, local) => {
   const { config, control } = cluster

@@ -40,7 +40,7 @@ function run(...words: string[]): void {
 /** More than one chunk of the reader. */
 const good = makeHistory({ seed: 1, operations: 3_000, users: 6, sessions: 6 })
 
-describe('ringset check', () => {
+describe('ringset chaos check', () => {
   it('passes a good history of several megabytes', () => {
     check(good, '--json')
     expect(JSON.parse(printed)).toMatchObject({ verdict: 'pass', lines: good.length })

@@ -18,7 +18,7 @@ export function configureCheck(command: Command): void {
   command
     .argument('<file>', 'history of a run (see docs/reference/history-format.md)')
     .option('--skip <check>', 'skip a check; may be repeated', collectJudge, [])
-  withExample(withJson(command), 'ringset check report/history.jsonl')
+  withExample(withJson(command), 'ringset chaos check report/history.jsonl')
   command.action((file: string, options: CheckOptions) => check(file, options))
 }
 

@@ -4,7 +4,7 @@ import { runLab } from '@ringset/verify/lab/lab.ts'
 import type { Command } from 'commander'
 
 export function configureLab(command: Command): void {
-  withExample(withFoundData(command), 'ringset lab')
+  withExample(withFoundData(command), 'ringset chaos lab')
   command.action(async ({ data }: DataOptions) => {
     // Test users may still wait for a cluster that has stopped. The delay lets an error be printed.
     const exitSoon = () => setTimeout(() => process.exit(), 100).unref()

@@ -82,7 +82,7 @@ export function configureSim(command: Command): void {
     )
     .option(
       '--save-history <file>',
-      'write the history of the run to a file, for ringset check; needs --seed'
+      'write the history of the run to a file, for ringset chaos check; needs --seed'
     )
     .option(
       '--faults <numbers>',
@@ -99,10 +99,10 @@ export function configureSim(command: Command): void {
     .option('--no-shrink', 'do not reduce a failing run')
   withExample(
     withJson(command),
-    'ringset sim --seeds 1..100',
-    'ringset sim --minutes 60 --keep failures',
-    'ringset sim --seed 42 --trace',
-    'ringset sim --seed 42 --message 100'
+    'ringset chaos sim --seeds 1..100',
+    'ringset chaos sim --minutes 60 --report failures',
+    'ringset chaos sim --seed 42 --trace',
+    'ringset chaos sim --seed 42 --message 100'
   )
   command.action((options: SimCommandOptions) => sim(options))
 }
@@ -208,7 +208,7 @@ function keepFailure(
 }
 
 function replayOf({ seed, faultMs, faults, swarm }: SimOptions): string {
-  const words = [`ringset sim --seed ${seed} --seconds ${faultMs / 1_000}`]
+  const words = [`ringset chaos sim --seed ${seed} --seconds ${faultMs / 1_000}`]
   if (faults !== undefined) words.push(`--faults ${faults.join(',') || 'none'}`)
   if (swarm !== undefined) words.push(`--world '${JSON.stringify(swarm)}'`)
   return `${words.join(' ')} --no-shrink --trace`

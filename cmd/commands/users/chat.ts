@@ -28,8 +28,8 @@ export function configureChat(command: Command): void {
   withConversation(command)
   withExample(
     withTarget(command),
-    'ringset chat --as ann --with bob',
-    'ringset chat --as ann --group team'
+    'ringset chat open --as ann --with bob',
+    'ringset chat open --as ann --group team'
   )
   command.action((options: ConversationOptions) => chat(options))
 }

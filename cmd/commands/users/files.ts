@@ -71,7 +71,7 @@ export function configureDownload(command: Command): void {
   command
     .argument('<msgid>', 'the message', msgidArgument)
     .option('-o, --output <dir>', 'folder for the files', '.')
-  withCluster(withConversation(command), 'ringset message download 7 --as bob --with ann')
+  withCluster(withConversation(command), 'ringset chat download 7 --as bob --with ann')
   command.action(async (msgid: number, options: DownloadOptions) => {
     const work = (client: BasicClient) =>
       download(client, sessionOf(options), msgid, options.output)

@@ -12,7 +12,7 @@ export function configureRequest(command: Command): void {
     .argument('<name>', 'name of the handler, such as orders.cancel')
     .argument('[data]', 'a JSON value (default: null)')
     .requiredOption('--as <uid>', 'the user who sends it')
-  withCluster(command, `ringset request orders.cancel '{"order": 17}' --as ann`)
+  withCluster(command, `ringset app request orders.cancel '{"order": 17}' --as ann`)
   command.action(async (name: string, text: string | undefined, options: RequestOptions) => {
     const request = { uid: options.as, device: 'cli', name, data: parsed(text ?? 'null') }
     const { result } = await withApi(options, api => api.request(request)).catch(withReason)

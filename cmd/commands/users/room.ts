@@ -37,7 +37,11 @@ interface SetOptions extends ClusterOptions {
 }
 
 export function configureRoom(command: Command): void {
-  withExample(command, 'ringset room listen lobby --as bob', 'ringset room set lobby --backlog 50')
+  withExample(
+    command,
+    'ringset group room listen lobby --as bob',
+    'ringset group room set lobby --backlog 50'
+  )
   const listen = command
     .command('listen <name>')
     .alias('join')
@@ -45,16 +49,16 @@ export function configureRoom(command: Command): void {
     .requiredOption('--as <uid>', 'uid of the listener')
     .option('--count <n>', 'stop after this number of messages', wholeNumber(1, 1_000_000_000))
     .option('--timeout <seconds>', 'stop after this time; fail if --count was not reached', seconds)
-  withCluster(listen, 'ringset room listen lobby --as bob').action(listenTo)
+  withCluster(listen, 'ringset group room listen lobby --as bob').action(listenTo)
   const send = command
     .command('send <name> <text>')
     .description('send one message to a room')
     .requiredOption('--as <uid>', 'uid of the sender')
-  withCluster(send, 'ringset room send lobby --as ann "hello"').action(sendTo)
+  withCluster(send, 'ringset group room send lobby --as ann "hello"').action(sendTo)
   const show = command
     .command('show <name>')
     .description('show the listeners and the settings of a room')
-  withCluster(show, 'ringset room show lobby').action(showRoom)
+  withCluster(show, 'ringset group room show lobby').action(showRoom)
   const uids = (text: string): string[] => text.split(',')
   const set = command
     .command('set <name>')
@@ -64,7 +68,7 @@ export function configureRoom(command: Command): void {
     .option('--ban <uids>', 'users who may neither listen nor send, separated by commas', uids)
     .option('--unban <uids>', 'users whose ban ends', uids)
     .option('--exact', 'ban a uid even if it looks like a mistake for another user')
-  withCluster(set, 'ringset room set lobby --backlog 50 --ban eve').action(setRoom)
+  withCluster(set, 'ringset group room set lobby --backlog 50 --ban eve').action(setRoom)
 }
 
 async function listenTo(name: string, options: ListenOptions): Promise<void> {

@@ -36,8 +36,8 @@ export function configureSearch(command: Command): void {
     .option('--limit <n>', 'maximum number of messages', wholeNumber(1, 10_000), 20)
   withCluster(
     command,
-    'ringset search --as ann lunch friday',
-    'ringset search --as ann --group team --files'
+    'ringset chat search --as ann lunch friday',
+    'ringset chat search --as ann --group team --files'
   )
   command.action((words: string[], options: SearchOptions) => search(words.join(' '), options))
 }

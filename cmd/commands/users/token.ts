@@ -16,7 +16,7 @@ export function configureToken(command: Command): void {
       wholeTime('s', 1, 365 * daySeconds),
       daySeconds
     )
-  withCluster(command, 'ringset token ann', 'ringset token bot-7 --ttl 3600 --json')
+  withCluster(command, 'ringset user token ann', 'ringset user token bot-7 --ttl 3600 --json')
   command.action((uid: string, options: TokenOptions) => token(uid, options))
 }
 

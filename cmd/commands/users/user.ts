@@ -115,7 +115,7 @@ function changeText(
   const ended = `${connections} ${connections === 1 ? 'connection' : 'connections'} closed`
   if (change === 'kick') return `${uid}: ${ended}`
   if (change === 'sign-out' && isBotUid(uid)) {
-    return `the key of ${uid} is revoked; \`ringset bot update ${uid} --new-key\` makes a new one`
+    return `the key of ${uid} is revoked; \`ringset app bot update ${uid} --new-key\` makes a new one`
   }
   if (change === 'sign-out') return `${uid} is signed out: ${ended}`
   return `${uid} is banned${changed ? '' : ' already'}: ${ended}`

@@ -41,7 +41,9 @@ export function busiestFigureLines(figures: readonly HandlerFigureView[]): strin
   const shown = new Set(ranked.slice(0, busiestRows))
   const omitted = figures.length - shown.size
   const lines = figureLines(figures.filter(row => shown.has(row)))
-  return omitted === 0 ? lines : [...lines, `and ${omitted} more: \`ringset grey list\` shows all`]
+  return omitted === 0
+    ? lines
+    : [...lines, `and ${omitted} more: \`ringset app canary list\` shows all`]
 }
 
 function errorsText({ outcomes }: HandlerFigureView): string {

@@ -110,6 +110,7 @@ it('all devices ring, one wins, and only its pieces pass, in a bounded ring', as
   // Three calls of ann, and one of cy.
   expect((await reader.conversations()).items.map(({ unread }) => unread)).toEqual([3, 1])
   const { stdout } = await new CommandLine(test.directory, test.directory).run(
+    'app',
     'events',
     'list',
     '--from',

@@ -409,6 +409,7 @@ it('the command fails if it drops history', async () => {
   const cli = new CommandLine(cluster.directory, cluster.directory, patient.timeout)
   const path = join(cluster.directory, 'export.zip')
   const { code, stdout, stderr } = await cli.run(
+    'user',
     'import',
     'slack',
     path,

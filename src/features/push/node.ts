@@ -24,7 +24,7 @@ export const push: NodeFeature = {
       severity: 'warning',
       alertMinutes: 10,
       remedy:
-        'allow it to resolve names and to open HTTPS connections; `push_failed` in the log has the reason, and `ringset push test UID` tries again',
+        'allow it to resolve names and to open HTTPS connections; `push_failed` in the log has the reason, and `ringset user push test UID` tries again',
       ...perNode(({ metrics }) => metrics.push_failing && 'cannot deliver push notifications')
     }
   }),

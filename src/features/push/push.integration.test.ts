@@ -58,7 +58,7 @@ it('notifies offline devices by Web Push and by an event', async () => {
   expect(endpoint.payloadsOf('laptop')).toMatchObject([{ from: 'ann', text: 'hello', unread: 1 }])
 
   const list = await eventually('the event', 20_000, () =>
-    ringset('events', 'list', '--from', 'oldest', '--type', 'push.requested')
+    ringset('app', 'events', 'list', '--from', 'oldest', '--type', 'push.requested')
   )
   expect(list.data).toMatchObject({
     uid: 'bob',
@@ -67,7 +67,7 @@ it('notifies offline devices by Web Push and by an event', async () => {
     payload: { msgid: 1 }
   })
   expect(list.data.payload).not.toHaveProperty('text')
-  expect(await ringset('push', 'test', 'bob')).toMatchObject([
+  expect(await ringset('user', 'push', 'test', 'bob')).toMatchObject([
     { result: 'sent' },
     { result: 'skipped' }
   ])
@@ -96,7 +96,7 @@ it('the command line sets quiet hours, and reads a thread that has notified', as
   expect(shown).toMatchObject([{ replies: 1 }, { body: 'reply', thread: msgid }])
   expect(await bob.threads()).toMatchObject([{ unread: 0 }])
   const quiet = ['22:00-07:00', '--weekdays', 'sat,sun', '--time-zone', 'europe/berlin']
-  expect(await ringset('push', 'quiet', 'bob', ...quiet)).toMatchObject({
+  expect(await ringset('user', 'push', 'quiet', 'bob', ...quiet)).toMatchObject({
     hours: { to: '07:00', timeZone: 'Europe/Berlin', days: ['sat', 'sun'], keepsTimeZone: true }
   })
   await bob.setNotifyLevel('nothing')

@@ -26,7 +26,7 @@ async function edited(store: InitOptions['store'], file: string, from: RegExp, t
 }
 
 it.each([
-  [/\/mnt\/files/, '/mnt/other', 'ringset files move'],
+  [/\/mnt\/files/, '/mnt/other', 'ringset deploy files move'],
   [/(?<=router, set: s1, replica: )3/, '4', 'keeps its number']
 ])('the edit of %s to %s needs consent', async (from, to, text) => {
   const check = await edited(folder, 'cluster.yaml', from, to)

@@ -88,8 +88,8 @@ function idleReplicas(facts: Facts): Finding[] {
         return warn('replicas', `${who} was removed`, 'remove its role from the configuration')
       }
       const remedy = set
-        ? `run ringset router add ${set} --node ${node}, or ringset set add for a new set`
-        : `run ringset arbiter add --node ${node}`
+        ? `run ringset set replica add ${set} --node ${node}, or ringset set add for a new set`
+        : `run ringset node arbiter add --node ${node}`
       return role === 'waiting' ? warn('replicas', `${who} is waiting to be added`, remedy) : []
     })
   )

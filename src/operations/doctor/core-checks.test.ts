@@ -14,7 +14,7 @@ it('reports a saturated process beside idle cores, with the command for its kind
   expect(check({})?.text).toMatch(/^node m1 was saturated for 30 s .* 6 idle cores$/)
   expect(check({})?.remedy).toContain('`ringset set add`')
   expect(check({}, { configurationId: 'c' })?.remedy).toContain('`ringset set add --processes set`')
-  expect(check({}, { configurationId: 'c', routers: [] })?.remedy).toContain('machine add')
+  expect(check({}, { configurationId: 'c', routers: [] })?.remedy).toContain('deploy machine add')
   expect(check({}, { supervisor: 'kubernetes' })?.remedy).toContain('`cores`')
 })
 

@@ -61,7 +61,7 @@ function remedyFor({
   supervisor
 }: NodeStatus): string {
   if (routers.length + transfers.length + logics.length === 0) {
-    const how = configurationId ? ': `ringset machine add HOST`' : ''
+    const how = configurationId ? ': `ringset deploy machine add HOST`' : ''
     return `it serves no set, so spread its requests over more entry points or API nodes${how}`
   }
   const how =

@@ -7,7 +7,8 @@ import { expiry, renewRemedy } from '@ringset/server/services/health/security-ch
 import { loadCredential, Pki } from '@ringset/server/services/pki/pki.ts'
 import { fail, orOk, warn } from './finding.ts'
 
-const copyRemedy = 'copy it from another machine of the cluster, or from where `pki init` ran'
+const copyRemedy =
+  'copy it from another machine of the cluster, or from where `deploy pki init` ran'
 
 /** The presence, permissions, content and expiry of the secret and the credentials of a folder. */
 export function secretFiles(folder: DataFolder): Finding[] {

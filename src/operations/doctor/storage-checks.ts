@@ -61,7 +61,7 @@ function cacheChecks(id: string, { metrics, routers }: NodeStatus): Finding[] {
 function remedyFor(cacheBytes: number, neededBytes: number): string {
   if (cacheBytes >= cacheBytesMax) return 'add a set, or give each router a node of its own'
   const wantedBytes = Math.min(powerOfTwo(Math.max(neededBytes, cacheBytes + 1)), cacheBytesMax)
-  return `if the machine has the memory, raise \`storage.cacheBytes\` from ${mebibytes(cacheBytes)} to ${mebibytes(wantedBytes)}, and restart the nodes with \`ringset roll\``
+  return `if the machine has the memory, raise \`storage.cacheBytes\` from ${mebibytes(cacheBytes)} to ${mebibytes(wantedBytes)}, and restart the nodes with \`ringset node restart\``
 }
 
 /** Rounds up. */

@@ -34,7 +34,7 @@ export async function withFolderLock<T>(folder: DataFolder, work: () => Promise<
   const { rollLockFile } = folder
   // The first try only removes the lock of a dead process.
   if (!tryLock(rollLockFile) && !tryLock(rollLockFile)) {
-    const text = `another \`ringset roll\`, \`ringset set\` or drill is working on ${folder.root}`
+    const text = `another \`ringset node restart\`, \`ringset set\` or drill is working on ${folder.root}`
     throw new RingsetError('ALREADY_RUNNING', text)
   }
   try {

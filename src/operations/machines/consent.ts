@@ -64,7 +64,7 @@ export async function mustKeepPromises(
   const { seaweedfs } = textOf('setup.yaml') === '' ? setup : parseSetup(textOf('setup.yaml'))
   if (seaweedfs && !setup.seaweedfs && storeOf(before) === storeOf(config)) {
     const text =
-      '`files.s3` names SeaweedFS, which would stop without `seaweedfs` in setup.yaml: put that back. For `ringset files move` and other ways to change the store, see docs/operate/files.md'
+      '`files.s3` names SeaweedFS, which would stop without `seaweedfs` in setup.yaml: put that back. For `ringset deploy files move` and other ways to change the store, see docs/operate/files.md'
     throw new RingsetError('CONFIG_INVALID', text)
   }
   const lockout = proxyLockout(before, config)
@@ -75,7 +75,9 @@ export async function mustKeepPromises(
   )
   const gone = setup.seaweedfs ? seaweedfs?.filter(host => !setup.seaweedfs!.includes(host)) : []
   if (former.hasData && gone?.length) {
-    risks.push(`the files on ${gone.join(', ')} are not copied: use \`ringset machine replace\``)
+    risks.push(
+      `the files on ${gone.join(', ')} are not copied: use \`ringset deploy machine replace\``
+    )
   }
   if (!isDeepStrictEqual(before, config)) {
     const table = await withNodes(site, [], async control => (await control.sample()).table)
@@ -95,7 +97,7 @@ const storeOf = ({ files }: ClusterConfig): string =>
 function abandonedFiles(before: ClusterConfig, after: ClusterConfig): string[] {
   if (missingFileStore(before) !== undefined || storeOf(before) === storeOf(after)) return []
   return [
-    `the files stay in ${storeOf(before)}, where users can no longer read them: undo the edit and run \`ringset files move\`, unless you have copied them (docs/operate/files.md#change-the-store)`
+    `the files stay in ${storeOf(before)}, where users can no longer read them: undo the edit and run \`ringset deploy files move\`, unless you have copied them (docs/operate/files.md#change-the-store)`
   ]
 }
 

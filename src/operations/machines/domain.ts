@@ -55,7 +55,8 @@ export async function planDomain(directory: string, request: Request): Promise<P
     notes.push(`First allow redirects to ${url} at your identity provider.`)
   if (hosts.includes(hostOfUrl(present)))
     notes.push(`${hostOfUrl(present)} names a machine, so it must stay in the DNS.`)
-  if (relays.length > 0) notes.push('At the end, update each relay with `ringset relay init`.')
+  if (relays.length > 0)
+    notes.push('At the end, update each relay with `ringset deploy relay init`.')
   if (setup.behind)
     notes.push(`First add this to ${setup.behind}:\n${webServerBlock(setup.behind, url)}`)
   const steps = [

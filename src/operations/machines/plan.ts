@@ -158,7 +158,8 @@ function storeChange(machines: readonly Machine[], setup: Setup, remove: readonl
   if (gone.length > 1 || best.length < 3) {
     throw refusal('SeaweedFS needs three machines, and only one of them can be replaced at a time')
   }
-  // Two members hold a copy of each file. A further `machine rebalance` replaces the next one.
+  // Two members hold a copy of each file. A further `deploy machine rebalance` replaces the next
+  // one.
   const leaving = gone[0] ?? present.findLast(host => !best.includes(host))
   const members = [...present.filter(host => host !== leaving), ...best]
   return { seaweedfs: [...new Set(members)].slice(0, 3), leaving }
@@ -305,7 +306,7 @@ async function notesOf(
       `All groups have their replicas, so ${host} only serves connections until you add a set.`
     )
   if (config.cluster.relays.length > 0)
-    notes.push('At the end, update each relay with `ringset relay init`.')
+    notes.push('At the end, update each relay with `ringset deploy relay init`.')
   return notes
 }
 

@@ -387,7 +387,7 @@ function judged(table: RoutingTable, order: TenantOrder): RoutingTable {
     throw new RingsetError('USAGE', `${tenantRules}; the name "${noTenant}" is reserved`)
   }
   const texts: Partial<Record<typeof next, string>> = {
-    moving: `${table.moves.length} slots are moving; wait for them, or run \`ringset slot abort\``,
+    moving: `${table.moves.length} slots are moving; wait for them, or run \`ringset set slot abort\``,
     unknownSet: `the sets are ${table.sets.map(({ id }) => id).join(', ')}`,
     lastSet: 'no set would be left for the other users; `ringset set add` adds one',
     pinned: 'a pin, or the placement of another tenant, does not allow these sets'

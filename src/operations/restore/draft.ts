@@ -161,7 +161,7 @@ async function moveHosts(
   if (others.length > 0)
     warnings.push(`\`proxies\` in cluster.yaml still trusts ${others.join(', ')}.`)
   if (config.cluster.relays.length > 0)
-    warnings.push('Afterwards, update each relay with `ringset relay init`.')
+    warnings.push('Afterwards, update each relay with `ringset deploy relay init`.')
 }
 
 /** Replaces every key that ringset has generated. Later steps create the ones deleted here. */

@@ -35,7 +35,10 @@ export interface LogicClientOptions {
    * routing table.
    */
   readonly addresses: readonly string[]
-  /** The file that `ringset pki issue backend NAME` has written. A changed file is read again. */
+  /**
+   * The file that `ringset deploy pki issue backend NAME` has written. A changed file is read
+   * again.
+   */
   readonly credentialFile?: string
   /** The content of that file, instead of `credentialFile`. */
   readonly credential?: Uint8Array | string

@@ -28,7 +28,7 @@ export interface ChaosOptions {
   /** If given, the drill's own cluster is not removed. Called with its data folder. */
   readonly onKept?: ((directory: string) => void) | undefined
   readonly onProgress: (progress: ChaosProgress) => void
-  /** Performs a rolling restart, as `ringset roll` does. */
+  /** Performs a rolling restart, as `ringset node restart` does. */
   readonly roll: RollWork
   /** A running cluster; undefined: the drill starts its own cluster and deletes it afterwards. */
   readonly attach?: AttachOptions | undefined

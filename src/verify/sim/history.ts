@@ -19,7 +19,7 @@ const unexpectedErrors: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'INTERNAL'
 ])
 
-/** Records the history of a run in the format of `ringset check`. */
+/** Records the history of a run in the format of `ringset chaos check`. */
 export class SimHistory {
   readonly lines: HistoryLine[] = []
   readonly presence = new PresenceRecorder()

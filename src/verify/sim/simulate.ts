@@ -52,7 +52,7 @@ export interface SimOptions {
   readonly freeze?: ((world: World) => Faults) | undefined
   /** Checks to omit, because they do not know the events of a script. */
   readonly unjudged?: readonly JudgeName[] | undefined
-  /** Gets the history at the end, in the format of `ringset check`. */
+  /** Gets the history at the end, in the format of `ringset chaos check`. */
   readonly history?: ((lines: readonly HistoryLine[]) => void) | undefined
   /** Gets a log of the run, line by line. */
   readonly story?: ((line: string) => void) | undefined

@@ -22,8 +22,8 @@ export const needsEveryMsgid: readonly JudgeName[] = ['contiguity', 'session-log
 const showMsgids = ['send', 'receive', 'latest', 'history']
 
 /**
- * Records a history in the format of `ringset check`. All lines except the newest are stored as
- * compressed text. With millions of objects, garbage collections would stop this process for
+ * Records a history in the format of `ringset chaos check`. All lines except the newest are stored
+ * as compressed text. With millions of objects, garbage collections would stop this process for
  * seconds and distort its measurements.
  */
 export class HistoryRecorder {

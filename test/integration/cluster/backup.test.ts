@@ -140,7 +140,7 @@ it('is healthy and can be rolled while its nodes have the roles of a removed set
   const { config, control } = original.cluster
   const configFile = join(folder, 'original.yaml')
   cpSync(join(original.directory, 'config.yaml'), configFile)
-  await cli.json('set', 'remove', 's3', '-c', configFile)
+  await cli.json('set', 'remove', '--yes', 's3', '-c', configFile)
   const faults = async () => {
     const sample = await control.sample()
     const ofRoll = wholenessFault(config, sample) ?? stopFault(config, sample, 'm1')

@@ -50,11 +50,11 @@ describe.concurrent('the command line', () => {
     const run = <T>(line: string) => cli.json<T>(...line.split(' '))
     const [{ session, files }, { key }] = await Promise.all([
       run<{ session: string; files: Attachment[] }>('send --as dan --to eve --file plan.pdf'),
-      run<{ key: string }>('key create reader --scope messages:read')
+      run<{ key: string }>('app key create reader --scope messages:read')
     ])
     const { id, type } = files[0]!
     expect(type).toBe('application/pdf')
-    await Promise.all([run('message download 1 --as eve --with dan'), run('backup create backup')])
+    await Promise.all([run('chat download 1 --as eve --with dan'), run('backup create backup')])
     expect(readFileSync(join(work, '2-plan.pdf')).equals(bytes)).toBe(true)
 
     const answer = await fetch(`${cluster.apiUrl}/v1/get-file-address`, {
@@ -78,7 +78,7 @@ describe.concurrent('the command line', () => {
     const { client, files } = await cluster.user('fay')
     const file = await files.upload({ to: 'gus' }, picture(), { name: '../.profile' })
     await client.send({ to: 'gus' }, { text: '', files: [file] })
-    await cli.json(...'message download 1 --as gus --with fay -o out'.split(' '))
+    await cli.json(...'chat download 1 --as gus --with fay -o out'.split(' '))
     expect(readdirSync(join(work, 'out'))).toEqual(['_._.profile'])
   })
 

@@ -52,7 +52,7 @@ describe('a set with two nearly full disks', () => {
       await eventually(`${full} leads, and hands the leadership over`, 60_000, async () => {
         if (departuresOf(full) > before) return true
         if (!(await leads())) return false
-        await set.ringset.json('router', 'hand-over', 's1', '--to', replicaOf(full))
+        await set.ringset.json('set', 'replica', 'hand-over', 's1', '--replica', replicaOf(full))
         return false
       })
       await eventually('the one with room leads again', 20_000, leads)

@@ -33,7 +33,7 @@ it('the secret and the authority are replaced under traffic, and users stay sign
   const received: number[] = []
   receiver.on('message', ({ msgid }) => void received.push(msgid))
   await Promise.all([sender.connect(), receiver.connect()])
-  await cli.json('pki', 'issue', 'backend', 'orders')
+  await cli.json('deploy', 'pki', 'issue', 'backend', 'orders')
   const credentialFile = folder.issuedFile('backend', 'orders')
   const oldCredential = readFileSync(credentialFile, 'utf8')
   const addresses = [test.peerAddress('m1')]
@@ -49,13 +49,13 @@ it('the secret and the authority are replaced under traffic, and users stay sign
   traffic.catch(() => {})
 
   for (const step of ['begin', 'switch']) {
-    for (const key of ['secret', 'ca']) await cli.json('pki', 'rotate', key, step)
+    for (const key of ['secret', 'ca']) await cli.json('deploy', 'pki', 'rotate', key, step)
   }
-  await cli.json('pki', 'rotate', 'ca', 'finish')
+  await cli.json('deploy', 'pki', 'rotate', 'ca', 'finish')
   const renewed = (await renew(signedIn.renewal)).body
-  const early = await cli.run('pki', 'rotate', 'secret', 'finish')
+  const early = await cli.run('deploy', 'pki', 'rotate', 'secret', 'finish')
   expect(early.stderr).toContain('ROTATION_OUT_OF_ORDER')
-  await cli.json('pki', 'rotate', 'secret', 'finish', '--force')
+  await cli.json('deploy', 'pki', 'rotate', 'secret', 'finish', '--force')
 
   await expect.poll(async () => (await renew(signedIn.renewal)).status, patience).toBe(401)
   expect((await renew(renewed.renewal)).status).toBe(200)

@@ -95,13 +95,13 @@ describe('a cluster under a supervisor', () => {
       await healthy(first, 'm1 m2 m3')
       const connect = ['--connect', `127.0.0.1:${ports[29]},${addressOf(first)}`]
       for (const n of ['2', '3']) {
-        await done('arbiter', 'add', '--node', `m${n}`, ...connect)
-        await done('router', 'add', 's1', '--node', `m${n}`, ...connect)
-        await done('arbiter', 'promote', n)
-        await done('router', 'promote', 's1', n)
+        await done('node', 'arbiter', 'add', '--node', `m${n}`, ...connect)
+        await done('set', 'replica', 'add', 's1', '--node', `m${n}`, ...connect)
+        await done('node', 'arbiter', 'promote', n)
+        await done('set', 'replica', 'promote', 's1', n)
       }
       start([1, 2, 3].map(n => machine(n)))
-      const rolled = await ringset.json('roll', ...connect)
+      const rolled = await ringset.json('node', 'restart', ...connect)
       expect(rolled).toMatchObject({ left: [], lost: 0, duplicated: 0, errors: 0 })
       expect(supervisor.exits.sort()).toEqual(['m1 75', 'm2 75', 'm3 75'])
       expect(await probe.end()).toMatchObject({ ok: true, findings: [] })
@@ -159,12 +159,12 @@ describe('a cluster under a supervisor', () => {
     rmSync(join(data, 'nodes', 'm1'), { recursive: true })
     start(nodes, 'm4', 'm5')
     const connect = ['--connect', addressOf(added[0]!)]
-    const recovered = await done('recover', '--from', 'm4', '--yes', ...connect)
+    const recovered = await done('recover', '--history-of', 'm4', '--yes', ...connect)
     expect(recovered).toMatchObject({ plans: [{ arbiters: { source: 'sets' } }] })
-    await done('arbiter', 'add', '--node', 'm5', ...connect)
-    await done('arbiter', 'promote', '5', ...connect)
-    await done('arbiter', 'remove', '4', ...connect)
-    await done('router', 'remove', 's1', '1', ...connect)
+    await done('node', 'arbiter', 'add', '--node', 'm5', ...connect)
+    await done('node', 'arbiter', 'promote', '5', ...connect)
+    await done('node', 'arbiter', 'remove', '--yes', '4', ...connect)
+    await done('set', 'replica', 'remove', '--yes', 's1', '1', ...connect)
     const { arbiter } = await healthy(added[1]!, 'm2 m3 m4 m5')
     expect([arbiter.leader, votersOf(arbiter)]).toEqual(['m5', [5]])
     await withControl(added[1]!, async control => {

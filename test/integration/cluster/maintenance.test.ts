@@ -51,7 +51,7 @@ beforeAll(async () => {
     ClusterControl.discover(connect[1]!, readSecrets(data).credential)
   )
   await eventually('it is healthy', 60_000, () =>
-    ringset.json('roll', '--dry-run', '--sets', 's1', ...connect)
+    ringset.json('node', 'restart', '--dry-run', '--set', 's1', ...connect)
   )
 })
 
@@ -68,7 +68,7 @@ it('the holder excludes other maintenance, but neither a recovery nor its own ch
       ['roll', '--without-arbiters', ...connect],
       ['upgrade', ...connect],
       ['set', 'add', 's2', '--config', configFile],
-      ['router', 'remove', 's1', '3', '--accept-risk', ...connect],
+      ['set', 'replica', 'remove', '--yes', 's1', '3', '--accept-risk', ...connect],
       ['chaos', 'run', 'leader-kill', '--attach', '--accept-outages', ...connect]
     ]) {
       const { stderr } = await ringset.run(...words)
@@ -76,7 +76,7 @@ it('the holder excludes other maintenance, but neither a recovery nor its own ch
     }
     await ringset.json('recover', ...connect)
     for (const [name, value] of Object.entries(leaseEnvironment())) vi.stubEnv(name, value)
-    await ringset.json('upgrade', '--sets', 's1', ...connect).finally(vi.unstubAllEnvs)
+    await ringset.json('upgrade', '--set', 's1', ...connect).finally(vi.unstubAllEnvs)
     expect((await changeLease('other', false))?.description).toContain('a test')
   })
   expect(await changeLease('other', true)).toBeUndefined()
@@ -92,7 +92,7 @@ it('a holder that has lost the lease stops no node', async () => {
 })
 
 it('the lease of a killed command is free at once on its machine', async () => {
-  await ringset.run('roll', '--sets', 's1', '--exec', 'kill -9 $PPID', ...connect)
+  await ringset.run('node', 'restart', '--set', 's1', '--exec', 'kill -9 $PPID', ...connect)
   expect((await changeLease('other', true))?.description).toContain('a rolling restart')
   await leased(async () => {})
   for (const n of [1, 2, 3])
@@ -104,8 +104,8 @@ it('the lease of a killed command is free at once on its machine', async () => {
 
 it('while the arbiters are down, a restart needs the override', async () => {
   await ofArbiter.kill()
-  expect((await ringset.run('roll', ...connect)).stderr).toContain('--without-arbiters')
-  const report = await ringset.json('roll', '--without-arbiters', ...connect)
+  expect((await ringset.run('node', 'restart', ...connect)).stderr).toContain('--without-arbiters')
+  const report = await ringset.json('node', 'restart', '--without-arbiters', ...connect)
   expect(report).toMatchObject({ left: [], lost: 0, duplicated: 0, errors: 0 })
   expect(ofSet.exits.sort()).toEqual(['m1 75', 'm2 75', 'm3 75'])
 })

@@ -80,7 +80,7 @@ describe('the placement of users by an operator', () => {
     const slots = new SlotOperator(cluster.cluster.control)
     const { slot } = await route()
     expect(await refusalOf(pins.add({ uid: ann.uid }, 's9'))).toMatch(/^SET_UNKNOWN/)
-    const pinned = await ringset.json<PinReport>('pin', 'add', ann.uid, '--set', 's2')
+    const pinned = await ringset.json<PinReport>('set', 'pin', 'add', ann.uid, '--set', 's2')
     expect(pinned).toMatchObject({ first: slot, owners: { s2: 1 }, total: 1, changed: true })
     await expectEverywhere({ set: 's2', pinnedTo: 's2', pinnedBy: [ann.uid] })
     await chat(3)
@@ -89,7 +89,7 @@ describe('the placement of users by an operator', () => {
     expect(await pins.list()).toMatchObject({ slotCount: 1_024, pins: [tenant, view] })
 
     const held = `slot ${slot} is pinned to set s2 by "${ann.uid}"`
-    const { code, stderr } = await ringset.run('slot', 'move', String(slot), 's1')
+    const { code, stderr } = await ringset.run('set', 'slot', 'move', String(slot), 's1')
     expect([code, stderr.split('.')[0]]).toEqual([1, `error SLOT_PINNED: ${held}`])
     const past = slots.carry([{ slot, from: 's2', to: 's1' }])
     expect(await refusalOf(past)).toBe(`SLOT_PINNED ${held}`)
@@ -113,11 +113,28 @@ describe('the placement of users by an operator', () => {
     await chat(3, member)
     const [before] = (await pins.list()).pins
     expect(before).toMatchObject({ tenant: 'acme', first: 1_008, slots: 16, set: '', moving: 0 })
-    const neighbours = await ringset.run('pin', 'add', '--prefix', 'vip-', '--set', 's2', '--json')
+    const neighbours = await ringset.run(
+      'set',
+      'pin',
+      'add',
+      '--prefix',
+      'vip-',
+      '--set',
+      's2',
+      '--json'
+    )
     expect(neighbours.code).toBe(1)
     expect(JSON.parse(neighbours.stderr).error).toMatchObject({ code: 'TENANT_UNKNOWN' })
 
-    const pinned = await ringset.json<PinReport>('pin', 'add', '--tenant', 'acme', '--set', 's2')
+    const pinned = await ringset.json<PinReport>(
+      'set',
+      'pin',
+      'add',
+      '--tenant',
+      'acme',
+      '--set',
+      's2'
+    )
     const owners = { s2: 16 }
     expect(pinned).toMatchObject({ set: 's2', owners, moving: 0, aborted: [], changed: true })
     expect(pinned.total).toBe(before!.owners.s1)
@@ -131,7 +148,7 @@ describe('the placement of users by an operator', () => {
     expect(await refusalOf(slots.plan([1_010], 's1'))).toBe(held)
     const away = await slots.planRebalance()
     expect(away).toEqual([])
-    const listed = await ringset.json<{ pins: PinView[] }>('pin', 'list')
+    const listed = await ringset.json<{ pins: PinView[] }>('set', 'pin', 'list')
     expect(listed.pins).toMatchObject([{ tenant: 'acme', prefix: 'acme-', set: 's2', owners }])
 
     const freed = await pins.remove({ prefix: 'acme-' }, true)
@@ -140,7 +157,14 @@ describe('the placement of users by an operator', () => {
   })
 
   it('routes only selected users to a version of the logic service, until undone', async () => {
-    const { rules } = await ringset.json<GreyReport>('grey', 'set', grey, '--users', ann.uid)
+    const { rules } = await ringset.json<GreyReport>(
+      'app',
+      'canary',
+      'set',
+      grey,
+      '--uids',
+      ann.uid
+    )
     expect(rules.map(({ logics }) => logics.map(({ id }) => id))).toEqual([['s1-l2', 's2-l2']])
     await expectEverywhere({ version: grey })
     const operator = new GreyOperator(cluster.cluster.control)
@@ -161,7 +185,7 @@ describe('the placement of users by an operator', () => {
     expect(await route()).toMatchObject(standIn)
     await cluster.startAll()
 
-    expect(await ringset.json('grey', 'undo')).toMatchObject({ changed: true, rules: [] })
+    expect(await ringset.json('app', 'canary', 'undo')).toMatchObject({ changed: true, rules: [] })
     expect(await operator.undo('')).toMatchObject({ changed: false })
     await expectEverywhere({ version: '', asRuled: true })
     await chat(3)
@@ -175,14 +199,14 @@ describe('the placement of users by an operator', () => {
     const to = before.set === 's1' ? 's2' : 's1'
     const arrivals: TableArrival[] = []
     logic.on('table', arrival => arrivals.push(arrival))
-    const watch = ringset.start('table', '--watch')
+    const watch = ringset.start('route', 'table', '--watch')
     await expect.poll(() => watch.stderr).toContain('watching')
     // An operation begins after a table that was in force for five seconds.
     await eventually('the table is stable', 30_000, async () => {
       const { calls } = cluster.cluster.node('a1')
       return Date.now() - (await calls.listTables({ newerThan: 0 })).tables.at(-1)!.atMs > 5_500
     })
-    await ringset.json('slot', 'move', String(before.slot), to)
+    await ringset.json('set', 'slot', 'move', String(before.slot), to)
     const { epoch } = await cluster.newestTable()
     await expect.poll(() => arrivals.at(-1)?.epoch).toBe(epoch)
     expect(await logic.route(routingKey)).toMatchObject({ epoch, slot: before.slot, set: to })
@@ -192,8 +216,10 @@ describe('the placement of users by an operator', () => {
     watch.signal('SIGINT')
     expect((await watch.finished).stdout).toContain('from its own arbiter')
     const moved = `slot ${before.slot}: set ${before.set} → ${to}`
-    expect(await ringset.json('table', '--diff')).toMatchObject({ changes: [moved] })
-    expect((await ringset.run('table', '--diff', '9999')).stderr).toContain('EPOCH_NOT_KEPT')
+    expect(await ringset.json('route', 'table', '--diff')).toMatchObject({ changes: [moved] })
+    expect((await ringset.run('route', 'table', '--diff', '9999')).stderr).toContain(
+      'EPOCH_NOT_KEPT'
+    )
 
     for (const id of ['a1', 'a2', 'a3']) await cluster.cluster.killNode(id)
     const hopsOf = async (option: string) => {

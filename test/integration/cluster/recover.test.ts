@@ -82,12 +82,12 @@ it('two of three machines go back in time, halt, and resume with one history', a
     text: expect.stringMatching(report)
   })
   expect((await ringset(test, 'recover', '--yes')).text).toContain('HISTORIES_DIVERGED')
-  expect((await ringset(test, 'recover', '--from', 'm3')).text).toMatch(
+  expect((await ringset(test, 'recover', '--history-of', 'm3')).text).toMatch(
     /drops 3 conflicting messages.*LOSS_NOT_ACCEPTED/
   )
   const pids = test.pids()
   const file = join(test.directory, 'dropped.jsonl')
-  expect(await ringset(test, 'recover', '--from', 'm3', '--export', file, '--yes')).toEqual(
+  expect(await ringset(test, 'recover', '--history-of', 'm3', '--export', file, '--yes')).toEqual(
     recovered
   )
   expect(test.pids()).toEqual(pids)
@@ -116,7 +116,7 @@ it('two of three machines go back in time, halt, and resume with one history', a
   await api.banUser({ uid: bob, exact: true })
   await test.startAll()
   await expect.poll(async () => (await roles()).has('leader'), { timeout }).toBe(false)
-  expect(await ringset(test, 'recover', '--from', 'm3', '--yes')).toEqual(recovered)
+  expect(await ringset(test, 'recover', '--history-of', 'm3', '--yes')).toEqual(recovered)
 }, 180_000)
 
 it('one of three machines continues alone, although the first run is killed', async () => {

@@ -30,7 +30,7 @@ const backUp = async () => (await cli.json<{ name: string }>('backup', 'run')).n
 const restore = (...words: string[]) => cli.json('restore', ...words, ...fromRepository, '--yes')
 
 async function notes(...words: string[]) {
-  const { stdout } = await cli.run('history', '--as', 'ann', '--with', 'bob', ...words)
+  const { stdout } = await cli.run('chat', 'history', '--as', 'ann', '--with', 'bob', ...words)
   return stdout.match(/(?<=note-)\w+/g)
 }
 
@@ -137,23 +137,23 @@ it('needs only the repository and the key, and does not bring back a retired sec
 
 it('replays a revocation that is made while the plan awaits its confirmation', async () => {
   for (const name of ['valid-key', 'leaked-key'])
-    await cli.json('key', 'create', name, '--scope', 'messages:read')
+    await cli.json('app', 'key', 'create', name, '--scope', 'messages:read')
   const words = [builtProgram, 'restore', await backUp(), ...fromRepository, '--data', data]
   // `script` gives the command a terminal, so that it asks.
   const line = [process.execPath, ...words].map(quoted).join(' ')
   const terminal = spawn('script', ['-qefc', line, 'terminal.txt'], { cwd: folder })
   onTestFinished(() => void terminal.kill())
   await expect.poll(() => read('terminal.txt'), { timeout: 60_000 }).toContain('Proceed?')
-  await cli.json('key', 'revoke', 'leaked-key')
+  await cli.json('app', 'key', 'revoke', '--yes', 'leaked-key')
   terminal.stdin.write('y\n')
   const [code] = await once(terminal, 'exit')
   expect(code, read('terminal.txt')).toBe(0)
   expect(read('terminal.txt')).toContain('is serving')
-  expect((await cli.run('key', 'list')).stdout.match(/\w+-key/g)).toEqual(['valid-key'])
+  expect((await cli.run('app', 'key', 'list')).stdout.match(/\w+-key/g)).toEqual(['valid-key'])
 })
 
 it('after a break-in, the old secret, certificates and recovery key are useless', async () => {
-  await cli.json('pki', 'issue', 'backend', 'intruder')
+  await cli.json('deploy', 'pki', 'issue', 'backend', 'intruder')
   const secret = read('data/secret')
   writeFileSync(join(folder, 'stolen'), read('data/credential'))
   expect(await restore(first, '--break-in', '--again')).toMatchObject({
@@ -162,8 +162,8 @@ it('after a break-in, the old secret, certificates and recovery key are useless'
   expect(await notes()).toEqual(['kept'])
   expect(read('data/secret')).not.toContain(secret.trim())
   expect(readdirSync(join(data, 'pki'))).not.toContain('backend-intruder.pem')
-  await cli.json('key', 'list')
-  await expect(cli.json('key', 'list', '--credential', 'stolen')).rejects.toThrow()
+  await cli.json('app', 'key', 'list')
+  await expect(cli.json('app', 'key', 'list', '--credential', 'stolen')).rejects.toThrow()
   const name = await backUp()
   await cli.json('backup', 'verify', name)
   const verifying = cli.json('backup', 'verify', name, ...fromRepository, '--data', 'none')

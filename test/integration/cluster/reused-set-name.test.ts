@@ -54,7 +54,7 @@ it('a set serves under the name of a removed one that the recovered arbiters hav
 
   await copyArbiter(nodeFolder('a1'), join(directory, 'snapshot'))
   await addAndUse('predecessor')
-  await ringset.json('set', 'remove', 's2')
+  await ringset.json('set', 'remove', '--yes', 's2')
   rmSync(nodeFolder('s2-a'), { recursive: true, force: true })
   await copyArbiter(join(directory, 'snapshot'), nodeFolder('a1'))
   await eventually('the arbiters report their loss', timeout, async () =>

@@ -135,7 +135,7 @@ it.each(sample([1, 2, 3], 1))(
     const token = site.test.token('ann')
     await site.test.client('ann', { token }).connect()
     const backend = site.test.logicClient()
-    await site.cli.json('user', 'sign-out', '--all')
+    await site.cli.json('user', 'sign-out', '--yes', '--all')
     await expect.poll(() => backend.lookup(['ann'])).toMatchObject([{ routes: [] }])
     await expect(site.call('profiles', { uids: [] }, token)).rejects.toMatchObject({
       code: 'TOKEN_REVOKED'
@@ -155,7 +155,7 @@ it('a replay destroys nothing by itself, and continues after a failure without i
   await former.cli.json('config', 'set', 'cluster.origins', '["https://ann.test"]')
   const [token, backup] = [former.test.token('reader'), await former.backUp()]
   await former.cli.json('config', 'set', 'cluster.origins', '["https://bob.test"]')
-  await former.cli.json('user', 'sign-out', '--all')
+  await former.cli.json('user', 'sign-out', '--yes', '--all')
   await former.api.updateRoom({ room: 'full', unban: hecklers, ban: ['latecomer'] })
   await former.api.addGroupMembers({ group, uids: ['heir'] })
   await former.api.setGroupRole({ group, uids: ['heir'], role: 'owner' })

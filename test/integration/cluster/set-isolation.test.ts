@@ -167,8 +167,8 @@ beforeAll(async () => {
   // One tenant is declared, and the other one is added.
   await cli.json('tenant', 'add', tenants[0]!.id, '--prefix', tenants[0]!.prefix)
   for (const set of sets) {
-    await cli.json('pin', 'add', '--tenant', `of-${set}`, '--set', set)
-    await cli.json('pin', 'add', '--group', `club-${set}`, '--set', set)
+    await cli.json('set', 'pin', 'add', '--tenant', `of-${set}`, '--set', set)
+    await cli.json('set', 'pin', 'add', '--group', `club-${set}`, '--set', set)
   }
   view = compileTable(await test.newestTable())
   for (const tenant of ['', ...tenants.map(({ id }) => id)]) {

@@ -57,10 +57,10 @@ it('a snapshot from before the growth to three machines elects itself, and then 
   cpSync(folder, snapshot, { recursive: true })
   for (const { id } of nodes) start(id, 3)
   for (const n of ['2', '3']) {
-    await run('arbiter', 'add', '--node', `m${n}`)
-    await run('router', 'add', 's1', '--node', `m${n}`)
-    await run('arbiter', 'promote', n)
-    await run('router', 'promote', 's1', n)
+    await run('node', 'arbiter', 'add', '--node', `m${n}`)
+    await run('set', 'replica', 'add', 's1', '--node', `m${n}`)
+    await run('node', 'arbiter', 'promote', n)
+    await run('set', 'replica', 'promote', 's1', n)
   }
   await ann.send({ to: 'bob' }, 'on three machines')
 

@@ -89,7 +89,7 @@ describe('access control by an operator', () => {
     await cluster.startAll()
 
     const { slot } = await cluster.cluster.control.any(({ calls }) => calls.route({ uid: ann }))
-    await ringset.json('slot', 'move', `${slot}`, 's2')
+    await ringset.json('set', 'slot', 'move', `${slot}`, 's2')
     expect(await ringset.json('user', 'show', ann)).toMatchObject({
       set: 's2',
       banned: true,

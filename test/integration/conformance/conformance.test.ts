@@ -110,7 +110,7 @@ describe.for([...new Set(running.map(({ layout }) => layout))])('on %s', layout 
 
   if (layout !== 'three zones') return
   it('a backup that is made during a drain is restored without the drain', async () => {
-    await stage.command('zone', 'drain', 'm3')
+    await stage.command('node', 'zone', 'drain', 'm3')
     await stage.backend.append({ uid: 'ann', to: 'bob', body: 'during the drain' })
     await stage.restore(await stage.backUp())
     expect((await stage.cluster.status()).drainedZones).toBeUndefined()

@@ -299,9 +299,9 @@ export function handlerZoneTest(stageOf: () => Stage): void {
     const before = await places()
     const running = traffic(callers)
     for (const zone of stage.nodeIds) {
-      await stage.command('zone', 'drain', zone)
+      await stage.command('node', 'zone', 'drain', zone)
       expect(await places()).toEqual(before)
-      await stage.command('zone', 'undrain', zone)
+      await stage.command('node', 'zone', 'undrain', zone)
     }
     await running.stop(instances)
     await expect.poll(linked, { timeout: patienceMs }).toEqual([6, 6, 6, 6])

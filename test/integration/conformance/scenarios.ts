@@ -77,7 +77,7 @@ export const scenarios: readonly Scenario[] = [
       const { stage, each } = play
       await begin(play)
       const slots = await each(async ({ cast }) => (await stage.backend.route(cast.uid)).slot)
-      await during(play, stage.command('slot', 'move', [...new Set(slots)].join(','), 's2'))
+      await during(play, stage.command('set', 'slot', 'move', [...new Set(slots)].join(','), 's2'))
     }
   },
   {
@@ -88,11 +88,12 @@ export const scenarios: readonly Scenario[] = [
       const { stage } = play
       await begin(play)
       // Each client is in one of the first two zones, or else must leave the third.
-      await during(play, stage.command('zone', 'drain', 'm1'))
-      await expect(stage.command('zone', 'drain', 'm2')).rejects.toThrow('ZONE_NEEDED')
-      await during(play, stage.command('zone', 'drain', 'm2', '--force'))
-      for (const zone of ['m1', 'm2']) await during(play, stage.command('zone', 'undrain', zone))
-      await during(play, stage.command('zone', 'drain', 'm3'))
+      await during(play, stage.command('node', 'zone', 'drain', 'm1'))
+      await expect(stage.command('node', 'zone', 'drain', 'm2')).rejects.toThrow('ZONE_NEEDED')
+      await during(play, stage.command('node', 'zone', 'drain', 'm2', '--force'))
+      for (const zone of ['m1', 'm2'])
+        await during(play, stage.command('node', 'zone', 'undrain', zone))
+      await during(play, stage.command('node', 'zone', 'drain', 'm3'))
     }
   },
   {

@@ -70,7 +70,7 @@ it('users find each other, and an erasure frees the handle', async () => {
 })
 
 it('nothing crosses between isolated tenants, also not with a token of an API key', async () => {
-  const { key } = (await run('key create acme --scope all --tenant acme')) as { key: string }
+  const { key } = (await run('app key create acme --scope all --tenant acme')) as { key: string }
   const call = async (method: string, request: object) => {
     const headers = { authorization: `Bearer ${key}` }
     const init = { method: 'POST', headers, body: JSON.stringify(request) }

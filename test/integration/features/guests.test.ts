@@ -190,7 +190,7 @@ describe('a guest', () => {
   it('stays a guest when the slot moves', async () => {
     const { client, group } = await newGuest('pia')
     const from = await test.setOf('pia')
-    const pinned = await cli.json('pin', 'add', 'pia', '--set', from === 's1' ? 's2' : 's1')
+    const pinned = await cli.json('set', 'pin', 'add', 'pia', '--set', from === 's1' ? 's2' : 's1')
     expect(pinned).toMatchObject({ moved: 1 })
     await client.send({ group }, 'after the move')
     expect(await codeOf(client.group('all').info())).toBe('NOT_MEMBER')

@@ -63,24 +63,27 @@ it('an instance with only a key reads nothing else, and ends with its key', asyn
   expect(links.env.table().table).toMatchObject({ apiKeys: undefined, arbiters: [] })
   await keys.revoke('a')
   await expect.poll(() => links.connected().catch(({ code }) => code), soon).toBe('API_KEY_INVALID')
-  await cli.json('grey', 'forget', 'a')
+  await cli.json('app', 'canary', 'forget', 'a')
 })
 
 it('a new version gets no user until it is promoted, and a service that is gone is reported', async () => {
   const old = await serve('old', { 'shop.get': () => 'old' }, { version: 'f3a9c1e' })
   const next = await serve('new', { 'shop.get': () => 'new' }, { version: '2b7d004' })
   expect(await answersTo('shop.get')).toEqual(['old'])
-  await cli.json('grey', 'set', '2b7d004', '--users', 'user1')
+  await cli.json('app', 'canary', 'set', '2b7d004', '--uids', 'user1')
   await expect.poll(() => users[1]!.request('shop.get'), soon).toBe('new')
   expect(await cli.json('route', 'user1')).toMatchObject({ handlers: [{ instance: 'new' }] })
   expect((await cli.run('route', 'user1')).stdout).not.toContain('no logic service')
-  expect(await cli.run('grey', 'undo', 'typo')).toMatchObject({
+  expect(await cli.run('app', 'canary', 'undo', 'typo')).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('there are rules for 2b7d004')
   })
-  expect(await cli.json('grey', 'undo')).toMatchObject({ version: '2b7d004', rejected: ['shop'] })
+  expect(await cli.json('app', 'canary', 'undo')).toMatchObject({
+    version: '2b7d004',
+    rejected: ['shop']
+  })
   await expect.poll(() => answersTo('shop.get'), soon).toEqual(['old'])
-  await cli.json('grey', 'promote', '2b7d004')
+  await cli.json('app', 'canary', 'promote', '2b7d004')
   expect(await answersTo('shop.get')).toEqual(['new'])
   await Promise.all([old.close(), next.close()])
   expect(await answersTo('shop.get')).toEqual(['NO_HANDLER'])

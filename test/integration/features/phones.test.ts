@@ -86,7 +86,7 @@ it('Kannel sends invitations and Chinese texts, only for the scope and to allowe
   expect(kannel.parts.splice(0)[0]!.to).toBe(to)
 
   const callerWith = async (name: string, scope: string) => {
-    const { key } = await cli.json('key', 'create', name, '--scope', scope)
+    const { key } = await cli.json('app', 'key', 'create', name, '--scope', scope)
     const headers = { authorization: `Bearer ${key}`, 'content-type': 'application/json' }
     return async (body: object, method = 'send-sms') => {
       const request = { method: 'POST', headers, body: JSON.stringify(body) }

@@ -45,10 +45,10 @@ beforeAll(async () => {
     nodes: [{ id: 'n1', peerPort: port(), controlPort: port(), roles }]
   })
   cli = new CommandLine(directory, directory)
-  const { folder } = await cli.json<{ folder: string }>('relay', 'init', 'near')
+  const { folder } = await cli.json<{ folder: string }>('deploy', 'relay', 'init', 'near')
   const files = ['credential', 'install.sh', 'relay.yaml', 'ringset-relay.service']
   expect(readdirSync(folder).sort()).toEqual(files)
-  running = cli.start('relay', 'run', folder)
+  running = cli.start('deploy', 'relay', 'run', folder)
   await eventually('the relay reaches all gateways', withinMs, async () => {
     const metrics = await fetch(`http://127.0.0.1:${relay.monitorPort}/metrics`)
     return /^ringset_relay_gateways\S* 3$/m.test(await metrics.text())
@@ -85,10 +85,10 @@ it('clients keep their relay in a redirect, a drain and a slot move, and leave o
   const relays = async () => (await cluster.status()).relays
   await expect.poll(relays).toMatchObject([{ id: 'near', unlinked: [], connections: 2 }])
 
-  await cli.json('transfer', 'drain', 'active', '--over', '0.1')
+  await cli.json('node', 'gateway', 'drain', 'active', '--over', '0.1')
   await expectAt(spare, 'after the drain')
   const { slot } = await cluster.cluster.control.any(({ calls }) => calls.route({ uid: ann }))
-  await cli.json('slot', 'move', `${slot}`, 's2')
+  await cli.json('set', 'slot', 'move', `${slot}`, 's2')
   await expectAt(other, 'after the move')
   await eventually('all have arrived', withinMs, () => received.length === 3)
   expect(received).toEqual(['first', 'after the drain', 'after the move'])

@@ -194,7 +194,7 @@ describe('joining', () => {
     expect(await race(['a', 'a', 'a'])).toEqual(['acme-a'])
     expect(await race([...'bcdefghijklm'])).toHaveLength(2)
     const other = await api.createTeamLink({ limit: 1 })
-    const { links } = await cli.json('user', 'team-links', '--revoke', other.id)
+    const { links } = await cli.json('user', 'team-links', '--end', other.id)
     expect(links).toContainEqual(expect.objectContaining({ id, used: 3 }))
     for (const { code } of [other, brief]) {
       await eventually(() => call('team-link', { code })).toMatchObject({
@@ -244,7 +244,7 @@ describe('a deactivation', () => {
       'user',
       'export',
       uid,
-      '--files',
+      '--save-files',
       join(test.directory, 'out')
     )
     expect(

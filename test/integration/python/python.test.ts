@@ -55,7 +55,7 @@ describe('the logic client for Python', () => {
   })
 
   it('runs the program of its page, with the credential of a back end', async () => {
-    await ringset('pki', 'issue', 'backend', 'shop')
+    await ringset('deploy', 'pki', 'issue', 'backend', 'shop')
     await test.client('ann').connect()
     const program = blocks(readText('docs/build/python.md'), 'python')[0]!
       .replace('127.0.0.1:7101', test.peerAddress('m2'))
@@ -141,7 +141,7 @@ describe('the logic client for Python', () => {
       }
       await over
     }
-    await during(ringset('slot', 'move', String(slot), to))
+    await during(ringset('set', 'slot', 'move', String(slot), to))
     expect(await route()).toMatchObject({ set_id: to, leader: await test.leader(to) })
     await during(test.killLeader(to))
     expect(msgids).toEqual(msgids.map((_, i) => i + 1))

@@ -37,7 +37,7 @@ export async function importNext(site: Site, imported: Imported, history: Histor
     ['D1/2017-07-14.json', () => day('direct')]
   ])
   writeFileSync(`${path}.users`, 'Uann ann\nUbob bob\n')
-  await site.cli.json('import', 'slack', path, '--yes', '--users', `${path}.users`)
+  await site.cli.json('user', 'import', 'slack', path, '--yes', '--user-map', `${path}.users`)
   const known = new Set(imported.messages.map(({ session, msgid }) => `${session} ${msgid}`))
   const added: Imported['messages'] = []
   for (const session of await importedSessions(await site.client('ann'))) {

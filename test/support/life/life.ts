@@ -226,7 +226,7 @@ export class Life {
 
   async removeSet(): Promise<void> {
     if (this.#model.sets.length === 1) await this.addSet()
-    await this.#site.cli.json('set', 'remove', this.#model.sets.pop()!)
+    await this.#site.cli.json('set', 'remove', '--yes', this.#model.sets.pop()!)
   }
 
   async importExport(): Promise<void> {
@@ -303,7 +303,7 @@ export class Life {
     await lose()
     const count = this.#model.sent.length
     for (let i = 0; i < 3 * keptMessages; i++) await this.#send(team, 'ann', false)
-    await this.#site.cli.run('archive', 'refill', directory)
+    await this.#site.cli.run('backup', 'archive', 'refill', directory)
     await this.#acceptGaps(false)
     const safe = [
       ...model.sent.filter(sent => !isLost(model, sent.session, sent.msgid)),
@@ -315,10 +315,10 @@ export class Life {
   async #acceptGaps(areKnown: boolean): Promise<void> {
     const { cli } = this.#site
     const before = { ...this.#model }
-    const { code, stdout, stderr } = await cli.run('archive', 'status', '--json')
+    const { code, stdout, stderr } = await cli.run('backup', 'archive', 'status', '--json')
     expect(stdout, stderr).not.toBe('')
     this.#model.gaps = JSON.parse(stdout).gaps
-    if (code !== 0) await cli.json('archive', 'accept-loss', '--yes')
+    if (code !== 0) await cli.json('backup', 'archive', 'accept-loss', '--yes')
     const isNewlyLost = ({ session, msgid }: Sent) =>
       isLost(this.#model, session, msgid) && !isLost(before, session, msgid)
     if (areKnown) expect(this.#model.sent.filter(isNewlyLost)).toEqual([])

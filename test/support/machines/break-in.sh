@@ -9,7 +9,7 @@ ringset backup run
 ringset send --as ann --to ann 'after the backup'
 
 ringset restore latest --break-in --yes
-ringset message download 1 --as ann --with ann -o first
+ringset chat download 1 --as ann --with ann -o first
 cmp attachment first/attachment
 
 lose b
@@ -24,8 +24,8 @@ wait $! || true
 $restore
 
 echo '== Check'
-ringset message download 1 --as ann --with ann -o saved
+ringset chat download 1 --as ann --with ann -o saved
 cmp attachment saved/attachment
 ringset send --as ann --to ann --file attachment
-ringset history --as ann --with ann | tee restored.txt
+ringset chat history --as ann --with ann | tee restored.txt
 healthy

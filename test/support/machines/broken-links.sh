@@ -7,7 +7,7 @@ ringset deploy init --hosts 10.99.0.1,10.99.0.2,10.99.0.3 --cores 2 --sets 2 \
 ringset deploy install
 export RINGSET_DATA=deploy
 healthy
-token=$(ringset token ann)
+token=$(ringset user token ann)
 
 record() { echo "{\"event\": \"$1\", \"atMs\": $(date +%s%3N), \"text\": \"$2\"}" >>marks.jsonl; }
 # drop FROM TO [CONDITION]: the receiver drops the packets, so the sender gets no error.

@@ -38,25 +38,25 @@ admin 'cd /; sudo ringset doctor'
 admin cp -a deploy stale
 admin tar -c deploy | tar -x
 export RINGSET_DATA=deploy
-ringset profile set bob --name Bob
+ringset api update-profile uid=bob name=Bob
 ringset send --as ann --to bob 'before the backup'
 start_traffic
 
 echo '== Grow to three'
-admin ringset machine add b.example.com,c.example.com --seaweedfs --yes &
+admin ringset deploy machine add b.example.com,c.example.com --seaweedfs --yes &
 until ssh a.example.com 'grep -s \"done\":.[1-9] /etc/ringset/change.json'; do kill -0 $!; sleep 0.5; done
 ssh a.example.com "kill -KILL \$(cut -d ' ' -f 1 ~admin/deploy/roll.lock)"
 wait $! || true
-refused 'ringset machine add b.example.com,c.example.com --yes' admin ringset status
+refused 'ringset deploy machine add b.example.com,c.example.com --yes' admin ringset status
 refused 'a change is unfinished' admin 'cd /; sudo ringset doctor'
-admin ringset machine add b.example.com,c.example.com --yes
+admin ringset deploy machine add b.example.com,c.example.com --yes
 publish 1 2 3
 healthy
 
 echo '== A stale folder, a new folder, and the rebuilt one'
 state >before.txt
 refused 'stale is older than the deployment' admin ringset deploy install stale
-refused 'stale is older than the deployment' admin ringset machine add b.example.com --data stale --yes
+refused 'stale is older than the deployment' admin ringset deploy machine add b.example.com --data stale --yes
 refused 'stale is older than the deployment' admin ringset deploy uninstall --purge --data stale --yes
 refused 'this folder is older' admin sudo stale/machines/*/install.sh
 admin 'cp deploy/recovery-key.txt .; rm -r deploy; ringset deploy init --hosts chat.example.com --acme you@example.com'
@@ -91,7 +91,7 @@ ssh b.example.com systemctl start ringset-backup
 admin ringset backup run
 ringset send --as ann --to bob 'after the backup'
 admin ringset restore latest --recovery-key recovery-key.txt --yes
-ringset history --as bob --with ann | tee restored.txt
+ringset chat history --as bob --with ann | tee restored.txt
 check_files files.txt
 healthy
 admin ringset doctor
@@ -101,6 +101,6 @@ admin ringset deploy uninstall --yes
 everywhere '! { ls -d /opt/ringset /usr/local/bin/ringset; find /etc/systemd -name "ringset*" ! -type d; } 2>/dev/null | grep . &&
   ! ss -Hltnp | grep -v sshd && test -d /var/lib/ringset/nodes'
 admin next/ringset deploy install
-ringset history --as bob --with ann | diff restored.txt -
+ringset chat history --as bob --with ann | diff restored.txt -
 admin ringset deploy uninstall --purge --yes
 everywhere '! ls -d /etc/ringset /var/lib/ringset* 2>/dev/null | grep .'

@@ -29,7 +29,7 @@ wait $! || cat observe.txt
 echo '== Opt in'
 sed -i 's/^cluster:/&\n  faultControl: true/' deploy/cluster.yaml
 ringset deploy install
-ringset roll
+ringset node restart
 ringset chaos list --attach | tee after.txt
 
 for name in leader-kill minority-partition set-down; do

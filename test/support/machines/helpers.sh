@@ -105,7 +105,7 @@ check_files() (
   rm -rf saved
   list=$(<"$1")
   while read -r name msgid; do
-    ringset message download "$msgid" --as ann --with ann -o saved >/dev/null
+    ringset chat download "$msgid" --as ann --with ann -o saved >/dev/null
     cmp "sent/$name" "saved/$name"
   done <<<"$list"
   echo "$(wc -l <<<"$list") files are intact"
@@ -118,6 +118,6 @@ check_traffic() {
   wait $uploads
   wait $traffic || { cat traffic.txt; exit 1; }
   cat traffic.txt refused-files.txt
-  ringset check history.jsonl | tee check.txt
+  ringset chaos check history.jsonl | tee check.txt
   check_files files.txt
 }

@@ -10,20 +10,20 @@ healthy
 start_traffic https://chat.example.com
 
 echo '== A third site'
-ringset machine add 10.99.0.4 --site warsaw --yes
+ringset deploy machine add 10.99.0.4 --site warsaw --yes
 (ringset doctor --verbose || true) | tee doctor.txt
 [[ $(grep -c 'survive the loss of any one site' doctor.txt) == 2 ]]
 [[ -z $(ssh b.example.com ls /var/lib/ringset-store) ]]
 ssh b.example.com grep -c replica_erased /var/log/ringset.service
-ringset machine rebalance | grep 'nothing to move'
-refused 'afterwards messages survive the loss of any one machine' ringset machine remove 10.99.0.4 --yes
+ringset deploy machine rebalance | grep 'nothing to move'
+refused 'afterwards messages survive the loss of any one machine' ringset deploy machine remove 10.99.0.4 --yes
 
 echo '== Sets'
 ringset set add --dry-run | grep 'install set s2'
 ringset set add
 healthy | grep -E '^s2 +active +[1-9][0-9]* +paris'
 ringset backup run
-ringset set remove s1
+ringset set remove --yes s1
 healthy
 [[ $(grep -cw s1 deploy/cluster.yaml) == 0 ]]
 ringset backup check

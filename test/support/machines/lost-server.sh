@@ -2,7 +2,7 @@
 source /mnt/ringset/test/support/machines/helpers.sh
 on() { ssh "$1.example.com" "cd /mnt/operator/$1; export NODE_EXTRA_CA_CERTS=$NODE_EXTRA_CA_CERTS; ${*:2}"; }
 resolve() { on "$1" "sed -i /chat.example.com/d /etc/hosts; echo $2 chat.example.com >>/etc/hosts"; }
-texts() { on b ringset history --as ann --with ann | grep -o 'note-[a-z]*' | xargs; }
+texts() { on b ringset chat history --as ann --with ann | grep -o 'note-[a-z]*' | xargs; }
 mkdir a b
 mkdir -m 777 /mnt/backups
 
@@ -23,8 +23,8 @@ on a grep -r AGE-SECRET-KEY /etc/ringset && exit 1
 lose a
 
 echo '== Other commands point to the restore'
-refused 'ringset restore' a/ringset-*/ringset machine replace 10.99.0.1 10.99.0.2 --data a/deploy
-refused 'add --hosts' a/ringset-*/ringset restore latest --from /mnt/backups --data a/deploy
+refused 'ringset restore' a/ringset-*/ringset deploy machine replace 10.99.0.1 10.99.0.2 --data a/deploy
+refused 'add --hosts' a/ringset-*/ringset restore latest --repository /mnt/backups --data a/deploy
 
 echo '== The runbook'
 cp archives/ringset-*.tar.gz a/deploy/recovery-key.txt b
@@ -40,7 +40,7 @@ until grep -qs 'Proceed?' terminal.txt; do kill -0 $!; sleep 0.2; done
 echo y >answers
 until [[ -e finished ]]; do kill -0 $!; sleep 0.2; done
 [[ $(texts) == note-kept ]]
-on b ringset message download 1 --as ann --with ann -o saved
+on b ringset chat download 1 --as ann --with ann -o saved
 cmp attachment b/saved/attachment
 cmp {a,b}/deploy/secret
 cmp {a,b}/deploy/pki/authority.pem
@@ -60,5 +60,5 @@ on b cmp /etc/ringset/secrets/secret ../a/deploy/secret && exit 1
 on b ringset status --credential ../a/deploy/credential && exit 1
 on b ringset backup run
 on b ringset backup verify latest
-refused BACKUP_KEY_MISSING on b ringset backup verify latest --from /mnt/backups --data ../a/deploy
+refused BACKUP_KEY_MISSING on b ringset backup verify latest --repository /mnt/backups --data ../a/deploy
 on b ringset status

@@ -14,6 +14,6 @@ healthy | grep m1-s2-gateway
 (ringset doctor --verbose || true) | tee doctor.txt
 grep -E '^ok +configuration' doctor.txt
 refused 'already has the layout' ringset set add s2 --processes machine
-ringset set remove s1
+ringset set remove --yes s1
 healthy
 check_traffic

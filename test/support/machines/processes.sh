@@ -23,12 +23,12 @@ ssh a.example.com /mnt/operator/stale/install.sh
 ssh a.example.com cat /etc/ringset/proxy/certificate.pem | diff -B - fullchain.pem
 
 echo '== Grow, add and remove'
-ringset profile set ann --name Ann
+ringset api update-profile uid=ann name=Ann
 start_traffic
-ringset roll
+ringset node restart
 mkdir -m 777 /mnt/files
-ringset machine add b.example.com,c.example.com --files-folder /mnt/files --yes
-guide machines 'machine remove'
+ringset deploy machine add b.example.com,c.example.com --files-folder /mnt/files --yes
+guide machines 'deploy machine remove'
 [[ -z $(ssh b.example.com ss -Hltn) ]]
 healthy
 check_traffic
@@ -37,7 +37,7 @@ echo '== A relay'
 sed -i 's/^cluster:/&\n  relays: [{ id: sydney, host: sydney.example.com, wsPort: 443 }]/' deploy/cluster.yaml
 ln -s r.example.com /mnt/machines/sydney.example.com
 ringset deploy install
-ringset roll
-guide relays 'relay init sydney'
+ringset node restart
+guide relays 'deploy relay init sydney'
 until ringset status --json | node -e 'process.exit(+!/sydney/.test(JSON.stringify(JSON.parse(fs.readFileSync(0)).relays)))'; do sleep 1; done
 ringset status

@@ -18,15 +18,15 @@ ssh a.example.com systemctl start ringset-certificate
 healthy
 
 echo '== Renew and upgrade'
-ringset profile set bob --name Bob
+ringset api update-profile uid=bob name=Bob
 ringset send --as ann --to bob 'before the loss'
 start_traffic
 renew a.example.com
-guide one-server 'ringset roll' 2>&1 | tee rolled.txt
+guide one-server 'ringset node restart' 2>&1 | tee rolled.txt
 grep 'users will wait about' rolled.txt
 
 echo '== Grow'
-guide machines 'machine add b'
+guide machines 'deploy machine add b'
 publish 1 2 3
 healthy
 renew c.example.com
@@ -40,12 +40,12 @@ until issued b.example.com; do sleep 0.2; done
 RINGSET_CONNECT=a.example.com:7011 check_files files.txt
 
 echo '== Replace it, with an interruption'
-ringset machine replace c.example.com d.example.com --yes &
+ringset deploy machine replace c.example.com d.example.com --yes &
 until grep -s '"done": [1-9]' deploy/change.json; do kill -0 $!; sleep 0.2; done 2>/dev/null
 kill -KILL $!
 wait $! || true
-refused 'another change is unfinished' ringset machine remove b.example.com --yes
-guide machines 'machine replace'
+refused 'another change is unfinished' ringset deploy machine remove b.example.com --yes
+guide machines 'deploy machine replace'
 publish 4 1 2
 healthy
 
@@ -54,7 +54,7 @@ cp files.txt backed-up.txt
 ssh a.example.com 'test -e /etc/systemd/system/ringset-backup.timer && systemctl start ringset-backup'
 ssh a.example.com 'cp -r /var/lib/ringset/repository /mnt/backups'
 ringset send --as ann --to bob 'after the backup'
-ringset history --as bob --with ann | tee production.txt
+ringset chat history --as bob --with ann | tee production.txt
 check_traffic
 
 echo '== Restore on x, y and z'
@@ -63,5 +63,5 @@ printf '10.99.0.%s spare.example.com\n' 7 6 5 >>/mnt/hosts
 guide backup 'deploy init spare'
 export RINGSET_DATA=spare
 ringset send --as ann --to bob 'on the spare machines'
-ringset history --as bob --with ann | tee restored.txt
+ringset chat history --as bob --with ann | tee restored.txt
 check_files backed-up.txt

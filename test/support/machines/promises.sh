@@ -52,7 +52,7 @@ refused 'ringset deploy domain' ringset config set entry.publicUrl https://other
 undo
 ssh b.example.com "cp /etc/ringset/cluster.yaml /tmp/good.yaml; sed -i '$tenants' /etc/ringset/cluster.yaml"
 found fail configuration 'was fixed at the first start' 'put the former `cluster.tenants` back'
-refused 'the file of node m2' ringset roll
+refused 'the file of node m2' ringset node restart
 ssh b.example.com 'cat /tmp/good.yaml >/etc/ringset/cluster.yaml'
 ringset config set limits.bodyBytes 16KiB
 edit 's/^limits:/&\n  bodyBytes: 8192/'
@@ -64,13 +64,13 @@ undo
 edit 's/^backup:/&\n  isOffMachine: true/'
 found fail configuration 'differs from the file of m1, m2, m3' 'ringset deploy install'
 ringset deploy install
-found fail configuration 'changes wait for a restart: backup.isOffMachine' 'ringset roll'
+found fail configuration 'changes wait for a restart: backup.isOffMachine' 'ringset node restart'
 
 echo '== Messages'
-refused 'do not survive the loss of' ringset router remove s1 3
-ringset router remove s1 3 --accept-risk
-found fail message-copies 'set s1 would have no majority' 'ringset machine rebalance'
-ringset machine rebalance --yes
+refused 'do not survive the loss of' ringset set replica remove --yes s1 3
+ringset set replica remove --yes s1 3 --accept-risk
+found fail message-copies 'set s1 would have no majority' 'ringset deploy machine rebalance'
+ringset deploy machine rebalance --yes
 found ok message-copies 'any one site'
 found ok configuration 'is in force'
 

@@ -22,7 +22,7 @@ ringset doctor
 head -c 1000000 /dev/urandom >file
 upload() { ringset send --as ann --to ann --file file "$@"; }
 old_file=$(upload --json | node -p 'JSON.parse(fs.readFileSync(0, "utf8")).files[0].id')
-token=$(ringset token ann)
+token=$(ringset user token ann)
 # As an app does it. The CLI would first wait for the nodes that are lost.
 download() {
   url=$(curl --fail --silent --show-error --max-time 20 --oauth2-bearer "$token" \

@@ -36,7 +36,7 @@ for turn in 'a 1 nginx /etc/nginx/conf.d/chat.conf' 'b 2 caddy /etc/caddy/Caddyf
   grep 'ok *public-address' doctor.txt
   # With accounts, users can write only to those who have a profile.
   ringset user invite bob >/dev/null
-  api() { curl --fail-with-body --silent --no-buffer -H "Authorization: Bearer $(ringset token "$1")" "https://chat.example.com/api/v1/$2" "${@:3}"; }
+  api() { curl --fail-with-body --silent --no-buffer -H "Authorization: Bearer $(ringset user token "$1")" "https://chat.example.com/api/v1/$2" "${@:3}"; }
   api bob sync -d '{"device": "d", "waitSeconds": 0}'
   api cleo send-message -H 'Idempotency-Key: 1' -d '{"to": "bob", "text": "by HTTP"}'
   grep -m 1 'by HTTP' <(api bob 'events?device=d' --max-time 20)
@@ -45,9 +45,9 @@ for turn in 'a 1 nginx /etc/nginx/conf.d/chat.conf' 'b 2 caddy /etc/caddy/Caddyf
   ssh "$host" systemctl start ringset-backup
   ringset send --as ann --to ann 'after the backup'
   ringset restore latest --yes
-  ringset history --as ann --with ann | tee history.txt
+  ringset chat history --as ann --with ann | tee history.txt
   grep 'after the backup' history.txt && exit 1
-  ringset message download 1 --as ann --with ann -o "saved-$name"
+  ringset chat download 1 --as ann --with ann -o "saved-$name"
   cmp large "saved-$name/large"
 
   ssh "$host" systemctl stop ringset-proxy

@@ -1,6 +1,6 @@
 // Prints each message. The line `bob Hello` sends "Hello" to bob. It needs Go 1.24 or later.
 //
-//	go run client.go chat.go http://127.0.0.1:7090 "$(npx ringset token ann)"
+//	go run client.go chat.go http://127.0.0.1:7090 "$(npx ringset user token ann)"
 package main
 
 import (

@@ -1,7 +1,7 @@
 // A client of a user or a bot, by HTTP and JSON (docs/build/http-client.md). It needs Java 17, and
 // Gson for JSON.
 //
-//   java -cp /usr/share/java/gson.jar Client.java http://127.0.0.1:7090 "$(npx ringset token ann)"
+//   java -cp /usr/share/java/gson.jar Client.java http://127.0.0.1:7090 "$(npx ringset user token ann)"
 //
 // It prints each message. The line `bob Hello` sends "Hello" to bob.
 import com.google.gson.Gson;

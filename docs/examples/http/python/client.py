@@ -1,6 +1,6 @@
 """A client of a user or a bot, by HTTP and JSON (docs/build/http-client.md).
 
-    python3 client.py http://127.0.0.1:7090 "$(npx ringset token ann)"
+    python3 client.py http://127.0.0.1:7090 "$(npx ringset user token ann)"
 
 It prints each message. The line `bob Hello` sends "Hello" to bob.
 """

@@ -1,6 +1,6 @@
 """Wrong variants of client.py. Do not copy them: each fails a drill, which names its mistake.
 
-    npx ringset chaos run leader-kill --with "python3 mistakes.py confirms-first"
+    npx ringset chaos run leader-kill --client "python3 mistakes.py confirms-first"
 """
 
 import queue

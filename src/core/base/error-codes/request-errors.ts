@@ -91,7 +91,7 @@ export const requestErrors = {
   BAD_TOKEN: refusal(
     40,
     'The connect token is malformed or its signature is wrong.',
-    'Get a new token from your auth service (`ringset token UID`).'
+    'Get a new token from your auth service (`ringset user token UID`).'
   ),
   TOKEN_EXPIRED: refusal(41, 'The connect token has expired.', 'Get a new token.'),
   FORBIDDEN: refusal(

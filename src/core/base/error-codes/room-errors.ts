@@ -15,12 +15,12 @@ export const roomErrors = {
   ROOM_READ_ONLY: refusal(
     352,
     'Only back ends may send to this room.',
-    'An operator can open the room: `ringset room set NAME --senders everyone`.'
+    'An operator can open the room: `ringset group room set NAME --senders everyone`.'
   ),
   ROOM_BANNED: refusal(
     353,
     'The user is banned from this room, and may neither listen nor send.',
-    'An operator can lift the ban: `ringset room set NAME --unban UID`.'
+    'An operator can lift the ban: `ringset group room set NAME --unban UID`.'
   ),
   TOO_MANY_ROOMS: refusal(
     354,

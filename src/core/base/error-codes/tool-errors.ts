@@ -2,7 +2,11 @@ import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from './error-c
 
 /** The codes that only the CLI and the console raise. The SDKs are built without them. */
 export const toolErrors = {
-  API_KEY_UNKNOWN: refusal(464, 'No API key has this name.', '`ringset key list` shows all keys.'),
+  API_KEY_UNKNOWN: refusal(
+    464,
+    'No API key has this name.',
+    '`ringset app key list` shows all keys.'
+  ),
   BACKUP_INCOMPLETE: refusal(
     378,
     'The folder does not contain a complete backup.',
@@ -70,7 +74,7 @@ export const toolErrors = {
   DEPLOYMENT_DIFFERS: refusal(
     398,
     'The folder is older than the deployment on a machine, or belongs to another one.',
-    'Use the folder that has made the last change, or rebuild it with `ringset deploy pull --from HOST`.'
+    'Use the folder that has made the last change, or rebuild it with `ringset deploy pull --machine HOST`.'
   ),
   COPY_UNCONFIRMED: refusal(
     762,
@@ -95,7 +99,7 @@ export const toolErrors = {
   DEPLOYED: refusal(
     764,
     'The command controls the processes of `up`, and the nodes of a deployment are services.',
-    'On a machine, `systemctl stop ringset.target` stops its nodes, and `start` starts them. With the folder of the deployment, `ringset deploy install` starts all, `ringset roll` restarts them, `ringset set` changes the sets, `ringset chaos run --attach` injects faults, and `ringset deploy uninstall` stops all.'
+    'On a machine, `systemctl stop ringset.target` stops its nodes, and `start` starts them. With the folder of the deployment, `ringset deploy install` starts all, `ringset node restart` restarts them, `ringset set` changes the sets, `ringset chaos run --attach` injects faults, and `ringset deploy uninstall` stops all.'
   ),
   FOLDER_READ_ONLY: refusal(
     765,
@@ -125,7 +129,7 @@ export const toolErrors = {
   SINK_BEHIND: refusal(
     926,
     'A sink lacks events. After a new tenant, no slot could move until the sink has them.',
-    'Nothing was changed. Repair or remove the sink, and resolve its refused events: see `ringset events sinks`.'
+    'Nothing was changed. Repair or remove the sink, and resolve its refused events: see `ringset app events sinks`.'
   ),
   SET_ALIVE: refusal(
     162,

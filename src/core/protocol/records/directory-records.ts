@@ -1,6 +1,6 @@
 import * as z from 'zod'
 import { collection, exporters, keyIn } from './declaration.ts'
-/** Reserved for the test users of `ringset roll` and of drills, who need no profile. */
+/** Reserved for the test users of `ringset node restart` and of drills, who need no profile. */
 export const probePrefix = 'ringset-probe-'
 
 export interface StoredProfile {

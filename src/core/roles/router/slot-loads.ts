@@ -1,7 +1,7 @@
 const halfLifeMs = 60_000
 const reportedMax = 512
 
-/** Counts the messages that a replica stores while it leads, for `ringset autoscale`. */
+/** Counts the messages that a replica stores while it leads, for `ringset set autoscale`. */
 export class SlotLoads {
   total = 0
   /** The weighted number of messages of each slot that has had recent ones. */

@@ -22,7 +22,7 @@ interface BotOptions extends ClusterOptions {
 }
 
 export function configureBot(command: Command): void {
-  withExample(command, 'ringset bot create deploy', 'ringset bot list')
+  withExample(command, 'ringset app bot create deploy', 'ringset app bot list')
   const webhook = [
     '--webhook <url>',
     'address that receives the events of its conversations'
@@ -32,31 +32,33 @@ export function configureBot(command: Command): void {
     .description('create a bot, and print its key once')
     .option('--name <text>', 'display name')
     .option(...webhook)
-  withCluster(creating, 'ringset bot create deploy --webhook http://127.0.0.1:3000').action(create)
+  withCluster(creating, 'ringset app bot create deploy --webhook http://127.0.0.1:3000').action(
+    create
+  )
   const updating = command
     .command('update <bot>')
     .description('replace the key or the webhook of a bot')
     .option('--new-key', 'replace the key')
     .option(...webhook)
     .option('--no-webhook', 'remove the webhook')
-  withCluster(updating, 'ringset bot update deploy --new-key').action(update)
+  withCluster(updating, 'ringset app bot update deploy --new-key').action(update)
   withCluster(
     command.command('list').description('list the bots, and the errors of their webhooks'),
-    'ringset bot list'
+    'ringset app bot list'
   ).action(list)
   withCluster(
     destructive(
       command.command('delete <bot>'),
       bot => `This deletes ${bot} and retires its uid.`
     ).description('delete a bot and retire its uid; the messages stay'),
-    'ringset bot delete deploy'
+    'ringset app bot delete deploy'
   ).action(remove)
   const streaming = command
     .command('stream')
     .description('send standard input as one streamed message of a bot')
   withCluster(
     withConversation(streaming, 'to'),
-    'ringset bot stream --as deploy:bot --group team'
+    'ringset app bot stream --as deploy:bot --group team'
   ).action(stream)
 }
 

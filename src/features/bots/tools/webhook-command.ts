@@ -7,11 +7,11 @@ import { Bots } from '@ringset/sdk/client/bots/bots.ts'
 import type { Command } from 'commander'
 
 export function configureWebhook(command: Command): void {
-  withExample(command, 'ringset webhook create team Alerts --as ann')
+  withExample(command, 'ringset app webhook create team Alerts --as ann')
   const add = (usage: string, about: string, example: string) =>
     withCluster(
       withUser(command.command(usage).description(about)),
-      `ringset webhook ${example} --as ann`
+      `ringset app webhook ${example} --as ann`
     )
   add(
     'create <group> <name>',

@@ -10,12 +10,12 @@ export function configureCall(command: Command): void {
   const listing = command
     .command('list')
     .description('list the running calls, conferences and live streams')
-  withCluster(listing, 'ringset call list').action(list)
+  withCluster(listing, 'ringset chat call list').action(list)
   const ending = command
     .command('end')
     .description('end a call for all its members')
     .argument('<place>', 'as `list` shows it')
-  withCluster(ending, 'ringset call end group/team').action(end)
+  withCluster(ending, 'ringset chat call end group/team').action(end)
   configureStream(command.command('stream'))
 }
 

@@ -24,7 +24,7 @@ export function configureStream(command: Command): void {
     .argument('<room>', 'the room')
     .argument('<input...>', 'after `--`: options of ffmpeg for an input with video and sound')
     .requiredOption('--as <uid>', 'the publisher')
-  withExample(withTarget(command), 'ringset call stream lobby --as ann -- -re -i talk.mp4')
+  withExample(withTarget(command), 'ringset chat call stream lobby --as ann -- -re -i talk.mp4')
   command.action((room: string, input: string[], options: TargetOptions & { as: string }) =>
     withEntry(options.as, options, async client => {
       const device = { place: roomPlacePrefix + room, leg: randomBytes(6).toString('hex'), id: '' }

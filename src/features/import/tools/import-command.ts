@@ -22,7 +22,7 @@ interface ImportOptions extends ClusterOptions {
 const barColumns = 20
 
 export function configureImport(command: Command): void {
-  withExample(command, 'ringset import slack export.zip')
+  withExample(command, 'ringset user import slack export.zip')
   const slack = command
     .command('slack <file>')
     .description('show the plan for an export of Slack, and import it; a retry continues')
@@ -30,7 +30,7 @@ export function configureImport(command: Command): void {
     .option('--user-map <file>', 'lines with a name or id of Slack, a space, and its uid')
     .option('--prefix <prefix>', 'import into the tenant with this prefix')
     .option('--report <file>', 'gets all that is not converted (default: FILE.report.txt)')
-  withCluster(withPlanOptions(slack), 'ringset import slack export.zip --yes').action(run)
+  withCluster(withPlanOptions(slack), 'ringset user import slack export.zip --yes').action(run)
 }
 
 async function run(path: string, options: ImportOptions): Promise<void> {

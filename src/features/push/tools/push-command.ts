@@ -12,7 +12,7 @@ export function configurePush(command: Command): void {
   const ofUser = (name: string, summary: string): Command =>
     withCluster(
       command.command(name).description(summary).argument('<uid>', 'the user'),
-      `ringset push ${name} ann`
+      `ringset user push ${name} ann`
     )
   ofUser('list', 'list the devices of a user that get push notifications').action(list)
   ofUser('test', 'send a test notification to these devices').action(test)
@@ -26,7 +26,7 @@ export function configurePush(command: Command): void {
     .action(quiet)
   const remove = command.command('remove').description('end the subscription of a device')
   remove.argument('<uid>', 'the user').argument('<device>', 'as `list` shows it')
-  withCluster(remove, 'ringset push remove ann phone').action(
+  withCluster(remove, 'ringset user push remove ann phone').action(
     async (uid: string, deviceId: string, options: ClusterOptions) => {
       await withPush(uid, options, push => push.unsubscribe(deviceId))
       if (options.json) printJson({ uid, deviceId })

@@ -14,7 +14,7 @@ const titles = [
   'files'
 ]
 
-/** The output of `ringset status --history`. */
+/** The output of `ringset status --daily`. */
 export function statisticsLines({
   days,
   activeUsersError

@@ -243,7 +243,7 @@ export interface Overview {
   readonly operator: Operator
   readonly mode: 'production' | 'trial' | 'replaced'
   readonly verdict: Verdict
-  /** What `ringset autoscale` recommends, if anything. */
+  /** What `ringset set autoscale` recommends, if anything. */
   readonly scaling?: string | undefined
   /** Absent if the page has named this epoch. */
   readonly ring?: Ring | undefined

@@ -27,7 +27,7 @@ export interface ServeOptions {
    * `admin` credential needs none.
    */
   readonly key?: string | undefined
-  /** The version of the handlers, for `ringset grey set`. Default: `0`. */
+  /** The version of the handlers, for `ringset app canary set`. Default: `0`. */
   readonly version?: string | undefined
   /** The sets whose users this instance serves. Default: all, also those that are added later. */
   readonly sets?: readonly string[] | undefined

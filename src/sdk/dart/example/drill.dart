@@ -1,7 +1,7 @@
 // Makes this package the users of a drill:
 //
 //   dart compile exe example/drill.dart -o drill
-//   ringset chaos run leader-kill --with ./drill
+//   ringset chaos run leader-kill --client ./drill
 import 'dart:async';
 import 'dart:convert';
 import 'dart:io';

@@ -93,7 +93,7 @@ class LogicClient(_Client):
     connects at its first call, and has its own message ids. All methods raise `RingsetError`.
 
     `addresses` are the peer ports of some nodes, as HOST:PORT. `credential_file` is written by
-    `ringset pki issue backend NAME`. `timeout_s` limits each call, with all its retries. Each method
+    `ringset deploy pki issue backend NAME`. `timeout_s` limits each call, with all its retries. Each method
     also takes a `timeout_s` of its own. Cancelling a call's task stops its retries.
 
     A client that only serves handlers needs no credential: give it an API `key`, and the public

@@ -18,7 +18,7 @@ _NEXT_ADDRESS_S = 0.25
 """The delay before a further address of a name is tried (RFC 8305, section 5)."""
 _LOOKUP_S = 0.3
 """The time limit of a lookup when an older result is known."""
-_CREDENTIAL_ADVICE = "give the file that `ringset pki issue backend NAME` has written"
+_CREDENTIAL_ADVICE = "give the file that `ringset deploy pki issue backend NAME` has written"
 
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 _Address = tuple[socket.AddressFamily, Any]

@@ -121,7 +121,7 @@ function survival(subject: string, machines: readonly Machine[]): Judgement {
   return kept(`${subject} survive the loss of any one machine${limit}`, strength)
 }
 
-const spreadRemedy = 'run `ringset machine rebalance`; see docs/operate/promises.md'
+const spreadRemedy = 'run `ringset deploy machine rebalance`; see docs/operate/promises.md'
 
 /** Each group must keep its majority after each loss that the machines allow for. */
 export function judgeMessages({ machines, groups }: MessageFacts): Judgement[] {
@@ -145,7 +145,7 @@ export function judgeMessages({ machines, groups }: MessageFacts): Judgement[] {
     const down = [...new Set(weak.flatMap(group => group.down))].join(', ')
     const cause = down === '' ? '' : `while ${down} is down, `
     const text = `${cause}messages do not survive the loss of ${first.place ?? 'a machine'}: ${first.name} would have no majority${others}`
-    const repair = `start the nodes on ${down}, or run \`ringset machine replace\``
+    const repair = `start the nodes on ${down}, or run \`ringset deploy machine replace\``
     return [broken(text, down === '' ? spreadRemedy : repair, strength)]
   }
   return [survival('messages', machines)]
@@ -162,7 +162,13 @@ export function judgeFiles({ machines, store }: FileFacts): Judgement[] {
     case 'data-folder':
       return possibleOn(machines) === survives.nothing
         ? [survival('files', machines)]
-        : [broken('files are on one machine only', 'run `ringset files move`', survives.nothing)]
+        : [
+            broken(
+              'files are on one machine only',
+              'run `ringset deploy files move`',
+              survives.nothing
+            )
+          ]
     case 'bundled':
       return judgeBundledStore(machines, store.members)
   }
@@ -178,7 +184,7 @@ function judgeBundledStore(
     .map(({ host, downParts }) =>
       broken(
         `files do not survive a further loss: SeaweedFS on ${host} does not respond (${downParts.join(', ')})`,
-        `run \`ringset deploy install\`, which starts it, and read \`journalctl -t ringset-store\` there; if the machine is lost, run \`ringset machine replace\``,
+        `run \`ringset deploy install\`, which starts it, and read \`journalctl -t ringset-store\` there; if the machine is lost, run \`ringset deploy machine replace\``,
         survives.nothing
       )
     )

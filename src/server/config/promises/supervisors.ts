@@ -16,7 +16,7 @@ export interface Advice {
 const ofSystemd: Advice = {
   ringset: 'ringset',
   startNode: 'start the node with its supervisor, for example with systemctl',
-  restart: 'run `ringset roll`',
+  restart: 'run `ringset node restart`',
   install: 'run `ringset deploy install`',
   addProcesses: 'run `ringset set add --processes set`',
   backupLog: '`journalctl -u ringset-backup` on the machines',

@@ -115,7 +115,7 @@ const version = (about: string) =>
 
 const rule = z.strictObject({
   id: id({
-    about: 'Name of the rule, which `ringset lbs explain` shows.',
+    about: 'Name of the rule, which `ringset route gateways` shows.',
     tradeOff: 'The first rule whose conditions are all true decides.'
   }),
   tenant: label(63, {

@@ -97,7 +97,7 @@ const journal = z.strictObject({
   keepMs: milliseconds({
     range: { initial: 0, min: 0, max: 365 * dayMs },
     about:
-      'How long the [journal](../build/events.md) keeps an event for `ringset events list` and for replays. With 0 and no sinks, there is no journal.',
+      'How long the [journal](../build/events.md) keeps an event for `ringset app events list` and for replays. With 0 and no sinks, there is no journal.',
     tradeOff: 'An event takes about 40 bytes on each replica of its set.',
     isSettable: true
   }),
@@ -116,7 +116,7 @@ const journal = z.strictObject({
     isSettable: true
   }),
   paused: listOf(z.string().max(63), 16, {
-    about: 'A sink that gets no events for now. `ringset events pause` and `resume` set it.',
+    about: 'A sink that gets no events for now. `ringset app events pause` and `resume` set it.',
     tradeOff: 'Its events wait in the journal for `backlogMs`.',
     isSettable: true
   })

@@ -42,7 +42,7 @@ const endpoint = z.strictObject({
     tradeOff: 'Several endpoints with one name share its requests.'
   }),
   version: text('0', 32, {
-    about: 'Version of the handlers, for canary releases with `ringset grey`.',
+    about: 'Version of the handlers, for canary releases with `ringset app canary`.',
     tradeOff: 'A new version gets no users until a rule selects them.'
   }),
   tenant: label(63, {

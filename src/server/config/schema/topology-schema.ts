@@ -45,7 +45,8 @@ export const tls = z.strictObject({
 
 const tenant = z.strictObject({
   id: id({
-    about: 'Name of the tenant for `ringset pin` and `ringset grey`, unique in the cluster.',
+    about:
+      'Name of the tenant for `ringset set pin` and `ringset app canary`, unique in the cluster.',
     tradeOff: 'Fixed at the first start, like all settings of a tenant.'
   }),
   prefix: prefix(32, {
@@ -158,7 +159,7 @@ const routerRole = z
     }),
     join: yesOrNo(false, {
       about:
-        'For a new replica of an existing set: it waits for `ringset router add` instead of starting a new group.',
+        'For a new replica of an existing set: it waits for `ringset set replica add` instead of starting a new group.',
       tradeOff:
         'Has no effect after the replica was added. Without it, an empty replica starts as a founding member of a new group.'
     })
@@ -263,7 +264,7 @@ const arbiterRole = z
     }),
     join: yesOrNo(false, {
       about:
-        'For a new arbiter of an existing cluster: it waits for `ringset arbiter add` instead of starting a new group.',
+        'For a new arbiter of an existing cluster: it waits for `ringset node arbiter add` instead of starting a new group.',
       tradeOff:
         'Has no effect after the arbiter was added. Without it, an empty arbiter starts as a founding member of a new group.'
     })
@@ -332,7 +333,7 @@ export const node = z.strictObject({
   }),
   version: label(32, {
     about:
-      'Version of the node. `ringset grey` selects logic services by it. Default: the version of the program.',
+      'Version of the node. `ringset app canary` selects logic services by it. Default: the version of the program.',
     tradeOff:
       'Distinguishes two builds of one version, or two configurations. If you set it, change it with every release.'
   }),

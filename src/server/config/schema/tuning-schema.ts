@@ -30,7 +30,7 @@ export const raft = z.strictObject({
     about:
       'If a node leads at least two sets more than a healthy node with the same sets for this time, it hands one over. Sets with their own processes are spread over their machines after the same time. 0 turns it off.',
     tradeOff:
-      'Shorter uses a returning machine sooner, also one that fails again. It also undoes `ringset router hand-over` sooner.'
+      'Shorter uses a returning machine sooner, also one that fails again. It also undoes `ringset set replica hand-over` sooner.'
   })
 })
 

@@ -45,7 +45,7 @@ export class TableWaits {
   }
 }
 
-/** Number of earlier tables for `ringset table --diff`. */
+/** Number of earlier tables for `ringset route table --diff`. */
 const tablesKept = 64
 const stableMs = 5_000
 

@@ -49,7 +49,7 @@ export interface HandlerFigureView {
   readonly version: string
   /** Whether the routing table has this version as the stable one. */
   readonly isStable: boolean
-  /** Whether `grey undo` has rejected this version. */
+  /** Whether `app canary undo` has rejected this version. */
   readonly isRejected: boolean
   /** Whether this version gets the users whom no rule selects. */
   readonly isUsual: boolean

@@ -10,7 +10,8 @@ const unservedMin = { count: 5, share: 0.05 } as const
 /** In five minutes. A rolling restart causes fewer. */
 const electionsMin = 10
 const deliveryLateMs = 30_000
-const checkResources = 'check the CPUs, the disks and the network of its nodes with `ringset top`'
+const checkResources =
+  'check the CPUs, the disks and the network of its nodes with `ringset node top`'
 
 export const nodeChecks = topic('nodes', {
   NodeDown: {
@@ -36,7 +37,7 @@ function absenceOf({ id, controlAddress, status, error }: NodeSample, facts: Fac
   if (status) return { text: `node ${id} is ${status.state}`, remedy: 'wait and rerun the check' }
   if (error === 'UNAUTHENTICATED') {
     const remedy =
-      'compare authority and expiry with `ringset pki show` on both machines, and check that no other cluster uses the port'
+      'compare authority and expiry with `ringset deploy pki show` on both machines, and check that no other cluster uses the port'
     return { text: `node ${id} at ${controlAddress} does not match the credential`, remedy }
   }
   if (error === 'WRONG_NODE') {
@@ -245,12 +246,12 @@ const processes = topic('processes', {
 const gateways = topic('gateways', {
   ZoneDrained: {
     severity: 'warning',
-    remedy: 'when it is repaired: ringset zone undrain ZONE',
+    remedy: 'when it is repaired: ringset node zone undrain ZONE',
     find: facts =>
       (facts.table?.drainedZones ?? []).map(({ zone, nodes }) => {
         const left = workIn(facts, nodes).join('; ')
         const text = `zone ${zone} is drained${left && `, but ${left}`}`
-        const remedy = `when it is repaired: ringset zone undrain ${zone}`
+        const remedy = `when it is repaired: ringset node zone undrain ${zone}`
         return { topic: 'zones', subject: zone, text, remedy }
       })
   },
@@ -266,7 +267,7 @@ const gateways = topic('gateways', {
   },
   GatewayDraining: {
     severity: 'warning',
-    remedy: 'if no operator or drill is working on it: ringset transfer undrain ID',
+    remedy: 'if no operator or drill is working on it: ringset node gateway undrain ID',
     find: ({ status, table }) =>
       livingSets(status)
         .flatMap(({ transfers }) => transfers)
@@ -277,7 +278,7 @@ const gateways = topic('gateways', {
         .map(({ id }) => ({
           subject: id,
           text: `gateway ${id} is draining and accepts no clients`,
-          remedy: `if no operator or drill is working on it: ringset transfer undrain ${id}`
+          remedy: `if no operator or drill is working on it: ringset node gateway undrain ${id}`
         }))
   }
 })

@@ -163,7 +163,7 @@ function problems(
   return hasErrors ? { find, impact: 'handlers' } : { find }
 }
 
-const startRemedy = 'start its instances. If the handler is retired: ringset grey forget NAME'
+const startRemedy = 'start its instances. If the handler is retired: ringset app canary forget NAME'
 
 export const handlerChecks = topic('handlers', {
   HandlerGone: {
@@ -183,7 +183,7 @@ export const handlerChecks = topic('handlers', {
     severity: 'critical',
     alertMinutes: 2,
     remedy:
-      'read the logs of its instances. If a new version fails: ringset grey undo VERSION. The gateways log `handler_user_paused` for a user who crashes instances',
+      'read the logs of its instances. If a new version fails: ringset app canary undo VERSION. The gateways log `handler_user_paused` for a user who crashes instances',
     ...problems('failing', true)
   },
   HandlerSaturated: {
@@ -210,7 +210,7 @@ export const handlerChecks = topic('handlers', {
     severity: 'warning',
     alertMinutes: 1,
     remedy:
-      'start the stable version, and stop the rejected one. To accept it after all: ringset grey promote VERSION',
+      'start the stable version, and stop the rejected one. To accept it after all: ringset app canary promote VERSION',
     ...problems('rejected', false)
   },
   HandlerInstanceUnhealthy: {

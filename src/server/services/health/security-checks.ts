@@ -3,7 +3,7 @@ import { timeUnits } from '@ringset/core/base/units/units.ts'
 import type { NodeStatus } from '../control/control-source.ts'
 import { type Case, type Check, type Facts, perNode, topic } from './check.ts'
 
-export const renewRemedy = 'run `ringset pki renew`, then copy the files to their machines'
+export const renewRemedy = 'run `ringset deploy pki renew`, then copy the files to their machines'
 /** ACME renews a public certificate 15 to 30 days before it expires. */
 export const publicWarningDays = 14
 
@@ -58,7 +58,7 @@ const keys = topic('keys', {
   },
   KeyRotationUnfinished: {
     severity: 'warning',
-    remedy: 'continue with ringset pki rotate',
+    remedy: 'continue with ringset deploy pki rotate',
     find: facts => keysThat('is being replaced', facts)
   },
   KeyFileInvalid: {
@@ -91,7 +91,7 @@ const keys = topic('keys', {
     severity: 'warning',
     alertMinutes: 10,
     remedy:
-      'run `ringset pki renew NAME`, and restart the back end with the new file: it cannot reconnect with an expired one',
+      'run `ringset deploy pki renew NAME`, and restart the back end with the new file: it cannot reconnect with an expired one',
     find: ({ reports }) => {
       const all = reports.flatMap(({ backendCertificates }) => backendCertificates)
       const isRenewed = ({ name, expiresAtMs, isConnected }: (typeof all)[number]) =>

@@ -26,28 +26,28 @@ const backlog = ({ waiting, lagMs }: SinkView): string =>
 
 const sinks = topic('sinks', {
   SinkPaused: perSink(
-    'run `ringset events resume SINK`',
+    'run `ringset app events resume SINK`',
     sink => sink.state === 'paused' && `is paused; ${backlog(sink)}`
   ),
   // One check for both states, so that a receiver that alternates between them raises the alert.
   SinkBehind: perSink(
-    'repair a failing receiver, and check it with `ringset events test SINK`. For a slow one, raise `concurrency` of the sink. If `ringset events attempts` shows none, start a node with a logic of each set, and give all nodes the same `events.sinks`',
+    'repair a failing receiver, and check it with `ringset app events test SINK`. For a slow one, raise `concurrency` of the sink. If `ringset app events attempts` shows none, start a node with a logic of each set, and give all nodes the same `events.sinks`',
     sink =>
       sink.state === 'failing'
         ? `fails: ${sink.error}; ${backlog(sink)}`
         : sink.state === 'behind' && `is behind; ${backlog(sink)}`
   ),
   SinkMisconfigured: perSink(
-    'correct the receiver, and check it with `ringset events test SINK`',
+    'correct the receiver, and check it with `ringset app events test SINK`',
     ({ state, warning }) =>
       state !== 'failing' && state !== 'paused' && warning && `has failed its check: ${warning}`
   ),
   SinkRefusesEvents: perSink(
-    'see `ringset events refused SINK`, correct the receiver, and run `ringset events resend SINK`',
+    'see `ringset app events refused SINK`, correct the receiver, and run `ringset app events resend SINK`',
     ({ setAside }) => setAside > 0 && `has refused ${counted(setAside, 'event')}`
   ),
   SinkMissedEvents: perSink(
-    'recover what the history still has; `ringset events replay SINK` clears this warning',
+    'recover what the history still has; `ringset app events replay SINK` clears this warning',
     ({ missed }) =>
       missed > 0 &&
       `has missed ${counted(missed, 'event')}: older than events.backlogMs, or of deleted messages`
@@ -69,7 +69,7 @@ const archive = topic('archive', {
     severity: 'warning',
     alertMinutes: 5,
     remedy:
-      'check the address of the sink, and then the database; `ringset archive status` names the remedy',
+      'check the address of the sink, and then the database; `ringset backup archive status` names the remedy',
     find: ({ status: { archive } }) =>
       ofCluster(archive?.error && `the archive cannot be used: ${archive.error}`)
   },
@@ -77,7 +77,7 @@ const archive = topic('archive', {
     severity: 'warning',
     alertMinutes: 0,
     remedy:
-      'run `ringset archive status`. Expected after taking the archive back; otherwise find the cause',
+      'run `ringset backup archive status`. Expected after taking the archive back; otherwise find the cause',
     find: ({ status }) => {
       const { refilling = 0, behindAtMs = 0 } = status.archive ?? {}
       if (!behindAtMs || (refilling === 0 && Date.now() - behindAtMs >= reportsRefillMs)) return []
@@ -92,7 +92,7 @@ const archive = topic('archive', {
     severity: 'critical',
     alertMinutes: 0,
     remedy:
-      'check that the sink has the right address. `ringset archive status` names the messages, and `ringset archive refill BACKUP` puts them back',
+      'check that the sink has the right address. `ringset backup archive status` names the messages, and `ringset backup archive refill BACKUP` puts them back',
     find: ({ status: { archive } }) =>
       ofCluster(
         archive?.missing &&

@@ -35,7 +35,7 @@ export async function prepareSecrets(
   const starting = nodes.filter(({ id }) => nodeId === undefined || id === nodeId)
   const isAlone = nodeId === undefined || new Set(nodes.map(({ host }) => host)).size === 1
   const mayCreate = isAlone && secretsDirectory === undefined
-  const elsewhere = 'all machines of the cluster need files from the same `ringset pki init`'
+  const elsewhere = 'all machines of the cluster need files from the same `ringset deploy pki init`'
 
   // The secret is checked last: another process may create everything in the meantime.
   const hasData = hasNodeData(dataDirectory)
@@ -50,7 +50,7 @@ export async function prepareSecrets(
   for (const { id, host } of starting) {
     const path = issuedFile('node', id)
     if (existsSync(path)) continue
-    if (!mayIssue) throw missing(path, `create it with \`ringset pki issue node ${id}\``)
+    if (!mayIssue) throw missing(path, `create it with \`ringset deploy pki issue node ${id}\``)
     await pki.issue({ role: 'node', name: id, hosts: [host] })
   }
   if (secretsDirectory !== undefined) return false

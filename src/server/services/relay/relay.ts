@@ -33,7 +33,7 @@ export class Relay {
   readonly #linkPort: RelayPort | undefined
 
   /**
-   * @param folder as `ringset relay init` writes it.
+   * @param folder as `ringset deploy relay init` writes it.
    * Rejects with CONFIG_INVALID, BAD_CREDENTIAL and a `listenFailure`.
    */
   static async start(folder: string, env: Instruments): Promise<Relay> {

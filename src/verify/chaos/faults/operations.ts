@@ -16,7 +16,7 @@ import { drainedIn, undrain, undrainZones } from './put-back.ts'
 import { SetActions } from './set-operations.ts'
 import { gatewaysOn } from './targets.ts'
 
-/** A rolling restart of the cluster, as `ringset roll` does. */
+/** A rolling restart of the cluster, as `ringset node restart` does. */
 export type RollWork = (
   cluster: DrillCluster,
   nodes: readonly string[],

@@ -62,7 +62,7 @@ export async function putBack(control: ClusterControl, changes: OpenChanges): Pr
     return drainedIn(changes).length === 0
   }
   if (!(await waitUntil(areUndrained, patience))) {
-    const text = `still draining: ringset transfer undrain ${drainedIn(changes).join(', ')}`
+    const text = `still draining: ringset node gateway undrain ${drainedIn(changes).join(', ')}`
     throw new RingsetError('TIMEOUT', text)
   }
   const areZonesBack = async (): Promise<boolean> => {
@@ -70,7 +70,7 @@ export async function putBack(control: ClusterControl, changes: OpenChanges): Pr
     return changes.of('zone').length === 0
   }
   if (!(await waitUntil(areZonesBack, patience))) {
-    const text = `still drained: ringset zone undrain ${changes.of('zone')[0]!.id}`
+    const text = `still drained: ringset node zone undrain ${changes.of('zone')[0]!.id}`
     throw new RingsetError('TIMEOUT', text)
   }
   const slots = changes.of('slot')
@@ -84,7 +84,7 @@ export async function putBack(control: ClusterControl, changes: OpenChanges): Pr
     const underWay = moves.some(({ slot }) => homes.has(slot))
     if (away.length === 0 && !underWay) return true
     if (isLast) {
-      const text = `${away.length} slots are not back in their original sets; run: ringset slot rebalance`
+      const text = `${away.length} slots are not back in their original sets; run: ringset set slot rebalance`
       throw new RingsetError('TIMEOUT', text)
     }
     if (!underWay) await new SlotOperator(control).carry(away)

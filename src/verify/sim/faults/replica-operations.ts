@@ -10,7 +10,7 @@ import { askFor, type Leader, leaderOf } from './operations.ts'
 import { atArbiter } from './slot-operations.ts'
 
 /**
- * Performs the next step of replacing a replica by a new one, as `ringset router` and `ringset
+ * Performs the next step of replacing a replica by a new one, as `ringset set replica` and `ringset
  * arbiter` do: add it to the routing table, to its group as a learner, then as a voter; then remove
  * another one from the group and the table. Steps that fail are retried.
  */

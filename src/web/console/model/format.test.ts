@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { withoutCommands } from './format.ts'
 
 it.each([
-  ['The key is unknown. `ringset key list` shows them.', 'The key is unknown.'],
+  ['The key is unknown. `ringset app key list` shows them.', 'The key is unknown.'],
   ['No backup exists: run `ringset backup create`', 'No backup exists.'],
   ['Check its log; if it does not run: ringset node start m1.', 'Check its log.'],
   ['It deletes data; add --yes. Or wait.', 'It deletes data. Or wait.'],

@@ -9,7 +9,7 @@ import { FailureNote, Prose } from './parts.tsx'
 const roleHints: Readonly<Record<string, string>> = {
   accounts: 'An administrator gives that role on the People page.',
   oidc: 'The role comes from `entry.oidc.roles`, or from `entry.administrators`.',
-  none: 'List the uid in `entry.administrators`. `ringset token UID` prints a token.'
+  none: 'List the uid in `entry.administrators`. `ringset user token UID` prints a token.'
 }
 
 export function SignIn() {

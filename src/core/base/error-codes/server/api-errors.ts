@@ -5,17 +5,17 @@ export const apiErrors = {
   API_KEY_INVALID: refusal(
     455,
     'The API key is missing, unknown or revoked.',
-    'Send `Authorization: Bearer KEY`, with a key from `ringset key create`.'
+    'Send `Authorization: Bearer KEY`, with a key from `ringset app key create`.'
   ),
   API_KEY_EXPIRED: refusal(
     456,
     'The API key has expired.',
-    'Create a new one with `ringset key create`.'
+    'Create a new one with `ringset app key create`.'
   ),
   SCOPE_MISSING: refusal(
     457,
     'The API key lacks the scope of this method.',
-    'Use a key with that scope. `ringset key list` shows the scopes of all keys.'
+    'Use a key with that scope. `ringset app key list` shows the scopes of all keys.'
   ),
   TENANT_NOT_ISOLATED: refusal(
     534,
@@ -59,6 +59,6 @@ export const apiErrors = {
   TOO_MANY_API_KEYS: refusal(
     465,
     'The cluster has 256 API keys.',
-    'Revoke expired and unused keys with `ringset key revoke`.'
+    'Revoke expired and unused keys with `ringset app key revoke`.'
   )
 } as const satisfies Record<string, ErrorCodeEntry>

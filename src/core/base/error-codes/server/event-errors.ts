@@ -10,14 +10,14 @@ export const eventErrors = {
   SINK_UNKNOWN: refusal(
     431,
     'The configuration has no sink of this name.',
-    '`ringset events sinks` lists them. After a change of `events.sinks`, restart all nodes.'
+    '`ringset app events sinks` lists them. After a change of `events.sinks`, restart all nodes.'
   ),
   SINK_FAILED: entry(
     432,
     'unknown',
     false,
     'The receiver of a sink could not be reached, or has refused the events.',
-    'Repair the receiver; the events wait for it. `ringset events attempts` shows the last errors.'
+    'Repair the receiver; the events wait for it. `ringset app events attempts` shows the last errors.'
   ),
   ARCHIVE_FOREIGN: refusal(
     433,
@@ -27,7 +27,7 @@ export const eventErrors = {
   ARCHIVE_BEHIND: refusal(
     434,
     'The archive lacks messages that the cluster has written to it.',
-    'A cluster in production refills it from the routers. `ringset archive status` then names what is still missing.'
+    'A cluster in production refills it from the routers. `ringset backup archive status` then names what is still missing.'
   ),
   ARCHIVE_NOT_OWNED: refusal(
     435,
@@ -37,12 +37,12 @@ export const eventErrors = {
   ARCHIVE_UNSUITABLE: refusal(
     436,
     'A setting or a missing privilege of the database prevents the durable storage of messages.',
-    'Correct what the message names, and run `ringset events test`. Until then messages stay on the routers.'
+    'Correct what the message names, and run `ringset app events test`. Until then messages stay on the routers.'
   ),
   ARCHIVE_INCOMPLETE: refusal(
     437,
     'The archive has lost messages that have left the routers.',
-    'Check that the sink has the right address. Put them back with `ringset archive refill BACKUP`. If no backup has them, run `ringset archive accept-loss`.'
+    'Check that the sink has the right address. Put them back with `ringset backup archive refill BACKUP`. If no backup has them, run `ringset backup archive accept-loss`.'
   ),
   ARCHIVE_NOT_CONFIGURED: refusal(
     438,

@@ -67,17 +67,17 @@ export const operationErrors = {
   SLOT_UNKNOWN: refusal(
     145,
     'The cluster has no such slot.',
-    'Slots are numbered from 0. `ringset table` shows the number of slots.'
+    'Slots are numbered from 0. `ringset route table` shows the number of slots.'
   ),
   SLOT_MOVING: temporaryRefusal(
     146,
     'The slot is moving to another set.',
-    'Wait until the move ends, or abort it with `ringset slot abort`.'
+    'Wait until the move ends, or abort it with `ringset set slot abort`.'
   ),
   SLOT_PINNED: refusal(
     149,
     'The slot is pinned to another set.',
-    '`ringset pin list` and `ringset tenant list` show what holds it. `ringset pin remove` removes a pin, and `ringset tenant move` changes the sets of a tenant.'
+    '`ringset set pin list` and `ringset tenant list` show what holds it. `ringset set pin remove` removes a pin, and `ringset tenant move` changes the sets of a tenant.'
   ),
   TENANT_UNKNOWN: refusal(
     160,
@@ -97,12 +97,12 @@ export const operationErrors = {
   TENANT_IN_USE: refusal(
     914,
     'The tenant has API keys, or was declared before the first start.',
-    'Revoke its keys with `ringset key revoke`. A declared tenant cannot be removed.'
+    'Revoke its keys with `ringset app key revoke`. A declared tenant cannot be removed.'
   ),
   EPOCH_NOT_KEPT: refusal(
     875,
     'The routing table of this epoch is no longer kept, or does not exist yet.',
-    'Nodes keep some earlier tables until they restart. `ringset table --diff` without an epoch shows the last operation.'
+    'Nodes keep some earlier tables until they restart. `ringset route table --diff` without an epoch shows the last operation.'
   ),
   SET_UNKNOWN: refusal(
     111,
@@ -127,7 +127,7 @@ export const operationErrors = {
   SET_PINNED: refusal(
     158,
     'Users are pinned to the set, or a tenant is kept in it.',
-    'Remove the pins that `ringset pin list` shows, and move the tenants that `ringset tenant list` shows in that set.'
+    'Remove the pins that `ringset set pin list` shows, and move the tenants that `ringset tenant list` shows in that set.'
   ),
   SET_DRAINING: refusal(
     159,
@@ -157,7 +157,7 @@ export const operationErrors = {
   NOT_VOTER: refusal(
     133,
     'The replica has no vote in its group.',
-    'Promote it first (`ringset router promote SET REPLICA`), or name a voter.'
+    'Promote it first (`ringset set replica promote SET REPLICA`), or name a voter.'
   ),
   REPLICA_DOWN: temporaryRefusal(
     134,
@@ -177,7 +177,7 @@ export const operationErrors = {
   REPLICA_LEADS: temporaryRefusal(
     137,
     'The replica is the leader of its group.',
-    'First hand leadership over (`ringset router hand-over SET`).'
+    'First hand leadership over (`ringset set replica hand-over SET`).'
   ),
   CHANGE_PENDING: temporaryRefusal(
     138,

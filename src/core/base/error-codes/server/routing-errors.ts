@@ -8,7 +8,7 @@ export const routingErrors = {
   UNAUTHENTICATED: refusal(
     42,
     'One side of a connection does not accept the certificate of the other.',
-    'Use a current credential of this cluster. `ringset pki show` lists authorities and expiry dates.'
+    'Use a current credential of this cluster. `ringset deploy pki show` lists authorities and expiry dates.'
   ),
   WRONG_NODE: temporaryRefusal(
     45,

@@ -32,7 +32,7 @@ async function protectOperator(call: Call, uid: string): Promise<void> {
 }
 
 const botSignOutEffect =
-  'Revokes the key of the bot. `ringset bot update --new-key` makes a new one.'
+  'Revokes the key of the bot. `ringset app bot update --new-key` makes a new one.'
 
 function changing(change: UserChange, verb: string, effect: string): Methods['banUser'] {
   return {

@@ -46,7 +46,7 @@ ${recoveryTable(report)}
 ${faultTable(report)}
 ${operationTable(report)}
 ${journeyList(report)}
-<footer>Created by ringset ${program.ringset} with Node ${program.node}. The load began at ${program.startedAt}. report.json contains all data of this page. <code>ringset check history.jsonl</code> checks the history again.</footer>
+<footer>Created by ringset ${program.ringset} with Node ${program.node}. The load began at ${program.startedAt}. report.json contains all data of this page. <code>ringset chaos check history.jsonl</code> checks the history again.</footer>
 </body></html>
 `.text
 }

@@ -511,23 +511,11 @@ extension type const ErrorCode(String name) {
   /// The nodes have a routing table that the arbiter group did not issue.
   static const epochConflict = ErrorCode('EPOCH_CONFLICT');
 
-  /// The session does not exist.
-  static const unknownSession = ErrorCode('UNKNOWN_SESSION');
-
-  /// The copy of a session lacks messages before an imported one.
-  static const notContiguous = ErrorCode('NOT_CONTIGUOUS');
-
-  /// The router does not support this command version.
-  static const unknownCommand = ErrorCode('UNKNOWN_COMMAND');
-
   /// The message begins a conversation, which the set of its sender has not counted yet.
   static const quotaNeeded = ErrorCode('QUOTA_NEEDED');
 
   /// A process already uses this data folder or port.
   static const alreadyRunning = ErrorCode('ALREADY_RUNNING');
-
-  /// No cluster runs from this data folder.
-  static const notRunning = ErrorCode('NOT_RUNNING');
 
   /// The cluster has no node of that name.
   static const nodeUnknown = ErrorCode('NODE_UNKNOWN');
@@ -583,13 +571,6 @@ extension type const ErrorCode(String name) {
   /// The tenant has API keys, or was declared before the first start.
   static const tenantInUse = ErrorCode('TENANT_IN_USE');
 
-  /// Users, groups or invitations of a removed tenant have this prefix, and would join the new
-  /// tenant.
-  static const prefixReused = ErrorCode('PREFIX_REUSED');
-
-  /// A sink lacks events. After a new tenant, no slot could move until the sink has them.
-  static const sinkBehind = ErrorCode('SINK_BEHIND');
-
   /// The routing table of this epoch is no longer kept, or does not exist yet.
   static const epochNotKept = ErrorCode('EPOCH_NOT_KEPT');
 
@@ -615,45 +596,14 @@ extension type const ErrorCode(String name) {
   /// last slot has moved away.
   static const setLost = ErrorCode('SET_LOST');
 
-  /// The set has a leader or can elect one, so it is not lost.
-  static const setAlive = ErrorCode('SET_ALIVE');
-
-  /// No replica of the set that holds data responds.
-  static const noSurvivor = ErrorCode('NO_SURVIVOR');
-
-  /// Another reachable replica has newer data than the given one, so avoidable data loss would
-  /// follow.
-  static const survivorBehind = ErrorCode('SURVIVOR_BEHIND');
-
-  /// Replicas of a group have different histories, because some were started from older folders.
-  static const historiesDiverged = ErrorCode('HISTORIES_DIVERGED');
-
-  /// The command cannot be undone and needs a confirmation.
-  static const planUnconfirmed = ErrorCode('PLAN_UNCONFIRMED');
-
-  /// The command may lose acknowledged messages and needs explicit consent.
-  static const lossNotAccepted = ErrorCode('LOSS_NOT_ACCEPTED');
-
-  /// A line of the history has an invalid format.
-  static const historyInvalid = ErrorCode('HISTORY_INVALID');
-
   /// Fault injection is disabled on the node: `cluster.faultControl` is off.
   static const faultControlOff = ErrorCode('FAULT_CONTROL_OFF');
-
-  /// This cluster or machine does not support a step of the scenario.
-  static const drillUnable = ErrorCode('DRILL_UNABLE');
-
-  /// A file in which a command records its processes or changes is malformed.
-  static const recordDamaged = ErrorCode('RECORD_DAMAGED');
 
   /// The group has no replica with that number.
   static const replicaUnknown = ErrorCode('REPLICA_UNKNOWN');
 
   /// The number of a new replica must be higher than all numbers that its group has used.
   static const replicaUsed = ErrorCode('REPLICA_USED');
-
-  /// The node runs no replica of the group that is waiting to be added.
-  static const notJoining = ErrorCode('NOT_JOINING');
 
   /// The replica has no vote in its group.
   static const notVoter = ErrorCode('NOT_VOTER');
@@ -687,15 +637,6 @@ extension type const ErrorCode(String name) {
   /// finalized. It was not changed.
   static const formatTooOld = ErrorCode('FORMAT_TOO_OLD');
 
-  /// After the change, the failure of one zone would cost the group its majority.
-  static const zoneDecides = ErrorCode('ZONE_DECIDES');
-
-  /// No node of the cluster is in this zone.
-  static const zoneUnknown = ErrorCode('ZONE_UNKNOWN');
-
-  /// The other zones lack a majority, a role or the capacity to do the work of this zone.
-  static const zoneNeeded = ErrorCode('ZONE_NEEDED');
-
   /// The hand-over of leadership timed out.
   static const handOverFailed = ErrorCode('HAND_OVER_FAILED');
 
@@ -705,26 +646,8 @@ extension type const ErrorCode(String name) {
   /// No other gateway or logic service of the set is up.
   static const lastTransfer = ErrorCode('LAST_TRANSFER');
 
-  /// Test traffic and faults need a cluster that `ringset up` has started.
-  static const notLocal = ErrorCode('NOT_LOCAL');
-
   /// This action needs a sign-in of the last 15 minutes.
   static const signInTooOld = ErrorCode('SIGN_IN_TOO_OLD');
-
-  /// The secret of the console is missing or wrong.
-  static const consoleSecretWrong = ErrorCode('CONSOLE_SECRET_WRONG');
-
-  /// This node has the last working entry point, so the console could not restore it.
-  static const lastEntryPoint = ErrorCode('LAST_ENTRY_POINT');
-
-  /// Another long action of the console is running.
-  static const actionInProgress = ErrorCode('ACTION_IN_PROGRESS');
-
-  /// The configuration has no new set, and the console cannot start nodes on other machines.
-  static const setNotPrepared = ErrorCode('SET_NOT_PREPARED');
-
-  /// The disk for backups of the console has less than twice `storage.reserveBytes` free.
-  static const backupHasNoRoom = ErrorCode('BACKUP_HAS_NO_ROOM');
 
   /// More than 1,000 users would be banned from the room.
   static const tooManyRoomBans = ErrorCode('TOO_MANY_ROOM_BANS');
@@ -772,9 +695,6 @@ extension type const ErrorCode(String name) {
   /// Another API key has this name.
   static const apiKeyExists = ErrorCode('API_KEY_EXISTS');
 
-  /// No API key has this name.
-  static const apiKeyUnknown = ErrorCode('API_KEY_UNKNOWN');
-
   /// The cluster has 256 API keys.
   static const tooManyApiKeys = ErrorCode('TOO_MANY_API_KEYS');
 
@@ -798,27 +718,6 @@ extension type const ErrorCode(String name) {
 
   /// The backup was interrupted by a change of a leader, a restart or a timeout.
   static const backupInterrupted = ErrorCode('BACKUP_INTERRUPTED');
-
-  /// The folder does not contain a complete backup.
-  static const backupIncomplete = ErrorCode('BACKUP_INCOMPLETE');
-
-  /// A file of the backup does not match its checksum.
-  static const backupDamaged = ErrorCode('BACKUP_DAMAGED');
-
-  /// Files of messages were missing in their store when the backup was made.
-  static const backupLacksFiles = ErrorCode('BACKUP_LACKS_FILES');
-
-  /// The folder or the bucket of the scheduled backups cannot be used.
-  static const repositoryFailed = ErrorCode('REPOSITORY_FAILED');
-
-  /// The backup is encrypted, and no matching private key was given.
-  static const backupKeyMissing = ErrorCode('BACKUP_KEY_MISSING');
-
-  /// A store or the backup belongs to an unrelated cluster, or data would be missing.
-  static const takeoverRefused = ErrorCode('TAKEOVER_REFUSED');
-
-  /// The folder already contains data.
-  static const folderNotEmpty = ErrorCode('FOLDER_NOT_EMPTY');
 
   /// The cluster keeps no journal of events.
   static const journalOff = ErrorCode('JOURNAL_OFF');
@@ -847,52 +746,9 @@ extension type const ErrorCode(String name) {
   /// The configuration has no archive.
   static const archiveNotConfigured = ErrorCode('ARCHIVE_NOT_CONFIGURED');
 
-  /// A supervisor such as systemd runs the nodes of this data folder.
-  static const supervised = ErrorCode('SUPERVISED');
-
   /// The node has no supervisor that would start it again.
   static const notSupervised = ErrorCode('NOT_SUPERVISED');
 
-  /// The supervisor did not restart the node.
-  static const restartFailed = ErrorCode('RESTART_FAILED');
-
   /// The arbiters have a leader or can elect one, so they need no recovery.
   static const arbitersAlive = ErrorCode('ARBITERS_ALIVE');
-
-  /// No arbiter responds that could continue the group.
-  static const noArbiter = ErrorCode('NO_ARBITER');
-
-  /// A set has acted on a newer routing table than any node that responds has.
-  static const tableLost = ErrorCode('TABLE_LOST');
-
-  /// A command has failed on a machine of the deployment.
-  static const machineFailed = ErrorCode('MACHINE_FAILED');
-
-  /// The folder is older than the deployment on a machine, or belongs to another one.
-  static const deploymentDiffers = ErrorCode('DEPLOYMENT_DIFFERS');
-
-  /// The machines have different copies of the deployment, or theirs has other keys or code than
-  /// the folder.
-  static const copyUnconfirmed = ErrorCode('COPY_UNCONFIRMED');
-
-  /// After this change, the deployment would survive fewer losses.
-  static const promiseWeakened = ErrorCode('PROMISE_WEAKENED');
-
-  /// An upgrade of a deployment becomes final only after a backup.
-  static const backupNeeded = ErrorCode('BACKUP_NEEDED');
-
-  /// A change of the configuration file would not take effect.
-  static const changeWithoutEffect = ErrorCode('CHANGE_WITHOUT_EFFECT');
-
-  /// The command controls the processes of `up`, and the nodes of a deployment are services.
-  static const deployed = ErrorCode('DEPLOYED');
-
-  /// The folder is on a file system that is mounted read-only.
-  static const folderReadOnly = ErrorCode('FOLDER_READ_ONLY');
-
-  /// A machine lacks something that the installation needs.
-  static const machineUnfit = ErrorCode('MACHINE_UNFIT');
-
-  /// The certificate authority has issued no public certificate.
-  static const acmeFailed = ErrorCode('ACME_FAILED');
 }

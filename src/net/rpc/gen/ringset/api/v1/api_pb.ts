@@ -7078,7 +7078,7 @@ export const HandlerResultSchema: GenMessage<HandlerResult> = /*@__PURE__*/
  * The API of ringset for back ends, and for the clients of users and bots.
  *
  * **Calls.** Each method is `POST /v1/NAME` with a JSON object, and also a gRPC method. Send a key
- * as `Authorization: Bearer rsk_…`; `ringset key create` makes one. Unknown fields are refused.
+ * as `Authorization: Bearer rsk_…`; `ringset app key create` makes one. Unknown fields are refused.
  * Times are milliseconds since 1970.
  *
  * **Clients.** Some methods also accept the connect token of a user, or the key of a bot. They then
