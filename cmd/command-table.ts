@@ -38,7 +38,7 @@ const coreCommands: readonly ListedCommand[] = [
   {
     heading: 'Operate',
     name: 'node',
-    summary: 'list, restart, stop or drain nodes, and read their logs',
+    summary: 'list, restart or stop nodes; read logs; drain gateways',
     load: async () => (await import('./commands/nodes/node.ts')).configureNode
   },
   {
@@ -58,7 +58,7 @@ const coreCommands: readonly ListedCommand[] = [
   },
   {
     name: 'node restart',
-    summary: 'restart some or all nodes, one at a time, without downtime',
+    summary: 'restart some or all nodes, one at a time',
     load: async () => (await import('./commands/nodes/roll.ts')).configureRoll
   },
   {

@@ -63,7 +63,7 @@ export const renamedOptions: Readonly<Record<string, Readonly<Record<string, str
   'user team-links': { '--revoke': '--end' }
 }
 
-/** These fail, because their replacements take other arguments. The last two are common guesses. */
+/** These fail, because their replacements take other arguments. */
 export const removedCommands: Readonly<Record<string, readonly string[]>> = {
   'arbiter recover': ['recover'],
   'backup fetch': ['restore'],
@@ -83,8 +83,12 @@ export const removedCommands: Readonly<Record<string, readonly string[]>> = {
   'set recover': ['recover'],
   takeover: ['restore'],
   thread: ['api list-threads', 'api follow-thread', 'api list-messages'],
+  // These never existed, but are common guesses.
   logs: ['node logs'],
-  restart: ['node restart']
+  'node drain': ['node gateway drain', 'node zone drain'],
+  restart: ['node restart'],
+  'set leader': ['set replica hand-over'],
+  'user update': ['api update-profile']
 }
 
 /** Whether a command line begins with the words of this command. */

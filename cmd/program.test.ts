@@ -175,6 +175,8 @@ it('`api` types its fields by the schema', () => {
     settings: { blocked: true, clearedTo: 7 }
   })
   expect(bodyOf(getProfiles.input, ['uids=a', 'uids=b'])).toEqual({ uids: ['a', 'b'] })
+  expect(() => bodyOf(updateConversation.input, ['to=a', 'to=b'])).toThrow('only one value')
+  expect(() => bodyOf(getProfiles.input, ['uids=a,b'])).toThrow('repeat uids=')
   expect(() => bodyOf(getProfiles.input, ['__proto__.a=1'])).toThrow('there is no field')
 })
 

@@ -199,7 +199,7 @@ describe('a cluster', () => {
     writeFileSync(configFile, JSON.stringify({ ...config, nodes: smallNodes(config) }))
     rmSync(data, { recursive: true, force: true })
     const up = await upInForeground(data, '-c', configFile)
-    const top = start(['top', '--data', data, '--interval', '0.2'])
+    const top = start(['node', 'top', '--data', data, '--interval', '0.2'])
     // On a busy machine, a sample may lack a node that has not answered in time.
     const line = /^\S+Z {2}sent 0\/s {2}pushed 0\/s .* s1 \S+ 0\/s {2}s2 \S+ 0\/s$/gm
     const twice = new Promise<void>(resolve => {

@@ -50,7 +50,7 @@ describe.skipIf(process.platform !== 'linux')(
         execFileSync(pip, install, { cwd: folder, stdio: 'pipe' })
         expect(existsSync(join(folder, 'lib/ringset/py.typed'))).toBe(true)
         const command = `PYTHONPATH=${folder}/lib ${programPath('Python')} docs/examples/drill-backend.py`
-        drill = new Drill(name, '--rate', '20', '--with', command)
+        drill = new Drill(name, '--rate', '20', '--client', command)
         onTestFinished(() => drill.interrupt())
         await drill.ended
         const { checks } = JSON.parse(drill.output) as { checks: ReportCheck[] }
@@ -65,7 +65,7 @@ describe.skipIf(process.platform !== 'linux')(
 
     it('fails a client that retries with a new key, says why, and keeps the cluster', async () => {
       const command = `${process.execPath} --input-type=module -e "${careless}"`
-      drill = new Drill('leader-kill', '--duration', '8', '--keep', '--with', command)
+      drill = new Drill('leader-kill', '--duration', '8', '--keep', '--client', command)
       const exit = await drill.ended
       const { kept, checks } = JSON.parse(drill.output) as { kept: string; checks: ReportCheck[] }
       const ringset = (command: string) =>

@@ -68,7 +68,7 @@ describe('a person', () => {
  * competes with the nodes for the CPUs. Those of the program count for safety.
  */
 async function usersCheck(name: string, command: readonly string[]) {
-  const drill = new Drill(name, '--safety-only', '--with', command.join(' '))
+  const drill = new Drill(name, '--safety-only', '--client', command.join(' '))
   onTestFinished(() => rmSync(drill.folder, { recursive: true, force: true }))
   const exit = await drill.ended
   const { checks } = JSON.parse(drill.output) as { checks: ReportCheck[] }

@@ -1,5 +1,6 @@
 /* What `roll` and `upgrade` share: restarts under test traffic, with their plan and report. */
 
+import { isInteractive, mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
 import { counted } from '@ringset/core/base/counted.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { withLeaseOverride } from '@ringset/operations/cli/maintenance.ts'
@@ -41,7 +42,7 @@ export interface RestartOptions extends ClusterOptions {
 }
 
 export function withRestartOptions(command: Command): Command {
-  return withLeaseOverride(withRate(command))
+  return withLeaseOverride(withYes(withRate(command)))
     .option('--set <sets...>', 'only the nodes of these sets')
     .option('--hosts <hosts>', 'only the nodes on these machines, with commas', hostList)
     .option(
@@ -129,6 +130,10 @@ export class RollingRestart {
     const plan = [...changes, pauseText(this.roll)].map(clean)
     if (dryRun) return json ? printJson({ changes, left, pauseMs }) : plan.forEach(print)
     if (!json) plan.forEach(note)
+    // Scripts on a single server have no other way, so only a person is asked.
+    if (pauseMs > 0 && left.length > 0 && isInteractive(this.#options)) {
+      await mustConfirm(this.#options, 'This interrupts the service.')
+    }
     const startMs = performance.now()
     if (left.length === 0) await install?.()
     const proof = left.length === 0 ? undefined : await this.#restart(install)

@@ -54,9 +54,9 @@ describe('ringset chaos check', () => {
     expect(process.exitCode).toBe(1)
   })
 
-  it('skips checks with --without', () => {
+  it('skips checks with --skip', () => {
     const silent = good.filter(line => line.f !== 'receive')
-    check(silent, '--json', '--without', 'loss', '--without', 'order')
+    check(silent, '--json', '--skip', 'loss', '--skip', 'order')
     expect(JSON.parse(printed).verdict).toBe('pass')
     expect(printed).not.toContain('"order"')
   })
@@ -71,6 +71,6 @@ describe('ringset chaos check', () => {
     const usage = expect.objectContaining({ code: 'USAGE' })
     expect(() => run(join(folder, 'none'))).toThrow(usage)
     expect(() => run(folder)).toThrow(usage)
-    expect(() => run(folder, '--without', 'truth')).toThrow(/The checks are loss/)
+    expect(() => run(folder, '--skip', 'truth')).toThrow(/The checks are loss/)
   })
 })

@@ -52,7 +52,9 @@ async function call(name: string | undefined, pairs: string[], options: ApiOptio
     [nameOf(one), one.localName, one.name].includes(name)
   )
   if (method === undefined) {
-    throw new RingsetError('USAGE', `there is no method ${name}; \`ringset api\` lists them`)
+    const similar = ServerApi.methods.map(nameOf).filter(known => known.includes(name))
+    const hint = similar.length > 0 ? `try ${similar.join(', ')}` : '`ringset api` lists them'
+    throw new RingsetError('USAGE', `there is no method ${name}; ${hint}`)
   }
   if (options.describe) {
     const fields = fieldsOf(method.input)
@@ -100,6 +102,7 @@ function setField(
     throw new RingsetError('USAGE', `there is no field ${name}; the fields are: ${known}`)
   }
   if (inner.length === 0) {
+    if (field.fieldKind !== 'list' && name in body) throw new RingsetError('USAGE', `${name} takes only one value`)
     const value = parseValue(field, text)
     body[name] = field.fieldKind === 'list' ? [body[name] ?? [], value].flat() : value
   } else if (isNested(field)) {
@@ -109,6 +112,10 @@ function setField(
 }
 
 function parseValue(field: DescField, text: string): unknown {
+  if (field.fieldKind === 'list' && typeOf(field) === 'string' && text.includes(',')) {
+    const advice = `repeat ${field.jsonName}= for each value; one that contains a comma needs --input`
+    throw new RingsetError('USAGE', advice)
+  }
   if (['string', 'base64'].includes(typeOf(field))) return text
   try {
     return JSON.parse(text)

@@ -83,18 +83,11 @@ it('the command line sets quiet hours, and reads a thread that has notified', as
   await eventually('the notification', 10_000, () =>
     endpoint.payloadsOf('laptop').some(({ thread }) => thread === msgid)
   )
-  const shown = await ringset(
-    'thread',
-    'show',
-    `${msgid}`,
-    '--as',
-    'bob',
-    '--group',
-    'team',
-    '--mark-read'
-  )
-  expect(shown).toMatchObject([{ replies: 1 }, { body: 'reply', thread: msgid }])
-  expect(await bob.threads()).toMatchObject([{ unread: 0 }])
+  const thread = ['uid=bob', 'group=team', `thread=${msgid}`]
+  const { messages } = await ringset('api', 'list-messages', ...thread)
+  expect(messages.at(-1)).toMatchObject({ text: 'reply' })
+  await ringset('api', 'mark-read', ...thread, `msgid=${messages.at(-1).msgid}`)
+  await expect.poll(() => bob.threads()).toMatchObject([{ unread: 0 }])
   const quiet = ['22:00-07:00', '--weekdays', 'sat,sun', '--time-zone', 'europe/berlin']
   expect(await ringset('user', 'push', 'quiet', 'bob', ...quiet)).toMatchObject({
     hours: { to: '07:00', timeZone: 'Europe/Berlin', days: ['sat', 'sun'], keepsTimeZone: true }

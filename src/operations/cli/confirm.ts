@@ -13,6 +13,10 @@ export async function askYesOrNo(question: string): Promise<boolean> {
   const terminal = createInterface({ input: process.stdin, output: process.stderr })
   try {
     return /^y(es)?$/i.test((await terminal.question(`${question} [y/N] `)).trim())
+  } catch (error) {
+    // Ctrl-C or Ctrl-D.
+    if ((error as Error).name === 'AbortError') return false
+    throw error
   } finally {
     terminal.close()
   }
@@ -50,7 +54,7 @@ export async function mustConfirm(options: ConfirmOptions, plan: string): Promis
   if (!isInteractive(options)) throw new RingsetError('PLAN_UNCONFIRMED', plan)
   noteText(clean(plan))
   if (!(await isConfirmed(options)))
-    throw new RingsetError('PLAN_UNCONFIRMED', 'nothing was changed')
+    throw new RingsetError('PLAN_UNCONFIRMED', 'not confirmed', { remedy: 'Nothing was changed.' })
 }
 
 /** Makes a command ask before it acts. @param planOf gets the command's arguments. */

@@ -161,7 +161,7 @@ describe('the checks of a cluster', () => {
       }
     ] as unknown as NodeStatus['transfers']
     expect(wrong({ say: onNode(2, { transfers }) })).toMatchObject([
-      { check: 'gateways', level: 'warn', remedy: expect.stringMatching(/transfer undrain t1$/) }
+      { check: 'gateways', level: 'warn', remedy: expect.stringMatching(/gateway undrain t1$/) }
     ])
   })
 

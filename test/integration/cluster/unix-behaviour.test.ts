@@ -46,6 +46,14 @@ it('`node logs` prints the last lines, and stops following when its reader has e
   await shell(`ringset node logs ${nodes[0]!.id} --follow | true`)
 })
 
+it('Ctrl-D at a confirmation means no', async () => {
+  const line = `'${process.execPath}' '${builtProgram}' app key revoke shop --data '${data}'`
+  const asking = promisify(execFile)('script', ['-qec', line, '/dev/null'])
+  const { stdin, stdout } = asking.child
+  stdout!.on('data', (text: string) => text.includes('[y/N]') && stdin!.write('\x04'))
+  await expect(asking).rejects.toMatchObject({ code: 1, stdout: expect.stringContaining('PLAN_UNCONFIRMED') })
+})
+
 it('after its directory is renamed, `up` refuses and `down` stops the cluster', async () => {
   const record = readFileSync(join(data, 'cluster.json'), 'utf8')
   const { id, pid } = JSON.parse(record).nodes[0]
