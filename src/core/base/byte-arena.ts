@@ -14,7 +14,7 @@ export class ByteArena {
   #slab = Buffer.alloc(0)
   #usedBytes = 0
 
-  /** The same bytes, or the same buffer if it does not share its memory. */
+  /** Returns a copy in the arena, or the buffer itself if it does not share its memory. */
   keep(bytes: Buffer): Buffer {
     const length = bytes.length
     if (length >= sharedBelowBytes) return bytes

@@ -45,7 +45,7 @@ export function getU48(buffer: Uint8Array, at: number): number {
 /** Maximum length of a varint: 53 bits, 7 per byte. */
 export const varintBytesMax = 8
 
-/** Texts of up to this many characters are written by a loop; their length takes one byte. */
+/** Strings of up to this many characters are written by a loop; their length takes one byte. */
 const shortText = 48
 
 /**
@@ -131,7 +131,7 @@ export class ByteWriter {
     this.#length = at + 1
   }
 
-  /** Bytes without a length. */
+  /** Writes bytes without a length prefix. */
   raw(bytes: Uint8Array): void {
     if (this.#length + bytes.length > this.#target.length) this.#grow(bytes.length)
     this.#target.set(bytes, this.#length)
@@ -144,7 +144,7 @@ export class ByteWriter {
     this.raw(bytes)
   }
 
-  /** Begins bytes whose varint length precedes them. Pass the result to `endSized`. */
+  /** Starts a length-prefixed section. Pass the result to `endSized`. */
   beginSized(): number {
     if (this.#length >= this.#target.length) this.#grow(1)
     return this.#length++
@@ -223,7 +223,9 @@ export class ByteReader {
     return this.#position
   }
 
-  /** Starts again with other bytes. For code that runs for each message and keeps one reader. */
+  /**
+   * Resets the reader to a new buffer. For code that runs for each message and keeps one reader.
+   */
   over(buffer: Buffer, start: number, end: number, copyBelowBytes = 0): this {
     this.#buffer = buffer
     this.#position = start

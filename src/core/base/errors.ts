@@ -1,6 +1,6 @@
 import { type ErrorCode, errorCodes } from './error-codes/error-codes.ts'
 
-/** Facts of an error, for programs; never parsed out of the text. */
+/** Machine-readable error details. Never parse them out of the message. */
 export type ErrorFacts = Readonly<Record<string, string | number | boolean | undefined>>
 
 /** The one error class of ringset. Compare `code`, never the text. */
@@ -8,7 +8,7 @@ export class RingsetError extends Error {
   readonly code: ErrorCode
   readonly facts: ErrorFacts
 
-  /** @param text default, also for an empty text from a peer: the summary of the code. */
+  /** @param text defaults to the code's summary, as does an empty message from a peer. */
   constructor(code: ErrorCode, text?: string, facts: ErrorFacts = {}, cause?: unknown) {
     super(text || errorCodes[code].summary, cause === undefined ? undefined : { cause })
     this.name = 'RingsetError'
@@ -55,7 +55,7 @@ export function assert(condition: unknown, text: string, facts?: ErrorFacts): as
   if (!condition) throw new RingsetError('INTERNAL', `invariant broken: ${text}`, facts)
 }
 
-/** For `catch`: throws the error again, unless it has one of these codes. */
+/** For `catch`: rethrows the error unless it has one of these codes. */
 export const ignoring =
   (...codes: ErrorCode[]) =>
   (error: RingsetError): undefined => {

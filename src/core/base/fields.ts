@@ -61,7 +61,7 @@ export function uintTo(limit: number): Field<number> {
   }
 }
 
-/** A number with two decimals, as its hundredths. */
+/** A number with two decimal places, encoded in hundredths. */
 export function hundredths(): Field<number> {
   return {
     ...uint(),
@@ -143,10 +143,10 @@ export function blob(limitBytes: number): Field<Buffer> {
 }
 
 /**
- * One of a fixed list of words, as its index in one byte. The order of the list is part of the
- * protocol; new words go to its end.
+ * A string enum, encoded as its index in one byte. The order of the list is part of the protocol;
+ * append new values.
  *
- * @param fallback is read for a word of a later version. Without it, such a word is BAD_PACKET.
+ * @param fallback is read for a value from a later version. Without it, such a value is BAD_PACKET.
  */
 export function oneOf<const T extends readonly string[]>(
   words: T,
@@ -185,7 +185,7 @@ export function list<T>(item: Field<T>, limit = Number.MAX_SAFE_INTEGER): Field<
         throw new RingsetError('BAD_PACKET', 'a list is over its limit', { count, limit })
       }
       if (count === 0) return []
-      // Most lists have few items. An empty array would grow to 17 places for them.
+      // Most lists have few items. An empty array would grow to 17 elements for them.
       if (count === 1) return [item.read(r)]
       const values = new Array<T>(count)
       for (let i = 0; i < count; i++) values[i] = item.read(r)
@@ -317,7 +317,7 @@ export function record<const S extends Record<string, Field<never> | Field<unkno
   }
 }
 
-/** A field whose values have another form in the program than on the wire. */
+/** A field whose in-memory form differs from its wire form. */
 export function converted<Wire, T>(
   field: Field<Wire>,
   toWire: (value: T) => Wire,

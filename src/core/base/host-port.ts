@@ -28,7 +28,7 @@ export function isWebSocket(address: string): boolean {
   return hasScheme(address, 'ws') || hasScheme(address, 'wss')
 }
 
-/** Without the addresses for WebSocket, unless there are no others. TCP costs a gateway less. */
+/** Filters out WebSocket addresses, unless there are no others. TCP costs a gateway less. */
 export function preferringTcp(addresses: readonly string[]): readonly string[] {
   return addresses.every(isWebSocket)
     ? addresses

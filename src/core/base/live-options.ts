@@ -6,8 +6,8 @@ export function present(value: Live<number>): number {
 }
 
 /**
- * The values of `given`, and the defaults for the others. The result follows later changes of the
- * values in `given`, which cluster-wide settings cause. It inherits them, so it cannot be spread.
+ * Merges `given` with defaults. The result reflects later changes to `given`, such as cluster-wide
+ * setting updates. It inherits them, so it cannot be spread.
  */
 export function withDefaults<T extends object>(defaults: T, given: Partial<T> = {}): T {
   const options = Object.create(given)

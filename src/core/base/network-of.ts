@@ -1,11 +1,11 @@
 /**
- * The part of a client address that counts for limits: an IPv6 client has a network of 64 bits, and
- * can use any address in it. The result is short for any text: a proxy may forward what a client
+ * The part of a client address that counts for limits: an IPv6 client has a /64 network, and can
+ * use any address in it. The result is short for any text: a proxy may forward what a client
  * claims.
  */
 export function networkOf(address: string): string {
   const plain = address.replace(/^::ffff:(?=\d+\.)/i, '').replace(/%.*$/, '')
-  // A copy: a part of a string keeps the whole string, such as a large header, in memory.
+  // Copy it: a substring keeps the whole string, such as a large header, in memory.
   if (/^[\d.]{7,15}$/.test(plain)) return plain.split('.').map(Number).join('.')
   if (!/^[\da-f:.]{2,45}$/i.test(plain)) return 'unknown'
   const [head = '', tail] = plain.split('::')

@@ -37,9 +37,9 @@ function digitsOf(number: string): string {
 }
 
 /**
- * Whether a number of JSON keeps its value as a double. A fraction may also have more digits than
- * its double needs, as `%.17g` of C writes it. A long integer would come back with an exponent,
- * which other languages read as a fraction.
+ * Whether a JSON number keeps its value as a double. A fraction may also have more digits than its
+ * double needs, as `%.17g` of C writes it. A long integer would come back with an exponent, which
+ * other languages read as a fraction.
  */
 function isExact(literal: string): boolean {
   const value = Number(literal)
@@ -98,7 +98,7 @@ export function parseWithLongNumbers(json: string): unknown {
   return JSON.parse(quoted + json.slice(end))
 }
 
-/** Whether a string of a parsed JSON value has half of a surrogate pair, which UTF-8 lacks. */
+/** Whether a parsed JSON value contains a lone surrogate, which UTF-8 cannot encode. */
 export function hasLoneSurrogate(whole: unknown): boolean {
   for (const [key = '', value] of partsOf(whole)) {
     if (!key.isWellFormed() || (typeof value === 'string' && !value.isWellFormed())) return true

@@ -64,7 +64,7 @@ export class PendingTable<T extends PendingEntry> {
   /** Wakes the entry after the common timeout. */
   wakeFirst(entry: T, nowMs: number): void {
     const atMs = nowMs + this.#firstMs
-    // A second first timeout would break the order that `advance` relies on.
+    // Reusing the first timeout would break the order that `advance` relies on.
     const first = entry.wakeAtMs === Number.POSITIVE_INFINITY
     if (first && this.#young[entry.sequence % ringSize] === entry) entry.wakeAtMs = atMs
     else this.wake(entry, atMs)

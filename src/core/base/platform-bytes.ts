@@ -1,13 +1,13 @@
 /** Operations on bytes and UTF-8 that Node.js and browsers implement differently. */
 export interface PlatformBytes {
-  /** New bytes with an arbitrary content. */
+  /** Allocates an uninitialized buffer. */
   allocate(size: number): Buffer
   copy(bytes: Uint8Array): Buffer
   /** A copy of a part. The offsets must be inside `bytes`. */
   copyOf(bytes: Buffer, start: number, end: number): Buffer
   /** Like `subarray`, for offsets that are inside `bytes`. */
   slice(bytes: Buffer, start: number, end: number): Buffer
-  /** The same memory. */
+  /** Returns a view of the same memory. */
   view(bytes: Uint8Array): Buffer
   encode(text: string): Buffer
   /** Length of the encoded text in bytes. */
@@ -38,10 +38,10 @@ interface BufferModule {
 
 /** Smaller buffers share slabs of twice this size, as those of `Buffer.allocUnsafe` do. */
 const sharedBelowBytes = 4_096
-/** Up to this size, a loop copies faster than a view of the source is made. */
+/** Up to this size, copying in a loop is faster than creating a view of the source. */
 export const loopedBytes = 192
 
-/** Makes its buffers without the checks of arguments, which cost more than a short buffer. */
+/** Creates buffers without argument validation, which costs more than a short buffer itself. */
 function nodeBytes({ Buffer: native, isUtf8 }: BufferModule): PlatformBytes {
   const { write, toString: decode } = native.prototype
   const View = native[Symbol.species]
@@ -84,7 +84,7 @@ const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 const strictDecoder = new TextDecoder('utf-8', { fatal: true })
 
-/** In browsers, `Buffer` is another name of `Uint8Array`: see tsconfig.browser.json. */
+/** In browsers, `Buffer` is an alias of `Uint8Array`: see tsconfig.browser.json. */
 export const webBytes: PlatformBytes = {
   allocate: size => new Uint8Array(size) as Buffer,
   copy: bytes => new Uint8Array(bytes) as Buffer,

@@ -65,7 +65,7 @@ export interface Metrics {
   limited(limit: LimitLabel, caller: string, action: LimitAction): void
 }
 
-/** What a server measures and reports with. */
+/** A server's instrumentation dependencies. */
 export interface Instruments {
   readonly clock: Clock
   readonly log: Log

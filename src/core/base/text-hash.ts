@@ -1,13 +1,13 @@
 /**
- * FNV-1a (Fowler, Noll and Vo) with the finish of MurmurHash3 (Appleby), for choices that must be
- * independent of the slots. The CRC of the slots is not suitable: a salt changes the CRC of all
+ * FNV-1a (Fowler, Noll and Vo) with the finalizer of MurmurHash3 (Appleby), for choices that must
+ * be independent of the slots. The CRC of the slots is not suitable: a salt changes the CRC of all
  * texts of one length by the same constant.
  */
 
 /** The state of a hash before the first text. */
 export const emptyHash = 0x811c9dc5
 
-/** Of the first byte of a character in UTF-8, by the number of further bytes. */
+/** UTF-8 lead byte bits, indexed by the number of continuation bytes. */
 const leadBits = [0, 0xc0, 0xe0, 0xf0]
 
 const withByte = (state: number, byte: number): number => Math.imul(state ^ byte, 0x01000193)
@@ -26,7 +26,7 @@ export function extendHash(state: number, text: string): number {
   return h
 }
 
-/** The hash of a state: 0 to 2^32 - 1, evenly distributed. */
+/** Finalizes a hash state: 0 to 2^32 - 1, evenly distributed. */
 export function hashValue(state: number): number {
   let h = state
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b)

@@ -9,7 +9,7 @@ const roundingError = 1e-9
 
 /** A token bucket. A token stands for an event or a byte. All times are monotonic. */
 export class TokenBucket {
-  /** At `atMs`. Callers may subtract a cost, which can make it negative. */
+  /** The token count at `atMs`. Callers may subtract a cost, which can make it negative. */
   tokens: number
   atMs: number
   readonly #rate: Rate

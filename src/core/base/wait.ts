@@ -3,7 +3,7 @@
 export interface WaitOptions {
   /** Default: no limit. */
   readonly timeoutMs?: number | undefined
-  /** The pause after each look. */
+  /** The polling interval. */
   readonly intervalMs: number
   /** Ends the wait like the timeout. */
   readonly signal?: AbortSignal | undefined
@@ -45,7 +45,7 @@ export async function within<T>(timeoutMs: number, work: Promise<T> | T): Promis
 /**
  * Calls `look` until it returns something other than false or undefined, and resolves with that.
  * Resolves with undefined after the timeout. Rejects with the errors of `look`.
- * @param look `isLast`: no further look follows. It may throw an error, or return what it has.
+ * @param look `isLast`: this is the final poll. It may throw an error, or return what it has.
  */
 export async function waitUntil<T>(
   look: (isLast: boolean) => Promise<T | false | undefined> | T | false | undefined,
@@ -62,8 +62,8 @@ export async function waitUntil<T>(
 }
 
 /**
- * A timeout that begins again with every sign of progress. A slow machine therefore gets the time
- * that it needs, and a cluster that is stuck gets `limitMs`.
+ * A timeout that restarts with every sign of progress. A slow machine therefore gets the time that
+ * it needs, and a cluster that is stuck gets `limitMs`.
  */
 export class Patience {
   readonly #limitMs: number
@@ -84,8 +84,8 @@ export class Patience {
   }
 
   /**
-   * Only a new record of one of the counts is progress, so a count that goes up and down cannot
-   * extend the wait for ever.
+   * Only a new best value for one of the counts is progress, so a count that goes up and down
+   * cannot extend the wait forever.
    */
   note(left: number, done = 0): void {
     if (left < this.#leastLeft || done > this.#mostDone) this.renew()

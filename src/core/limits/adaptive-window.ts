@@ -60,7 +60,7 @@ export class AdaptiveWindow {
     this.#size = rule.first
   }
 
-  /** The size of the window. It may have a fraction. */
+  /** The window size, which may be fractional. */
   get size(): number {
     return this.#size
   }

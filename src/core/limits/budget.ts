@@ -43,7 +43,7 @@ export interface Pacing {
   readonly turnCost?: number
   /** The shortest time of a turn. It applies only while the limit has a rate. */
   readonly turnMs?: number
-  /** A caller in a burst pauses for this time after each full turn. */
+  /** A caller in a burst pauses for this long after each full turn. */
   readonly burstPauseMs?: number
   /** How many waiters of a caller start in one turn. */
   readonly startsPerTurn?: number
@@ -70,7 +70,7 @@ export interface Waiter {
 export interface BudgetOwner {
   readonly rule: LimitRule
   readonly pacing: Pacing
-  /** The number of the present turn; undefined if only `turnMs` ends a turn. */
+  /** The number of the current turn; undefined if only `turnMs` ends a turn. */
   readonly turn: number | undefined
   nowMs(): number
   charged(cost: number): void
@@ -115,7 +115,7 @@ export class Budget {
     const allowed = amount || Infinity
     this.#amount = amount
     this.#rate.perSecond = (allowed * 1_000) / periodMs
-    // A bucket that cannot hold one token would refuse for ever.
+    // A bucket that cannot hold one token would refuse forever.
     this.#rate.capacity = Math.max(1, (allowed * burstMs) / periodMs)
     this.#bucket.add(amount === 0 ? Infinity : 0)
   }
@@ -131,7 +131,7 @@ export class Budget {
     this.#turnEndMs = nowMs + (Number.isFinite(this.#rate.perSecond) ? (pacing.turnMs ?? 0) : 0)
   }
 
-  /** Whether the rate and the present turn allow more work. */
+  /** Whether the rate and the current turn allow more work. */
   get hasRoom(): boolean {
     return this.#bucket.tokens > 0 && this.#turnCost < (this.#owner.pacing.turnCost ?? Infinity)
   }
@@ -172,8 +172,8 @@ export class Budget {
   }
 
   /**
-   * Charges work, also beyond the tokens. A negative cost is a refund.
-   * @param turnCost the part that counts for the present turn.
+   * Charges work, even if that overdraws the bucket. A negative cost is a refund.
+   * @param turnCost the part that counts for the current turn.
    */
   charge(cost: number, turnCost = cost): void {
     const { pacing } = this.#owner
@@ -231,7 +231,7 @@ export class Budget {
   }
 
   /**
-   * Decides about new work, before its first effect. Returns 0 if it would wait at most
+   * Admission check for new work, before it has any effect. Returns 0 if it would wait at most
    * `waitMaxMs`, and otherwise the time after which the caller may retry.
    */
   admit(expectedCost: number): number {

@@ -8,7 +8,7 @@ export interface LimitRule {
   readonly periodMs: number
   /** The capacity of the token bucket, as the time to refill it. Default: `periodMs`. */
   readonly burstMs?: number
-  /** The names of the callers may contain secrets, so no report has them. */
+  /** Caller names may contain secrets, so reports omit them. */
   readonly hidesCallers?: boolean
 }
 
@@ -82,7 +82,7 @@ export const limitTable = {
     'the refused sign-ins of an address',
     'entry.failuresPerMinutePerAddress'
   ),
-  // People sometimes type a password into the field for the name.
+  // People sometimes type a password into the user name field.
   nameGuesses: {
     ...perMinute('the refused sign-ins for a name', 'entry.failuresPerMinutePerUser'),
     hidesCallers: true

@@ -1,13 +1,13 @@
 import { getOrInsert } from '#base/collections/lookup.ts'
 import type { LimitAction, LimitLabel } from '#base/ports.ts'
 
-/** A report covers the present period and the one before it. */
+/** A report covers the current period and the one before it. */
 export const periodMs = 5 * 60_000
 /** For each limit: how many callers are tracked per period, and how many a report names. */
 const countedMax = 32
 const namedMax = 5
 
-/** Stands for a caller whose name may contain a secret, and must not appear in reports. */
+/** Placeholder for a caller whose name may contain a secret, and must not appear in reports. */
 export const hiddenCaller = ''
 
 /** How often one limit has acted recently, and on whom. */

@@ -31,7 +31,7 @@ const budgetsMax = 100_000
 /** How often queued work is checked again while it waits for tokens or for its next turn. */
 const retryMs = 5
 
-/** What a limiter measures and reports with. */
+/** A limiter's clock and reporting dependencies. */
 export interface LimiterEnv {
   /** The time of a monotonic clock. */
   nowMs(): number
@@ -48,8 +48,8 @@ export function limiterEnv(parts: {
 
 export interface LimiterOptions extends Pacing {
   /**
-   * Runs a function after a time; for 0, in the next turn of the event loop. Without it, an owner
-   * whose work waits must call `tick`.
+   * Runs a function after a time; for 0, in the next event loop turn. Without it, an owner whose
+   * work waits must call `tick`.
    */
   schedule?(run: () => void, afterMs: number): void
   /** A counter that gets the sum of the costs in each `tick`. */
@@ -110,7 +110,7 @@ export class Limiter {
 
   /**
    * The budget of a caller, up to date. An unused budget may be forgotten, so do not keep one
-   * beyond the present turn unless it has a seat or a waiter.
+   * beyond the current turn unless it has a seat or a waiter.
    * @param caller its length must be bounded. Reports show only its first line.
    * @param amount replaces that of the limiter, for a caller whose work never waits.
    */
@@ -121,8 +121,8 @@ export class Limiter {
       known.refresh()
       return known
     }
-    // Each new budget lets the limiter forget up to two others, so that the number of budgets
-    // follows that of the active callers.
+    // Each new budget lets the limiter evict up to two others, so that the number of budgets tracks
+    // the number of active callers.
     this.#evictNextIfIdle()
     this.#evictNextIfIdle()
     const budget = new Budget(caller, this.#owner, amount)
@@ -131,7 +131,7 @@ export class Limiter {
     return budget
   }
 
-  /** The number of the callers that the limiter remembers. */
+  /** The number of callers that the limiter tracks. */
   get size(): number {
     return this.#budgets.size
   }

@@ -20,7 +20,7 @@ const probeEveryBytes = 16 * 1024
 const probeLostMs = 30_000
 /** The time constant of the average of the sent bytes. */
 const recentMs = 1_000
-/** The link counts as congested after this many delayed probes in a row, and for this time. */
+/** The link counts as congested after this many delayed probes in a row, and for this long. */
 const congestedProbes = 8
 const congestedMs = 30_000
 

@@ -1,7 +1,7 @@
 /*
- * Tells an overloaded set from a busy one. A long queue alone proves nothing: callers who wait for
- * their answers form a *standing* queue, whose length is their number. Refusing them only adds
- * retries. Arrivals above the capacity form a *growing* queue, which only refusals can stop.
+ * Distinguishes an overloaded set from a busy one. A long queue alone proves nothing: callers who
+ * wait for their answers form a *standing* queue, whose length is their number. Refusing them only
+ * adds retries. Arrivals above the capacity form a *growing* queue, which only refusals can stop.
  *
  * So the detector watches the high-water mark of the queue. A standing queue sets it once, and a
  * growing queue raises it again and again, however slowly. Once messages are refused, the queue no
@@ -20,7 +20,7 @@ const riseFactor = 1.25
 /** Growth within this time counts as one rise, because a burst takes a moment to arrive. */
 const riseMs = 50
 const risesForOverload = 3
-/** The rises are forgotten after this time without a long queue. */
+/** The rise count is reset after this long without a long queue. */
 const forgetMs = 10_000
 /** The demand is averaged over this period, which spans the usual pauses of refused callers. */
 const demandPeriodMs = 2_000
@@ -44,7 +44,7 @@ export class OverloadDetector {
   #rises = 0
   #riseEndMs = 0
   #forgetAtMs = 0
-  /** The length of the present demand period, and the time that requests and users spent in it. */
+  /** The length of the current demand period, and the time that requests and users spent in it. */
   #period = emptyPeriod()
 
   constructor(queue: ObservedQueue) {
@@ -77,7 +77,7 @@ export class OverloadDetector {
     this.#isOverloaded = isTooLong || this.#rises >= risesForOverload
   }
 
-  /** A connection was refused, and stays away for this time. */
+  /** A connection was refused, and stays away for this long. */
   paused(pauseMs: number): void {
     this.#period.pausedMs += pauseMs
   }
@@ -100,7 +100,7 @@ export class OverloadDetector {
     const gatewayDemand = demand * (1 + period.otherMs / Math.max(period.requestMs, 1))
     if (gatewayDemand > burstRequests && this.#queue.drainMs(demand) > standingDelayMaxMs) return
     this.#isOverloaded = false
-    // The paused callers now return. If the queue rises beyond them, the estimate was wrong.
+    // The paused callers now return. If the queue grows beyond them, the estimate was wrong.
     this.#highWaterMark = demand
     this.#rises = risesForOverload - 1
     this.#forgetAtMs = nowMs + forgetMs

@@ -59,7 +59,7 @@ export interface Sender {
  * are refused as it takes to keep the queue short.
  *
  * The delay follows from Little's law: unanswered requests divided by the rate of answers. This
- * covers all queues on the way, and rises before any answer is late. The mean time spent in the
+ * covers all queues on the way, and increases before any answer is late. The mean time spent in the
  * operator's hook is subtracted, because refusing requests would not shorten it.
  */
 export class SetLoad implements ObservedQueue {

@@ -1,10 +1,10 @@
-/** A tenant may hold this multiple of the free places, which is 80 % of a pool for it alone. */
+/** A tenant may hold this multiple of the free capacity: 80 % of a pool that it uses alone. */
 const heldPerFreePlace = 4
 
 /**
- * Counts the places of a pool that tenants share, such as the uploads in progress. A tenant's limit
- * is a multiple of what is still free, like the dynamic threshold of a switch's shared buffer. So
- * no tenant can fill the pool, and idle tenants need no reservation.
+ * Tracks permits in a pool that tenants share, such as the uploads in progress. A tenant's limit is
+ * a multiple of what is still free, like the dynamic threshold of a switch's shared buffer. So no
+ * tenant can fill the pool, and idle tenants need no reservation.
  */
 export class SharedPool {
   readonly #capacity: () => number
@@ -17,8 +17,8 @@ export class SharedPool {
   }
 
   /**
-   * Takes a place. Returns the function that releases it, or undefined if the tenant gets none.
-   * @param tenant undefined for the operator's own users, who may take any free place.
+   * Acquires a permit. Returns the function that releases it, or undefined if the tenant gets none.
+   * @param tenant undefined for the operator's own users, who may take any free permit.
    */
   tryAcquire(tenant: string | undefined): (() => void) | undefined {
     const free = this.#capacity() - this.#used

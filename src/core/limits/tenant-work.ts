@@ -39,9 +39,9 @@ const rateRule: WindowRule = {
   increase: 0.05,
   decrease: 0.5
 }
-/** The work of one tenant in one turn of the event loop. */
+/** The work of one tenant in one event loop turn. */
 const turnCostBytes = 32 * 1024
-/** A tenant counts as active for this time after its last work. */
+/** A tenant counts as active for this long after its last work. */
 const activeMs = 5_000
 /** The rate changes once in this time. */
 const roundMs = 100
@@ -57,7 +57,7 @@ export interface TenantWorkOptions {
   guaranteedRate(): number
   /** The id of a user's tenant, or `noTenant`. */
   tenantOf(uid: string): string
-  /** Runs a function after a time; for 0, in the next turn of the event loop. */
+  /** Runs a function after a time; for 0, in the next event loop turn. */
   schedule(run: () => void, afterMs: number): void
 }
 
@@ -89,7 +89,7 @@ export class TenantWork {
     this.#round = { startMs: env.nowMs(), blockedMs: 0 }
   }
 
-  /** The present rate of each tenant, in bytes of work per second; 0 = no limit. */
+  /** The current rate of each tenant, in bytes of work per second; 0 = no limit. */
   get rate(): number {
     this.#endRoundIfDue(this.#env.nowMs())
     const guaranteedRate = this.#options.guaranteedRate()

@@ -7,8 +7,7 @@ import type { RoleEnv } from './role.ts'
 import type { TableView } from './table/table-view.ts'
 
 /**
- * Far above the sequences that the roles of the process count from 1, because they share its boot
- * id.
+ * Far above the sequence numbers of the process's roles, which share its boot id and start at 1.
  */
 const firstSequence = 2 ** 47
 const leastWaitMs = 50
@@ -39,7 +38,7 @@ export class Announcer {
   #awaiting = false
   #followed = 0
   #failures = 0
-  /** The epoch at which the arbiters have not known the set; undefined after the next attempt. */
+  /** The epoch at which the arbiters rejected the set as unknown. Cleared by the next attempt. */
   #refusedEpoch: number | undefined
   #dueMs = Number.NEGATIVE_INFINITY
   #acceptedMs = Number.NEGATIVE_INFINITY
@@ -61,7 +60,7 @@ export class Announcer {
   }
 
   tick(): void {
-    // A newer table may list the set. Its processes then announce themselves in few epochs.
+    // A newer table may list the set. Retrying now batches its announcements into few epochs.
     const mayBeListed =
       this.#refusedEpoch !== undefined && this.#env.table().epoch > this.#refusedEpoch
     if (this.#env.nowMs() < this.#dueMs && !mayBeListed) return
@@ -157,8 +156,8 @@ export class Announcer {
   }
 
   /**
-   * All roles of a process announce themselves in the same turn, which wakes an arbiter once. The
-   * processes have different times.
+   * All roles of a process announce themselves in the same turn, which wakes an arbiter once.
+   * Different processes are staggered.
    */
   #dueNext(): void {
     const { bootId } = this.#env
@@ -168,7 +167,7 @@ export class Announcer {
     this.#dueMs = phaseMs + periods * this.#announceMs
   }
 
-  /** Up to a tenth earlier, so that processes started together do not stay synchronised. */
+  /** Subtracts up to 10% jitter, so that processes started together do not stay synchronised. */
   #dueIn(waitMs: number): void {
     this.#dueMs = this.#env.nowMs() + waitMs * (1 - 0.1 * this.#env.random.float())
   }

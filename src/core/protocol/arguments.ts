@@ -4,8 +4,8 @@ import { hardLimits } from './packets/layouts.ts'
 import { checkUid, parseSession } from './session.ts'
 
 /**
- * Checks a value of the application and converts it to the internal form. `name` is the path of the
- * value, such as `append.body`. Throws INVALID_ARGUMENT or a more specific code (BAD_UID,
+ * Validates an application-supplied value and converts it to the internal form. `name` is the path
+ * of the value, such as `append.body`. Throws INVALID_ARGUMENT or a more specific code (BAD_UID,
  * BAD_SESSION, BODY_TOO_LARGE).
  */
 export type Rule<T> = (value: unknown, name: string) => T
@@ -17,7 +17,7 @@ type Checked<R extends Rules> = { readonly [K in keyof R]: ReturnType<R[K]> }
 const maxTimerMs = 2 ** 31 - 1
 
 /**
- * Checks an object with named fields. Rejects unknown fields: they are typing errors or options of
+ * Checks an object with named fields. Rejects unknown fields: they are typos or options from
  * another version, and would have no effect.
  */
 export function fields<R extends Rules>(rules: R): Rule<Checked<R>> {
@@ -73,7 +73,7 @@ export const session: Rule<string> = (value, name) => {
   return value
 }
 
-/** An integer within both bounds. */
+/** An integer in an inclusive range. */
 export function integer(min: number, max: number = Number.MAX_SAFE_INTEGER): Rule<number> {
   return (value, name) => {
     if (Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max) {
@@ -127,7 +127,7 @@ export function oneOf<T extends string>(values: readonly T[]): Rule<T> {
 
 const maxAddresses = 1_000
 
-/** A text of one form. @param parse throws for any other text. */
+/** A string in a given format. @param parse throws for any other text. */
 export function parsed(form: string, parse: (text: string) => unknown): Rule<string> {
   return (value, name) => {
     if (typeof value !== 'string') throw invalid(name, form, value)
@@ -140,7 +140,7 @@ export function parsed(form: string, parse: (text: string) => unknown): Rule<str
   }
 }
 
-/** Addresses of one form. @param parse throws for any other text. */
+/** Addresses in a given format. @param parse throws for any other text. */
 export function addresses(form: string, parse: (text: string) => unknown): Rule<string[]> {
   return list(parsed(form, parse), 1, maxAddresses)
 }

@@ -11,8 +11,8 @@ import type { TableKeeper } from './table/table-keeper.ts'
 import type { TableView } from './table/table-view.ts'
 
 /**
- * `stamp`: the table is attached to the next packet for a receiver that has shown an older epoch ·
- * `always`: to every packet, for small clusters and to measure the savings of `stamp`.
+ * `stamp`: the table is attached to the next packet for a receiver that has reported an older epoch
+ * · `always`: to every packet, for small clusters and to measure the savings of `stamp`.
  */
 export type CarryMode = 'stamp' | 'always'
 
@@ -23,19 +23,19 @@ const pullEveryMs = 1_000
 export class TableCarrier {
   readonly #mode: CarryMode
   readonly #keeper: Pick<TableKeeper, 'updateFrom'> | undefined
-  /** −1 until the other end has shown one. */
+  /** −1 until the peer reports an epoch. */
   #shownEpoch = -1
   #attachedEpoch = 0
   #asked = false
   #pulledAtMs = Number.NEGATIVE_INFINITY
 
-  /** @param keeper of the tables to send; without one they are always complete. */
+  /** @param keeper computes table deltas; without it, full tables are sent. */
   constructor(mode: CarryMode, keeper?: Pick<TableKeeper, 'updateFrom'>) {
     this.#mode = mode
     this.#keeper = keeper
   }
 
-  /** The newest epoch that the other end has shown; −1 before the first. */
+  /** The latest epoch reported by the peer; −1 before its first report. */
   get shownEpoch(): number {
     return this.#shownEpoch
   }
@@ -45,12 +45,12 @@ export class TableCarrier {
     if (epoch > this.#shownEpoch) this.#shownEpoch = epoch
   }
 
-  /** The other end sent TABLE_PULL: the next packet carries the table in any case. */
+  /** Handles TABLE_PULL: the next packet carries the table unconditionally. */
   onPull(): void {
     this.#asked = true
   }
 
-  /** Whether the next packet should carry the own table of this epoch; 0 = there is none. */
+  /** Whether the next packet should carry the local table with this epoch (0 = no table). */
   shouldAttach(ownEpoch: number): boolean {
     if (ownEpoch === 0) return false
     if (this.#mode === 'always' || this.#asked) return true
@@ -69,7 +69,7 @@ export class TableCarrier {
     return whole ? view.encoded : this.#keeper.updateFrom(this.#shownEpoch)
   }
 
-  /** The table of this epoch was attached to a packet. */
+  /** Records that the table with this epoch was attached to a packet. */
   attached(ownEpoch: number): void {
     this.#asked = false
     if (ownEpoch > this.#attachedEpoch) this.#attachedEpoch = ownEpoch
@@ -77,8 +77,8 @@ export class TableCarrier {
 
   /**
    * Whether to send TABLE_PULL now: the other end has a newer table, which has not arrived. Call it
-   * after handling a received packet. True counts as sent; the next request follows after one
-   * second at the earliest.
+   * after handling a received packet. A true result is treated as sent, and suppresses further
+   * pulls for one second.
    */
   shouldPull(ownEpoch: number, nowMs: number): boolean {
     if (this.#shownEpoch <= ownEpoch || nowMs - this.#pulledAtMs < pullEveryMs) return false

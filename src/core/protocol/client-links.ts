@@ -18,7 +18,7 @@ export interface ClientLinks {
    * CONNECT to `caller`, which then pays for the traffic of the connection.
    */
   authenticated(connId: number, caller: string): void
-  /** A message has caused this much work in the sets. The driver may slow the caller down. */
+  /** Charges the caller for the work a message caused in the sets. The driver may throttle it. */
   charge(caller: string, workBytes: number): void
   /**
    * Sends ERROR if a code is given, flushes the queue within a timeout, and closes the connection.
@@ -28,7 +28,7 @@ export interface ClientLinks {
 }
 
 /**
- * The driver's events of client connections. connIds increase and are never re-used within a
+ * Client connection events from the driver. connIds increase and are never re-used within a
  * process.
  */
 export interface ClientEvents {

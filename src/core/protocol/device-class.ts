@@ -1,3 +1,3 @@
-/** In the order of their numbers in packets. */
+/** Device classes, ordered by wire number. */
 export const deviceClasses = ['mobile', 'desktop', 'web', 'bot'] as const
 export type DeviceClass = (typeof deviceClasses)[number]

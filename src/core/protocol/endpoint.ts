@@ -49,8 +49,8 @@ export function endpointOf(plan: PlannedRole): EndpointId {
 }
 
 /**
- * For whom a request acts (ADR 209). A link authenticates the endpoint of each packet, and an
- * endpoint acts in one way only.
+ * The principal on whose behalf a request runs (ADR 209). A link authenticates the endpoint of each
+ * packet, and each endpoint has one actor type.
  * - `user`: the user that the request names, with that user's permissions, bans and quotas.
  * - `backend`: an application or an operator, with all permissions.
  * - `node`: a role that maintains the cluster. It has no permission to bypass the limits of users.
@@ -61,7 +61,7 @@ const actors = {
   logic: 'user',
   /** A `LogicClient`. */
   client: 'backend',
-  /** The services of a node, and the commands of operators. */
+  /** Node services and operator commands. */
   control: 'backend',
   router: 'node',
   transfer: 'node',

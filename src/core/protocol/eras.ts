@@ -51,7 +51,7 @@ export function nextOrBreak(
   return breakAt(Math.max(cursor + 1, eraStart), cursor, atMs)
 }
 
-/** A break that stands for the messages after `after`, up to its own msgid. */
+/** Builds a break that covers msgids in (`after`, its own msgid]. */
 export function breakAt(msgid: number, after: number, atMs: number): Message {
   return {
     msgid,
@@ -74,8 +74,8 @@ export function isGap(message: Message): boolean {
 }
 
 /**
- * Stands for messages that were meant for a device, but had left the routers before it could get
- * them. The device makes it for its own listener; it is never stored or sent.
+ * A placeholder for messages that were meant for a device, but had left the routers before it could
+ * get them. The device creates it for its own listener; it is never stored or sent.
  */
 export function missedRange(firstMsgid: number, lastMsgid: number): Message {
   const header = { ...plainHeader, kind: messageKinds.hidden }

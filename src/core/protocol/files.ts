@@ -1,7 +1,7 @@
-/** An id is random. */
+/** The format of file ids, which are random. */
 export const fileIdPattern = /^[0-9a-f]{32}$/
 
-/** Limits of the format. Each of the files of a message may have a thumbnail with an own id. */
+/** Format limits. Each attachment may have a thumbnail with its own id. */
 export const fileLimits = {
   filesPerMessage: 10,
   idBytes: 32,
@@ -9,7 +9,7 @@ export const fileLimits = {
   typeBytes: 127
 } as const
 
-/** One call of the control interface checks at most this many files. */
+/** Maximum number of files checked per control API call. */
 export const checkedFilesMax = 32
 
 export const isFileId = (id: unknown): id is string =>

@@ -1,25 +1,25 @@
 /*
- * The settings of a group. Packets, commands, rows, the checks of the SDK and the options of the
- * command line follow from this file: see "A setting of groups" in docs/internals/extending.md.
+ * The settings of a group. Packets, commands, rows, SDK validation and CLI options are derived from
+ * this file: see "A setting of groups" in docs/internals/extending.md.
  */
 
 import { oldestLevel } from './table/feature-level.ts'
 
 export interface GroupSettings {
-  /** At most 128 bytes. Empty by default: show the name then. */
+  /** At most 128 bytes. If empty (the default), display the group name instead. */
   readonly title: string
   /** At most 1,024 bytes. */
   readonly description: string
-  /** Who may join without an invitation: no user (default), any after approval, or any. */
+  /** Who may join without an invitation: nobody (default), anyone after approval, or anyone. */
   readonly joining: 'closed' | 'approval' | 'open'
   /**
-   * What a new member may read: the messages from the join on, or all. The default is `all` for a
-   * group that is created as `open`, and otherwise `joined`.
+   * What a new member may read: messages sent since joining, or the full history. The default is
+   * `all` for a group that is created as `open`, and otherwise `joined`.
    */
   readonly history: 'joined' | 'all'
   /**
-   * Who may read without joining. `anyone` has an effect only while a join would show the same: see
-   * `readersOf`. Default: `members`.
+   * Who may read without joining. `anyone` has an effect only while joining would reveal the same
+   * messages: see `readersOf`. Default: `members`.
    */
   readonly reading: 'members' | 'anyone'
   /** Who may send messages. Default: `members`. */
@@ -31,9 +31,9 @@ export interface GroupSettings {
   readonly adding: 'members' | 'admins'
   /** Who may mention all members at once. Default: `admins`. */
   readonly alerting: 'members' | 'admins'
-  /** The time between two messages of a member who is no admin or bot. Default: `off`. */
+  /** Minimum interval between a member's messages; admins and bots are exempt. Default: `off`. */
   readonly slowMode: 'off' | '10s' | '30s' | '1m' | '5m' | '15m' | '1h'
-  /** An archived group can be read, but gets no messages and no members. Default: `active`. */
+  /** An archived group can be read, but accepts no new messages or members. Default: `active`. */
   readonly status: 'active' | 'archived'
 }
 
@@ -52,7 +52,7 @@ export const groupChoices: { readonly [K in GroupChoice]: readonly GroupSettings
   status: ['active', 'archived']
 }
 
-/** The pause of each value of `slowMode`. */
+/** The interval for each `slowMode` value. */
 export const slowModeSeconds: Readonly<Record<GroupSettings['slowMode'], number>> = {
   off: 0,
   '10s': 10,
@@ -63,7 +63,7 @@ export const slowModeSeconds: Readonly<Record<GroupSettings['slowMode'], number>
   '1h': 3_600
 }
 
-/** What the SDK does not need: the line in `--help`, and the level of a choice that 3.0.0 lacks. */
+/** Metadata the SDK does not need: `--help` text, and feature levels of post-3.0.0 choices. */
 export const groupChoiceFacts: Record<GroupChoice, { level?: number; help: string }> = {
   joining: { help: 'joins without invitation' },
   history: { help: 'what new members may read' },

@@ -9,13 +9,13 @@ export interface HookedMessage {
   readonly uid: string
   /** Empty in a room. */
   readonly deviceId: string
-  /** With `place`, `uid` and `deviceId`, the same in each retry. */
+  /** Together with `place`, `uid` and `deviceId`, identifies the message across retries. */
   readonly clientMsgId: number
   /** The msgid that an edit or a reaction refers to; otherwise 0. */
   readonly target: number
   readonly type: number
   readonly body: Buffer
-  /** Set if the body is not a message, but another text of the user. */
+  /** Set if the body is other user-supplied text rather than a message. */
   readonly field?: HookedField | undefined
 }
 
@@ -28,26 +28,26 @@ export type HookedField =
   | 'customType'
   | 'bot.commands'
 
-/** A text that other users see outside the text of a message. */
+/** User-supplied text that others see outside a message body. */
 export interface FieldText {
-  /** Undefined for a text that stands for a message, such as that of a call. */
+  /** Undefined for text that is treated as a message, such as a call's text. */
   readonly field?: HookedField | undefined
   readonly uid: string
-  /** The session. For a profile it is that of the user with the same user. */
+  /** The session. For a profile, this is the user's self-conversation. */
   readonly place: string
   readonly text: string
 }
 
 /**
- * A field, such as a title or a name, has the form of a message. A hook that knows only messages
- * therefore examines it too.
+ * Wraps a field, such as a title or name, as a message, so that hooks that only handle messages
+ * check it too.
  */
 export function messageOfField({ text, ...about }: FieldText): HookedMessage {
   const content = { type: messageTypes.text, body: Buffer.from(text) }
   return { kind: 'message', ...about, deviceId: '', clientMsgId: 0, target: 0, ...content }
 }
 
-/** The content that replaces that of the user. */
+/** Replacement content returned by a hook. */
 export interface Rewrite {
   readonly type: number
   readonly body: Buffer
@@ -59,20 +59,20 @@ export interface Rewrite {
 /** An error refuses the message. */
 export type HookVerdict = 'allow' | Rewrite | RingsetError
 
-/** The port through which a logic asks the hook of the configuration: see docs/build/hooks.md. */
+/** The port through which a logic calls the configured hook: see docs/build/hooks.md. */
 export interface Hook {
-  /** Limit of the calls in progress at one logic. */
+  /** Maximum concurrent hook calls per logic. */
   readonly concurrency: number
   wants(kind: HookedMessage['kind'] | 'field', uid: string): boolean
-  /** Calls `done` once, as a later input of the logic, at the latest when its time is up. */
+  /** Calls `done` once, asynchronously as an input to the logic, no later than the timeout. */
   ask(message: HookedMessage, done: (verdict: HookVerdict) => void): void
 }
 
-/** One user may have this share of the calls of the hook that are in progress. */
+/** The fraction of concurrent hook calls that one user may occupy. */
 const userShare = 0.25
 const retryAfterMs = 100
 
-/** The calls in progress. The policy for failures does not apply, or a flood would pass. */
+/** Limits concurrent hook calls. Ignores the failure policy, or a flood could bypass the hook. */
 export class HookCalls {
   readonly #byUser = new Map<string, number>()
   #count = 0

@@ -1,5 +1,5 @@
 /**
  * From this value on a clientMsgId represents an idempotency key: 52 bits of its hash, in no order.
- * Devices count the lower ones.
+ * Lower values come from device counters.
  */
 export const firstKeyId = 2 ** 52

@@ -1,13 +1,13 @@
 import type { ByteWriter } from '#base/bytes.ts'
 import { id48, optional, record, uint, uintTo, type ValueOf } from '#base/fields.ts'
 
-/** Number of message ids of a device in a session that are remembered without an order. */
+/** Deduplication window per device and session, for messages without a `MessageOrder`. */
 export const defaultWindow = 64
 /** Maximum of `MessageOrder.window`. */
 export const windowMax = 512
 
 const fields = { stream: id48(), position: uint(), after: uint(), window: uintTo(windowMax) }
-// Written out like the layouts in packets/message-codecs.ts.
+// Hand-coded, like the layouts in packets/message-codecs.ts.
 export const orderRecord = record(fields, 'order', {
   write: writeOrder,
   read: r => ({
@@ -39,8 +39,8 @@ function writeOrder(w: ByteWriter, value: Record<keyof typeof fields, number>): 
 }
 
 /**
- * The place of a message among those of its sender to one session (ADR 70). A message is *open*
- * until the sender has its result or gives it up.
+ * Ordering metadata for one sender's messages to one session (ADR 70). A message is *open* until
+ * the sender has its result or gives it up.
  *
  * - `stream`: a random id of one run of the sender.
  * - `position`: above 0, and above that of all earlier messages of the stream to the session.
@@ -48,13 +48,13 @@ function writeOrder(w: ByteWriter, value: Record<keyof typeof fields, number>): 
  * - `window`: number of positions from the oldest open message to this one, both included. The
  *   router remembers that many message ids.
  *
- * A retry has the same stream and position, and the present `after` and `window`.
+ * A retry has the same stream and position, and the current `after` and `window`.
  */
 export type MessageOrder = ValueOf<typeof orderRecord>
 
 /** `connSeq`: of the device's connection, added by the gateway; 0 for a back end. */
 export type AppendOrder = ValueOf<typeof appendOrderRecord>
 
-/** A message without an order is stored when it arrives. */
+/** Wire layout of `MessageOrder`. Messages without it are stored in arrival order. */
 export const messageOrder = optional(orderRecord)
 export const appendOrder = optional(appendOrderRecord)

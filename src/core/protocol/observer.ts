@@ -6,15 +6,12 @@ import type { Role, RoleEnv } from './role.ts'
 import { highestLevel } from './table/feature-level.ts'
 import { isDrainedService } from './table/zones.ts'
 
-/**
- * A refused connection is evidence about the process at that time; after this time another one may
- * run.
- */
+/** How long a refused connection proves that a process is down. Later, it may have restarted. */
 const refusalCountsMs = 5_000
 /** Share of the caller's timeout that is used; the rest is for the answer. */
 const timeoutShare = 0.8
 const defaultDeadlineMs = 500
-/** Maximum number of simultaneous questions; more are refused with OVERLOADED. */
+/** Maximum number of concurrent probe requests; more are refused with OVERLOADED. */
 const questionsMax = 16
 const reportEveryMs = 500
 
@@ -26,7 +23,7 @@ interface Question {
   open: number
 }
 
-/** A pending probe, and the questions that it answers. */
+/** A pending probe and the requests waiting for it. */
 interface Probe {
   readonly sequence: number
   sent: boolean
@@ -34,9 +31,9 @@ interface Probe {
 }
 
 /**
- * Answers the arbiters' questions whether this process can reach others now. Each node has one
- * observer. It probes the other processes for each question, so that no old evidence and no idle
- * link counts. It also reports its node if that has joined a drained zone.
+ * Probes other processes on behalf of the arbiters. Each node has one observer. It sends fresh
+ * probes for each request rather than trusting old evidence or an idle link. It also reports its
+ * node if that has joined a drained zone.
  */
 export class Observer implements Role {
   readonly #env: RoleEnv

@@ -9,9 +9,9 @@ import type { TableView } from './table/table-view.ts'
  */
 export interface RoleEnv extends Clock {
   readonly self: EndpointId
-  /** The time at which the driver has begun the present event, or a few events together. */
+  /** The time at which the driver started the current event or batch of events. */
   nowMs(): number
-  /** The same clock, read anew. For work that ends after a time slice. */
+  /** A fresh reading of the same clock, for time-sliced work. */
   runningMs(): number
   /** Random at each start of the process; all roles of one process share it. */
   readonly bootId: number
@@ -29,13 +29,13 @@ export interface RoleEnv extends Clock {
   /** Flushes the role again after `delayMs`, which may be less than a tick, even without input. */
   flushIn(delayMs: number): void
   /**
-   * How scarce CPU time is on this machine: the share, 0 to 1, of its runnable time in which this
-   * process waited for a CPU.
+   * CPU contention on this machine: the share, 0 to 1, of its runnable time in which this process
+   * waited for a CPU.
    */
   processorWait(): number
   /**
-   * How many bytes a transfer may have in flight to `to`, so that other packets on that link do not
-   * wait long: see `LinkWindow`. Infinity without a link, and within this process.
+   * How many bytes a bulk transfer may have in flight to `to`, so that other packets on that link
+   * do not wait long: see `LinkWindow`. Infinity without a link, and within this process.
    */
   windowBytes(to: EndpointId): number
   /** The longer `RecurringLag` of this process and that of `peer`. */
@@ -58,7 +58,7 @@ export interface Role {
   /** Called once, before all other methods. */
   start(): void
   /**
-   * Each tick of the host (20 ms by default), late after stalls, never twice at the same time. A
+   * Called on each host tick (20 ms by default), late after stalls, never twice at the same time. A
    * process without work skips ticks: see `TickPlan`.
    */
   tick(): void
@@ -80,8 +80,8 @@ export interface Role {
   onTable(): void
   flush(): void
   /**
-   * Begins to stop: hand over leadership, accept no more work. Returns true once nothing is left to
-   * do (called in each tick).
+   * Starts a graceful shutdown: hand over leadership, accept no more work. Returns true once
+   * nothing is left to do (called in each tick).
    */
   stopping(): boolean
 }

@@ -27,9 +27,9 @@ export function isUid(uid: string): boolean {
 }
 
 /**
- * The content of a session id. The slot of `routingKey`, a uid or group id, is the session's home.
- * For two users it is one of them, selected by a hash of the pair, so that a user with many
- * sessions does not bring them all to one set.
+ * A parsed session id. The slot of `routingKey`, a uid or group id, is the session's home. For two
+ * users it is one of them, selected by a hash of the pair, so that a user with many sessions does
+ * not bring them all to one set.
  */
 export type SessionParts = { readonly routingKey: string } & (
   | { readonly type: 'p2p'; readonly members: readonly [string, string] }
@@ -42,8 +42,8 @@ const groupPrefix = 'group/'
 const plainPair = /^p2p\/[ -$&-.0-~]{1,64}\/[ -$&-.0-~]{1,64}$/
 
 /**
- * The id of the conversation of two users, in any order: `p2p/` + both uids, sorted by UTF-16 code
- * units, `%` and `/` escaped.
+ * The id of the direct conversation, in any order: `p2p/` + both uids, sorted by UTF-16 code units,
+ * `%` and `/` escaped.
  */
 export function p2pSession(a: string, b: string): string {
   checkUid(a)
@@ -154,7 +154,7 @@ export function namesOfSession(session: string): readonly string[] {
   return parts.type === 'p2p' ? parts.members : [parts.routingKey]
 }
 
-/** Ends the uid of each bot. No built-in account can have such a uid. */
+/** The suffix of every bot uid. No built-in account can have such a uid. */
 export const botSuffix = ':bot'
 
 export const isBotUid = (uid: string): boolean => uid.endsWith(botSuffix)

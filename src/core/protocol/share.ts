@@ -15,7 +15,7 @@ export function isInShare(share: number, session: string): boolean {
   return bits === 0 || crc32OfString(session) >>> (32 - bits) === share - 2 ** bits
 }
 
-/** The next share in a complete pass, from the whole one to the whole one. */
+/** The next share in a full pass, which starts and ends at `wholeShare`. */
 export function shareAfter(share: number): number {
   let next = share
   while (next > wholeShare && next % 2 === 1) next = (next - 1) / 2

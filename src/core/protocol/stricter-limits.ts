@@ -1,12 +1,12 @@
 import { exactDuration } from '#base/units/units.ts'
 import type { RetentionPolicy } from './packets/retention-kinds.ts'
 
-/** The policy of the cluster, and those that tenants have instead. */
+/** The cluster's retention policy, with per-tenant overrides. */
 export interface Policies extends RetentionPolicy {
   readonly tenants: readonly ({ readonly tenant: string } & RetentionPolicy)[]
 }
 
-/** How long the journal keeps events, and those that a sink lacks. */
+/** How long the journal retains events in general, and events not yet delivered to a sink. */
 export interface JournalTimes {
   readonly keepMs: number
   readonly backlogMs: number
@@ -17,7 +17,7 @@ export function policyFor(policies: Policies, tenant: string | undefined): Reten
   return { maxAgeMs, maxCount }
 }
 
-/** The policy that deletes only what both would delete by the same limit. */
+/** Combines two policies by taking the more lenient value of each limit. */
 export function milderPolicy(a: RetentionPolicy, b: RetentionPolicy): RetentionPolicy {
   const higher = (x: number, y: number): number => x && y && Math.max(x, y)
   return { maxAgeMs: higher(a.maxAgeMs, b.maxAgeMs), maxCount: higher(a.maxCount, b.maxCount) }

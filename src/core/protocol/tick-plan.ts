@@ -1,7 +1,7 @@
 import type { KindName } from './packets/kinds.ts'
 import type { Role } from './role.ts'
 
-/** After work, no tick is skipped for this time: retries and deadlines of that work need them. */
+/** After work, no tick is skipped for this long: retries and deadlines of that work need them. */
 const busyMs = 1_000
 /**
  * Longest pause between two ticks; Raft would drop the ticks of a longer one. It
@@ -10,10 +10,11 @@ const busyMs = 1_000
  */
 const pauseMaxMs = 95
 /**
- * Without work, only Raft gets the ticks in between. A multiple of the usual heartbeat interval.
+ * Interval between full ticks when idle; only Raft ticks in between. A multiple of the usual
+ * heartbeat interval.
  */
 const wholeTickMs = 240
-/** A longer time between two whole ticks is a stall of the process. */
+/** A longer gap between two full ticks means that the process stalled. */
 export const stallMs = 400
 
 /** Packets that an idle cluster also exchanges. */
@@ -52,7 +53,7 @@ export class TickPlan {
     this.worked()
   }
 
-  /** A role has work. */
+  /** Records that a role has work. */
   worked(): void {
     this.#busyTicks = this.#busyTicksMax
   }
@@ -61,7 +62,7 @@ export class TickPlan {
     if (!background.has(kind)) this.#busyTicks = this.#busyTicksMax
   }
 
-  /** The time of the next tick has come. */
+  /** Records that the scheduled tick has fired. */
   ticked(): void {
     this.pausing = false
     if (this.#busyTicks > 0) this.#busyTicks--
@@ -95,7 +96,7 @@ export class TickPlan {
     return waitMs
   }
 
-  /** Whether the next tick should join the present turn, instead of waking the process soon. */
+  /** Whether the next tick should join the current turn, instead of waking the process soon. */
   joins(nowMs: number): boolean {
     return this.pausing && this.dueMs - nowMs < pauseMaxMs / 2
   }

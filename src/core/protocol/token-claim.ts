@@ -7,7 +7,7 @@ import { isUid } from './session.ts'
  */
 export const tokenLayout = 'rs1'
 
-/** The unverified uid of a token, also of a later format (`rs2` …); otherwise undefined. */
+/** The unverified uid of a token, even in a later format (`rs2` …); otherwise undefined. */
 export function claimedUid(token: string): string | undefined {
   const parts = token.split('.')
   return parts.length >= 4 && /^rs\d+$/.test(parts[0]!) ? readUid(parts[1]!) : undefined

@@ -36,8 +36,8 @@ const chunkData: Codec<Buffer> = {
 }
 
 /**
- * The fields of each message after its head. Appends, which are most of the traffic, are written
- * out below.
+ * The fields of each message after its header. Appends, which are most of the traffic, are encoded
+ * by hand below.
  */
 const bodies = {
   preVote: ballot,
@@ -147,7 +147,7 @@ export function decodeRaftMessage(input: Buffer): RaftMessage {
   return withLineage(message, reader)
 }
 
-/** Reads the fields that end every message. */
+/** Reads the trailing lineage fields common to all messages. */
 function withLineage<T extends RaftMessage>(message: T, reader: ByteReader): T {
   const branch = reader.u48()
   if (branch !== 0) message.branch = branch

@@ -61,7 +61,7 @@ export function resumeCampaign(state: RaftState): void {
   if (state.role === 'follower' && state.promotable()) startRound(state, 'vote', true)
 }
 
-/** Campaigns against a leader that still works, as if that leader had handed over. */
+/** Campaigns against a leader that is still alive, as if that leader had handed over. */
 export function replaceLeader(state: RaftState): void {
   if (mayCampaign(state)) startRound(state, 'vote', true)
 }
@@ -151,7 +151,7 @@ function askForVote(
 export function voteStored(state: RaftState, acknowledged: number): void {
   if (state.voteSequence === 0 || acknowledged < state.voteSequence) return
   state.voteSequence = 0
-  // The vote, or the request for votes, is sent only now, so the timeout starts now.
+  // The vote or vote request is only now being sent, so the timeout starts here.
   state.elapsed = 0
   if (state.role !== 'candidate') return
   state.votes.set(state.id, true)
@@ -223,8 +223,8 @@ export function handleVoteRequest(state: RaftState, request: VoteRequest): boole
     state.quarantine === undefined &&
     request.term >= state.term &&
     state.log.isUpToDate(request.lastIndex, request.lastTerm)
-  // A grant has the candidate's term; a pre-vote does not change the own term. A refusal has the
-  // own term, so that the candidate learns it.
+  // A grant carries the candidate's term, since a pre-vote does not change ours. A rejection
+  // carries our term, so that the candidate learns it.
   const term = granted ? request.term : state.term
   const from = state.id
   const to = request.from

@@ -11,12 +11,9 @@ export interface EvacuationPorts {
   onReplacing(leader: ReplicaId): void
 }
 
-/** A drained leader has this time to hand over. Then a follower ends its term. */
+/** How long a drained leader has to hand over before a follower forces an election. */
 const handOverWithinMs = 3_000
-/**
- * Followers end the term of a drained leader one after the other, so that they do not split the
- * vote.
- */
+/** Delay between followers' attempts to depose a drained leader, which avoids split votes. */
 const staggerMs = 1_000
 /** The leader refuses proposals during a hand-over, so it pauses after one that has failed. */
 const handOverPauseMs = 2_000
@@ -35,7 +32,7 @@ const drainedTimeoutFactor = 3
 export class Evacuation {
   readonly #ports: EvacuationPorts
   readonly #unreachable = new Set<ReplicaId>()
-  /** The time since which a drained replica leads, or that of the last attempt. */
+  /** When a drained replica started leading, or when the last attempt was made. */
   #sinceMs: number | undefined
   #drainedLedAtMs = 0
   #attempts = 0
@@ -120,9 +117,9 @@ export class Evacuation {
   }
 
   /**
-   * Call this after the core has processed a message. A candidate that has ended the term of the
-   * leader may lack entries. A follower that refused its vote for that reason campaigns at once, so
-   * that the group does not wait for an election timeout.
+   * Call this after the core has processed a message. A candidate that has deposed the leader may
+   * lack entries. A follower that refused its vote for that reason campaigns at once, so that the
+   * group does not wait for an election timeout.
    *
    * @param ledBefore this replica was the leader before the message.
    */

@@ -47,8 +47,8 @@ function checked(message: MessageOf<'append'>): readonly LogEntry[] {
 }
 
 /**
- * Notes that the log matches the leader's up to an index. The answer is sent later (`flushAnswer`),
- * so that all appends of one turn get one answer, with the last index.
+ * Records that the log matches the leader's up to an index. The answer is sent later
+ * (`flushAnswer`), so that all appends of one turn get one answer, with the last index.
  */
 function recordAccepted(state: RaftState, to: ReplicaId, index: number): void {
   state.verifiedIndex = Math.max(state.verifiedIndex, index)
@@ -57,8 +57,8 @@ function recordAccepted(state: RaftState, to: ReplicaId, index: number): void {
 }
 
 /**
- * Queues the remembered answer. It is an acknowledgement, so it waits for the disk. An answer that
- * repeats one that still waits does not cause another write.
+ * Queues the pending response. As an acknowledgement, it must wait for the disk. A duplicate of a
+ * response that is still waiting does not cause another write.
  */
 export function flushAnswer(state: RaftState): void {
   if (state.answerTo === 0) return

@@ -35,7 +35,7 @@ export function startHandOver(state: RaftState, to: ReplicaId): Refusal | undefi
   return undefined
 }
 
-/** Requests the target to campaign as soon as it has the whole log. */
+/** Tells the target to campaign as soon as it has the whole log. */
 export function continueHandOver(state: RaftState, target: Progress): void {
   if (state.handOverTo !== target.id || target.match !== state.log.lastIndex) return
   sendTimeoutNow(state, target.id)
@@ -60,7 +60,7 @@ export function bestSuccessor(state: RaftState): Progress | undefined {
   )
 }
 
-/** After this many checks without progress of its disk, a leader also hands over to slow disks. */
+/** After this many checks without disk progress, the leader accepts even a slow successor. */
 const hungChecksMax = 16
 
 /**

@@ -17,12 +17,12 @@ interface LogWrite {
 }
 
 /**
- * The log of a replica: the entries in the store, and the tail that the store has not got yet.
+ * The log of a replica: the entries in the store, and the tail that the store has not received yet.
  *
- * An entry passes three marks. `stableIndex`: it is durable on this disk. `commit`: it is durable
- * on a majority, which need not include this replica. `handed`: the host has got it to apply it. An
- * entry is applied only when it is both durable here and committed, so handed ≤ min(commit,
- * stableIndex). Only the log assigns its fields.
+ * An entry passes three watermarks. `stableIndex`: it is durable on this disk. `commit`: it is
+ * durable on a majority, which need not include this replica. `handed`: it has been passed to the
+ * host to be applied. An entry is applied only when it is both durable here and committed, so
+ * handed ≤ min(commit, stableIndex). Only the log assigns its fields.
  */
 export class RaftLog {
   readonly #reader: LogReader
@@ -117,7 +117,7 @@ export class RaftLog {
       : this.#unstable.slice(start, end)
   }
 
-  /** Adds an entry of this leader; it follows the last one. */
+  /** Appends an entry created by this replica as leader. */
   push(entry: LogEntry): void {
     const { index, term } = entry
     if (index !== this.lastIndex + 1 || term < this.lastTerm) {

@@ -53,9 +53,7 @@ function isSound({ voters, learners }: MembershipTarget): boolean {
   return all.every(id => Number.isInteger(id) && id >= 1 && id <= 255)
 }
 
-/**
- * Leaves the joint state as soon as it is applied here, also one that an earlier leader entered.
- */
+/** Leaves the joint state as soon as it is applied here, even if an earlier leader entered it. */
 export function leaveJoint(state: RaftState): void {
   const { voters, outgoing, learners } = state.membership
   if (state.role !== 'leader' || outgoing.length === 0 || state.handOverTo !== 0) return

@@ -13,15 +13,15 @@ import type { RaftStatus } from './raft-api.ts'
 import type { MembershipTarget, ReplicaId } from './types.ts'
 
 /**
- * A replica that lacks more entries than this gets neither leadership nor a vote: the group would
- * have to wait for it.
+ * A replica that lags by more entries than this cannot become leader or voter, because the group
+ * would have to wait for it.
  */
 export const behindEntriesMax = 200
 
 /**
- * The voter that is to lead: `to`, or without it the most suitable one. The leader itself if it is
- * requested. Throws NOT_LEADER, REPLICA_UNKNOWN, NOT_VOTER, REPLICA_DOWN, REPLICA_QUARANTINED,
- * REPLICA_BEHIND, LAST_VOTER, CHANGE_PENDING.
+ * Picks the next leader: `to` if given (even the current leader), or else the most suitable voter.
+ * Throws NOT_LEADER, REPLICA_UNKNOWN, NOT_VOTER, REPLICA_DOWN, REPLICA_QUARANTINED, REPLICA_BEHIND,
+ * LAST_VOTER, CHANGE_PENDING.
  */
 export function successorOf(status: RaftStatus, to: ReplicaId | undefined): ReplicaId {
   mustLead(status)
@@ -40,8 +40,8 @@ export function successorOf(status: RaftStatus, to: ReplicaId | undefined): Repl
 }
 
 /**
- * The members with `id` as a new learner; undefined when it is already a member. Throws NOT_LEADER,
- * CHANGE_PENDING.
+ * Returns the membership with `id` as a new learner; undefined when it is already a member. Throws
+ * NOT_LEADER, CHANGE_PENDING.
  */
 export function withLearner(status: RaftStatus, id: ReplicaId): MembershipTarget | undefined {
   mustLead(status)
@@ -52,9 +52,9 @@ export function withLearner(status: RaftStatus, id: ReplicaId): MembershipTarget
 }
 
 /**
- * The members with the learner `id` as a voter; undefined when it is already one. Throws
- * NOT_LEADER, REPLICA_UNKNOWN, REPLICA_DOWN, REPLICA_QUARANTINED, REPLICA_BEHIND, QUORUM_AT_RISK,
- * CHANGE_PENDING.
+ * Returns the membership with the learner `id` promoted to voter; undefined when it is already one.
+ * Throws NOT_LEADER, REPLICA_UNKNOWN, REPLICA_DOWN, REPLICA_QUARANTINED, REPLICA_BEHIND,
+ * QUORUM_AT_RISK, CHANGE_PENDING.
  */
 export function withVoter(status: RaftStatus, id: ReplicaId): MembershipTarget | undefined {
   mustLead(status)
@@ -69,8 +69,9 @@ export function withVoter(status: RaftStatus, id: ReplicaId): MembershipTarget |
 }
 
 /**
- * The members without `id`; undefined when it is not a member. Throws NOT_LEADER, LAST_VOTER,
- * QUORUM_AT_RISK, CHANGE_PENDING, and REPLICA_LEADS when no other rule forbids the removal.
+ * Returns the membership without `id`; undefined when it is not a member. Throws NOT_LEADER,
+ * LAST_VOTER, QUORUM_AT_RISK, CHANGE_PENDING, and REPLICA_LEADS when no other rule forbids the
+ * removal.
  */
 export function without(status: RaftStatus, id: ReplicaId): MembershipTarget | undefined {
   mustLead(status)

@@ -10,7 +10,7 @@ import type { ReplicaId } from './types.ts'
  * oldest first.
  */
 export class Inflight {
-  /** A second limit of the bytes in flight. The host adjusts it to the speed of the link. */
+  /** A second limit on the bytes in flight. The host adjusts it to the speed of the link. */
   windowBytes = Number.POSITIVE_INFINITY
   readonly #limitMessages: number
   readonly #limitBytes: number
@@ -81,7 +81,7 @@ type ProgressState = 'probe' | 'replicate' | 'snapshot'
  * What the leader knows about the log of one member, and how it sends entries to it. The leader has
  * one for each voter and learner, including itself. `state` is one of three:
  *
- * - `probe`: the leader does not know where the member's log stops to match its own. It sends one
+ * - `probe`: the leader does not know where the member's log stops matching its own. It sends one
  *   append, and waits. A rejection lowers `next`; an acceptance leads to `replicate`. Each term
  *   begins in this state.
  * - `replicate`: the logs match up to `match`. The leader sends new entries without waiting, within
@@ -97,8 +97,8 @@ export class Progress {
   readonly inflight: Inflight
   /**
    * Up to this index, the member's log is durable and equal to the leader's. The commit index is
-   * the highest `match` that a majority has reached. Within a term it only rises, unless the member
-   * reports that it has lost data.
+   * the highest `match` that a majority has reached. Within a term it only increases, unless the
+   * member reports that it has lost data.
    */
   match = 0
   /**
@@ -156,8 +156,8 @@ export class Progress {
   /** The member reported in this term that files on its disk are damaged. */
   damaged = false
   /**
-   * The member's log failed its checks at its start. The member stores what it acknowledges, but
-   * counts for no majority until it has caught up: see quarantine.ts.
+   * The member's log failed its checks at startup. The member stores what it acknowledges, but does
+   * not count toward a quorum until it has caught up: see quarantine.ts.
    */
   quarantined = false
   /**

@@ -22,9 +22,9 @@ import type { RaftMessage } from './types.ts'
  * A damaged replica may have lost entries that it acknowledged. It must not vote until it has
  * everything that was committed when it restarted. It learns this index by a linearizable read
  * through the leader. The commit index of an append is not enough, because the append may have been
- * sent before the damage. If its term and vote are intact (they are stored apart from the log), its
- * answers to heartbeats are still valid and are counted. Those of an amnesiac replica are not: see
- * `readForPeer`.
+ * sent before the damage. If its term and vote are intact (they are stored separately from the
+ * log), its answers to heartbeats are still valid and are counted. Those of an amnesiac replica are
+ * not: see `readForPeer`.
  */
 export function askForCommit(state: RaftState): void {
   const { quarantine } = state

@@ -88,7 +88,7 @@ export interface RaftStatus {
   readonly stableIndex: number
   readonly membership: Membership
   readonly quarantined: boolean
-  /** Log and rows are set aside, because some of them are damaged; the indexes here are theirs. */
+  /** The log and rows are damaged and were moved aside. The indexes here describe that copy. */
   readonly damaged?: boolean
   /** The leader permits this replica to replace its damaged files. */
   readonly mayRepair?: boolean
@@ -156,7 +156,7 @@ export interface RaftCore {
    * The number of ticks until the next action that may be due, if no message arrives until then.
    */
   ticksToNext(): number
-  /** Ticks whose time has passed, but which `tick` will process later. */
+  /** Ticks that have elapsed but that `tick` has not processed yet. */
   set lateTicks(lateTicks: number)
   /** Multiplies the timeouts after which this replica campaigns or steps down. Default: 1. */
   set timeoutFactor(factor: number)
@@ -187,8 +187,8 @@ export interface RaftCore {
   /** Campaigns now (tests, single-replica groups). */
   campaign(): void
   /**
-   * Campaigns without a pre-vote, and the voters answer although they have a leader. It ends the
-   * term of that leader, also if this replica loses.
+   * Campaigns without a pre-vote, and the voters respond even if they have a leader. It deposes
+   * that leader, even if this replica loses.
    */
   replaceLeader(): void
   /**
@@ -212,14 +212,11 @@ export interface RaftCore {
   abandon(): void
   /** The highest index that `peer` acknowledged to this leader; 0 when it does not lead. */
   acknowledged(peer: ReplicaId): number
-  /**
-   * Lets this replica take part, because the other replicas remember no newer state of it than it
-   * has.
-   */
+  /** Lets this replica participate, once its peers confirm that it has not lost state. */
   trust(): void
   /**
-   * Puts this replica into quarantine, because it lacks state that others remember. It counts for
-   * no majority until a leader has healed it.
+   * Puts this replica into quarantine, because it lacks state that others remember. It does not
+   * count toward a quorum until a leader has healed it.
    */
   distrust(): void
   /**

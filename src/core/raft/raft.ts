@@ -2,10 +2,10 @@
  * The Raft consensus algorithm for one replica. Section numbers in this folder refer to Ongaro's
  * dissertation, "Consensus: Bridging Theory and Practice" (2014).
  *
- * The replicas of a group must apply the same commands in the same order, although processes crash
- * and messages are lost, duplicated or reordered. They elect a leader for a *term*. The leader
- * appends commands to its log and replicates them, and an entry is *committed* once no later leader
- * can lack it.
+ * The replicas of a group must apply the same commands in the same order, even though processes
+ * crash and messages are lost, duplicated or reordered. They elect a leader for a *term*. The
+ * leader appends commands to its log and replicates them, and an entry is *committed* once no later
+ * leader can lack it.
  *
  * As in etcd, this core does no I/O and reads no clock, so a simulation can run it from a seed. Its
  * *host*, replica/replica.ts, calls `step` for each message and `tick` as time passes. Then it
@@ -83,7 +83,7 @@ const heartbeatsMissed = 2
 
 /**
  * The number of ticks until the next action that may be due, if no message arrives until then. The
- * host may skip the ticks before, and process them afterwards.
+ * host may skip the intervening ticks, and process them afterwards.
  */
 function ticksToNext(state: RaftState): number {
   const { config, membership, others } = state
@@ -117,7 +117,7 @@ export class Raft implements RaftCore {
     state.elapsed++
     if (state.quarantine !== undefined) state.quarantine.ticks++
     if (state.role === 'leader') this.#tickLeader(state, heartbeatDue)
-    // Do not time out while the own vote waits for the disk: no peer has heard of it yet.
+    // Do not time out while our own vote waits for the disk: no peer has heard of it yet.
     else if (state.elapsed >= state.timeoutTicks && state.voteSequence === 0) campaign(state)
   }
 
@@ -273,7 +273,7 @@ export class Raft implements RaftCore {
     if (state.handOverTo !== 0) return 'handingOver'
     let bytes = 0
     for (const item of data) bytes += item.length
-    // One proposal of any size is always allowed, otherwise a large one could never pass.
+    // Always admit one proposal of any size; otherwise a large one would be blocked forever.
     const total = state.uncommittedBytes + bytes
     if (state.uncommittedBytes > 0 && total > state.config.maxUncommittedBytes) return 'overloaded'
     state.uncommittedBytes = total

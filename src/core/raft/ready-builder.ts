@@ -32,7 +32,7 @@ const emptyReady: Ready = {
 
 type Mutable<T> = { -readonly [Key in keyof T]: T[Key] }
 
-/** Remembers what the host has already got, so that each `Ready` has only what is new. */
+/** Tracks what the host has already received, so that each `Ready` contains only new work. */
 export class ReadyBuilder {
   readonly #state: RaftState
   #handedHardState: HardState

@@ -69,7 +69,7 @@ function pumpTo(state: RaftState, member: Progress): void {
 
 /**
  * Whether a thrifty leader may delay what it sends to this member. Nothing is delayed at the start
- * of a term, during a change of the members or the leader, or for a learner.
+ * of a term, during a membership change or hand-over, or for a learner.
  */
 function isRoutine(state: RaftState, member: Progress): boolean {
   return (
@@ -81,7 +81,7 @@ function isRoutine(state: RaftState, member: Progress): boolean {
   )
 }
 
-/** Sends the waiting entries of spare followers. */
+/** Sends the batched entries to followers that were not needed for the last commit. */
 export function sendBatch(state: RaftState): void {
   if (state.config.thrifty !== true || state.batchIndex === state.log.lastIndex) return
   state.batchIndex = state.log.lastIndex
@@ -138,7 +138,7 @@ function sendAppend(state: RaftState, member: Progress, withEntries = true): boo
 }
 
 function wantSnapshot(state: RaftState, member: Progress): void {
-  // A snapshot for an unreachable follower would be built in vain.
+  // Do not build a snapshot for an unreachable follower.
   if (!member.active) return
   member.becomeSnapshot()
   state.snapshotsWanted.push(member.id)

@@ -50,7 +50,7 @@ interface Quarantine {
   ticks: number
   /** The replica has caught up when it has this index; 0 while the leader has not answered. */
   target: number
-  /** Term and vote may be lost, so even answers to heartbeats count for nothing. */
+  /** Term and vote may be lost, so even heartbeat responses are not counted. */
   readonly amnesiac: boolean
 }
 
@@ -110,13 +110,13 @@ export class RaftState {
 
   /**
    * Ticks since the last message from the leader or the last granted vote. While leading: since the
-   * last check of the own disk.
+   * last local disk check.
    */
   elapsed = 0
   /** Ticks that the host has skipped: their time has passed, and they will be processed later. */
   lateTicks = 0
   timeoutTicks = 0
-  /** The factor of the timeouts: see `RaftCore.timeoutFactor`. */
+  /** Timeout multiplier: see `RaftCore.timeoutFactor`. */
   timeoutFactor = 1
   heartbeatElapsed = 0
   /** Votes of the current round. */

@@ -56,7 +56,7 @@ export type RaftMessage =
       type: 'preVote' | 'vote'
       lastIndex: number
       lastTerm: number
-      /** The election follows a hand-over, so voters grant the vote although they have a leader. */
+      /** The election follows a hand-over, so voters grant the vote even if they have a leader. */
       force: boolean
       /** Commit index of the sender, for receivers that have the entry. */
       commit: number
@@ -86,7 +86,7 @@ export type RaftMessage =
       index: number
       hintIndex: number
       hintTerm: number
-      /** The sender's log failed its checks: it gets entries but counts for no majority. */
+      /** The sender's log failed its checks: it gets entries but is excluded from quorums. */
       quarantined: boolean
     } & Addressed)
   | ({
@@ -136,15 +136,12 @@ export type RaftMessage =
   | ({ type: 'readIndexAnswer'; token: number; index: number } & Addressed)
   | ({
       type: 'claim'
-      /**
-       * The answer repeats this number. With 0, the receiver only stores the claim, and does not
-       * answer.
-       */
+      /** Echoed in the response. If 0, the receiver stores the claim without responding. */
       token: number
       standing: Standing
       /** A random number that changes when the sender loses its data. */
       incarnation: number
-      /** `term` and the last log entry as they are durable at the sender. */
+      /** Together with `term`, the sender's durable log position. */
       lastIndex: number
       lastTerm: number
     } & Addressed)
@@ -163,8 +160,8 @@ export type RaftMessage =
 
 /**
  * What a replica reports about itself. `new`: it has never taken part, or has lost everything.
- * `returning`: it has started and does not take part yet. `member`: it takes part. `waiting`: only
- * a leader can heal it.
+ * `returning`: it has started and does not participate yet. `member`: it participates. `waiting`:
+ * only a leader can heal it.
  */
 export const standings = ['new', 'returning', 'member', 'waiting'] as const
 export type Standing = (typeof standings)[number]
@@ -191,7 +188,7 @@ export interface StandingRecord {
   /** A random number that changes when this replica loses its data. */
   readonly incarnation: number
   /**
-   * The replica takes part: it was present when the group was founded, or a leader has healed it.
+   * The replica participates: it was present when the group was founded, or a leader has healed it.
    */
   readonly member: boolean
   readonly peers: readonly PeerRecord[]
@@ -206,7 +203,7 @@ export interface Founder {
 
 export interface PeerRecord extends DurableMark {
   readonly id: ReplicaId
-  /** The incarnation of the replica at the founding; 0 if it did not take part in that. */
+  /** The incarnation of the replica at the founding; 0 if it did not participate in that. */
   readonly incarnation: number
 }
 

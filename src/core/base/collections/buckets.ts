@@ -12,8 +12,8 @@ const lowestPower = -7
 const bounds: readonly number[] = Array.from({ length: 32 }, (_, i) => 2 ** (i + lowestPower))
 
 /**
- * Counts values in buckets whose bounds double. The last bucket has no upper bound. Values below 0
- * count as the smallest.
+ * A histogram whose bucket bounds double. The last bucket has no upper bound. Values below 0 count
+ * as the smallest.
  */
 export class Buckets {
   readonly #counts = new Float64Array(bounds.length + 1)

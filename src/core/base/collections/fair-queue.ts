@@ -74,7 +74,7 @@ export class FairQueue<T> {
     return queued
   }
 
-  /** False when the item has left the queue before. */
+  /** False if the item has already left the queue. */
   remove(queued: Queued<T>): boolean {
     const { flow, previous, next, cost } = queued
     if (flow === undefined) return false
@@ -82,7 +82,7 @@ export class FairQueue<T> {
     else previous.next = next
     if (next === undefined) flow.last = previous
     else next.previous = previous
-    // An item in the old generation would keep all later ones from the garbage collector.
+    // An old-generation item would keep all later ones from being garbage collected.
     queued.flow = queued.previous = queued.next = undefined
     flow.cost -= cost
     this.#cost -= cost

@@ -1,4 +1,4 @@
-/** An empty queue keeps this many places. */
+/** The capacity that an empty queue retains. */
 const keptPlaces = 4_096
 
 /**

@@ -1,4 +1,4 @@
-/** A part without work is asked again after this time, so new work need not be announced. */
+/** A part without work is polled again after this time, so new work need not be announced. */
 export const restMs = 100
 
 /** A part of a role with timeouts or background work. */

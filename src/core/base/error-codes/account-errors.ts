@@ -1,6 +1,6 @@
 import { refusal } from './error-code-entry.ts'
 
-/** Errors of sign-in that users get. */
+/** Sign-in errors returned to users. */
 export const accountErrors = {
   INVITATION_INVALID: refusal(
     510,

@@ -1,6 +1,6 @@
 import { refusal, temporaryRefusal } from './error-code-entry.ts'
 
-/** Errors of profiles, the directory and tenants. */
+/** Profile, directory and tenant errors. */
 export const directoryErrors = {
   OUTSIDE_TENANT: refusal(
     458,

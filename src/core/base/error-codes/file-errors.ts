@@ -1,6 +1,6 @@
 import { refusal, temporaryRefusal } from './error-code-entry.ts'
 
-/** Errors of files. */
+/** File errors. */
 export const fileErrors = {
   FILE_NOT_FOUND: refusal(
     550,

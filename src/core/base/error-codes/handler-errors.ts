@@ -1,6 +1,6 @@
 import { entry, refusal, temporaryRefusal } from './error-code-entry.ts'
 
-/** Errors of requests to the operator's handlers. */
+/** Errors from requests to the operator's handlers. */
 export const handlerErrors = {
   NO_HANDLER: temporaryRefusal(
     950,

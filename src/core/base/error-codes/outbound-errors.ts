@@ -1,6 +1,6 @@
 import { entry, refusal } from './error-code-entry.ts'
 
-/** Errors of requests to addresses that users supply. */
+/** Errors from requests to user-supplied URLs. */
 export const outboundErrors = {
   ADDRESS_FORBIDDEN: refusal(
     570,

@@ -1,6 +1,6 @@
 import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from './error-code-entry.ts'
 
-/** Errors of requests, from the connection to the disk. */
+/** Request errors, from the connection to the disk. */
 export const requestErrors = {
   INTERNAL: entry(
     1,

@@ -1,6 +1,6 @@
 import { refusal } from './error-code-entry.ts'
 
-/** Errors of rooms. */
+/** Room errors. */
 export const roomErrors = {
   BAD_ROOM: refusal(
     350,

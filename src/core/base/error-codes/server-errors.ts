@@ -7,7 +7,7 @@ import { routingErrors } from './server/routing-errors.ts'
 import { securityErrors } from './server/security-errors.ts'
 import { settingsErrors } from './server/settings-errors.ts'
 
-/** The codes that no client of a user gets. */
+/** Error codes that are never sent to end-user clients. */
 export const serverErrors = {
   ...routingErrors,
   ...operationErrors,

@@ -5,8 +5,8 @@ const secondsMin = 3
 const negligibleMs = 20
 
 /**
- * The delay with which a process has repeatedly reacted to its timers. Its peers add it to their
- * timeouts. One long pause does not count, so a process that is stopped again is noticed in time.
+ * A process's recurring event loop lag. Its peers add it to their timeouts. One long pause does not
+ * count, so a process that is stopped again is noticed in time.
  */
 export class RecurringLag {
   /** The longest delay of each recent second that had one, oldest first. */

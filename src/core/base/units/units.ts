@@ -37,7 +37,7 @@ export function parseQuantity(text: string, units: Units): number | undefined {
   return Math.round(value) || value
 }
 
-/** In the largest unit up to days that divides it: `90d`. */
+/** Formats a duration in the largest unit, up to days, that divides it exactly: `90d`. */
 export function exactDuration(ms: number): string {
   const unit = (['d', 'h', 'm', 's'] as const).find(one => ms % timeUnits[one] === 0) ?? 'ms'
   return ms === 0 ? '0' : `${ms / timeUnits[unit]}${unit}`

@@ -3,7 +3,7 @@ import { messageTypes } from '../content/message-check.ts'
 import type { Message } from '../packets/layouts.ts'
 import { stringAtKey } from '../search/pack-tokens.ts'
 
-/** The `customType` of the notices of a call is this prefix and a step. */
+/** A call notice's `customType` is this prefix followed by the step name. */
 export const callTypePrefix = 'ringset.call.'
 /** `missed` replaces `ended` if the callee should be notified. A leg is a dialed telephone. */
 const steps = ['started', 'answered', 'ended', 'missed', 'leg.answered', 'leg.ended'] as const

@@ -3,22 +3,19 @@
 export const callLimits = {
   /** A call that is not answered ends after this time. */
   ringMs: 45_000,
-  /** A device that has made no request for this time has left. */
+  /** A device that makes no request for this long is considered to have left. */
   silenceMs: 45_000,
-  /** Members of a conference without a media server, and with one. */
+  /** Maximum conference size without and with a media server. */
   directMembers: 4,
   members: 16,
-  /** Calls in which one user takes part at once. Encoders of `calls.streamers` do not count. */
+  /** Maximum concurrent calls per user. Encoders in `calls.streamers` are exempt. */
   perUser: 4,
-  /** The numbers of one dial-out, and the dial-outs of one user in 24 hours. */
+  /** Maximum phone numbers per dial-out, and dial-outs per user in 24 hours. */
   telephones: 8,
   dialOutsPerDay: 1_000,
   /** The cluster hangs up a dial-out this long before its limit. */
   hangUpMs: 7_000,
-  /**
-   * Characters of one chunk of signalling, and the chunks that may wait for one device from
-   * another.
-   */
+  /** Maximum characters per signalling chunk, and chunks queued from one device to another. */
   pieceLength: 3_000,
   waitingChunks: 16
 } as const
@@ -42,7 +39,7 @@ export const endReasons = [
 ] as const
 export type EndReason = (typeof endReasons)[number]
 
-/** What a device sends. */
+/** The media that a device is sending. */
 export interface MediaState {
   readonly isMuted: boolean
   readonly video: 'off' | 'camera' | 'screen'
@@ -58,27 +55,26 @@ export interface CallMember extends MediaState {
 
 export interface CallInfo {
   readonly id: string
-  /**
-   * A session, or `room/NAME`. A call to a telephone has the session of its user with that user.
-   */
+  /** A session, or `room/NAME`. A phone call uses the caller's self-conversation. */
   readonly place: string
   readonly kind: CallKind
-  /** The user who has started it. */
+  /** The user who started the call. */
   readonly from: string
   readonly hasVideo: boolean
   readonly state: 'ringing' | 'active' | 'ended'
   readonly reason?: EndReason | undefined
   readonly startedAtMs: number
-  /** Since the answer. */
+  /** Time since the call was answered. */
   readonly durationMs: number
   readonly members: readonly CallMember[]
   /**
-   * 0 if devices connect directly. Otherwise it rises when the call moves to another media server.
+   * 0 if devices connect directly. Otherwise it increases when the call moves to another media
+   * server.
    */
   readonly generation: number
 }
 
-/** A part of the text that one device sends to another. `leg`: the other one. Numbered from 1. */
+/** A chunk of signalling data between two devices, numbered from 1. `leg` identifies the peer. */
 export interface SignallingChunk {
   readonly leg: string
   readonly number: number
@@ -91,17 +87,17 @@ export interface IceServer {
   credential: string
 }
 
-/** The answer to a device in a call. */
+/** The response sent to a device in a call. */
 export interface CallUpdate {
   readonly call: CallInfo
   readonly iceServers: IceServer[]
-  /** Those for this device that it has not acknowledged. */
+  /** Signalling chunks that this device has not acknowledged yet. */
   readonly pieces: readonly SignallingChunk[]
   /** For each chunk of the request: whether it is stored. */
   readonly stored: readonly boolean[]
 }
 
-/** What a user finds in a place. */
+/** The call status of a session or room, as seen by one user. */
 export interface CallStatus {
   readonly call?: CallInfo | undefined
   /** Whether the cluster offers this kind of call to the user. */

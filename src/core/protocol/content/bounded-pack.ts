@@ -17,8 +17,8 @@ export function pack(value: unknown): Uint8Array {
 }
 
 /**
- * Decodes the bytes of another user; undefined unless they are one plain value within the limits,
- * whose keys are strings, whose strings are UTF-8, and whose integers a double can hold.
+ * Decodes untrusted bytes; undefined unless they are one plain value within the limits, whose keys
+ * are strings, whose strings are UTF-8, and whose integers a double can hold.
  *
  * msgpackr decodes only the scalars. It has no option that refuses extensions, whose records
  * compile code and whose references make cycles, and it drops U+FEFF at the start of a long string.
@@ -52,7 +52,7 @@ export function unpack(bytes: Uint8Array, limits: PackLimits): unknown {
   }
 }
 
-/** The values that `unpack` examines at most. */
+/** An upper bound on the number of values that `unpack` examines. */
 export function countValues(bytes: Uint8Array, limits: PackLimits): number {
   let values = 0
   for (let at = 0; values < limits.values; values++) {

@@ -8,7 +8,7 @@ export type FieldValue =
   | readonly FieldValue[]
   | { readonly [name: string]: FieldValue }
 
-/** What applications need to show a picture, a video or a recording before they load it. */
+/** Metadata that lets applications lay out an image, video or recording before loading it. */
 export interface MediaDetails {
   /** In pixels. */
   readonly width?: number | undefined
@@ -18,10 +18,10 @@ export interface MediaDetails {
   readonly voice?: boolean | undefined
 }
 
-/** A file of a message, as its sender describes it. `Files` uploads and downloads it. */
+/** An attachment, as described by its sender. `Files` uploads and downloads it. */
 export interface Attachment extends MediaDetails {
   readonly id: string
-  /** It may be any text. Never use it as a path. */
+  /** Arbitrary text from the sender. Never use it as a path. */
   readonly name: string
   /** A media type, such as `image/png`. */
   readonly type: string
@@ -29,13 +29,13 @@ export interface Attachment extends MediaDetails {
   readonly thumbnail?: Thumbnail | undefined
 }
 
-/** A small picture that stands for a file. It is downloaded like a file. */
+/** A preview image of an attachment. It is downloaded like any other file. */
 export interface Thumbnail extends Pick<Attachment, 'id' | 'type' | 'sizeBytes'> {
   readonly width: number
   readonly height: number
 }
 
-/** What a web page says about itself. */
+/** Preview metadata provided by a web page. */
 export interface LinkPreview {
   readonly url: string
   readonly title: string
@@ -44,27 +44,27 @@ export interface LinkPreview {
 
 /** The content of a structured message. */
 export interface Content {
-  /** With a `customType`: what applications show that do not know the type. */
+  /** With `customType`, this is the fallback text for applications that do not know the type. */
   readonly text: string
   /** At most 100 uids. In a group, each of these members gets an unread mention. */
   readonly mentions?: readonly string[] | undefined
-  /** The msgid of the message of the same conversation that this one answers. */
+  /** The msgid of the message being replied to, in the same conversation. */
   readonly replyTo?: number | undefined
-  /** The msgid of the root of a thread. Only that thread then shows the message. */
+  /** The msgid of the thread root. If set, the message appears only in that thread. */
   readonly thread?: number | undefined
   /** With `thread`: the main timeline shows the reply too. */
   readonly broadcast?: boolean | undefined
-  /** Mentions all members, if the group allows it to the sender. Only in the main timeline. */
+  /** Mentions all members, if the group permits the sender to. Only in the main timeline. */
   readonly mentionsAll?: boolean | undefined
-  /** `Personal.addPreview` adds it to a sent message. A sender can also state any other. */
+  /** Added to a sent message by `Personal.addPreview`. Senders can also supply their own. */
   readonly preview?: LinkPreview | undefined
-  /** The original message, as the sender of the copy states it. The cluster does not check it. */
+  /** The original message, as claimed by the forwarder. The cluster does not verify it. */
   readonly forwarded?: { readonly from: string; readonly atMs: number } | undefined
   /** At most 10 results of `Files.upload`. An edit cannot add any. */
   readonly files?: readonly Attachment[] | undefined
-  /** A type of the application, such as `poll`; at most 64 bytes. */
+  /** An application-defined type, such as `poll`; at most 64 bytes. */
   readonly customType?: string | undefined
-  /** Data of the application: at most 1,000 values in 8 levels. */
+  /** Application data: at most 1,000 values, nested at most 8 levels deep. */
   readonly fields?: { readonly [name: string]: FieldValue } | undefined
 }
 
@@ -78,5 +78,5 @@ export type Body = string | Uint8Array | Content
  */
 export type MessageType = 'text' | 'bytes' | 'url' | 'structured' | 'break' | 'other'
 
-/** The `customType` of the message of a stream that has ended without its last piece. */
+/** The `customType` of a streamed message that was interrupted before its last chunk. */
 export const interruptedType = 'ringset.interrupted'

@@ -9,10 +9,10 @@ import type { Content, MessageType } from './content-types.ts'
 import { checkContent, messageTypes } from './message-check.ts'
 import { type sentTypes, textOf, typeName, typeOf } from './message-types.ts'
 
-/** Limits of structured content: see docs/reference/limits.md. */
+/** Limits on structured content: see docs/reference/limits.md. */
 export const contentLimits = { fieldValues: 1_000, fieldDepth: 8, customTypeBytes: 64 } as const
 
-/** With room for the other parts of the content, also those of later releases. */
+/** Leaves headroom for the other content fields, including those added by later releases. */
 export const packLimits = {
   depth: contentLimits.fieldDepth + 1,
   values: 2 * contentLimits.fieldValues + 1_000
@@ -64,7 +64,7 @@ const customFields: rules.Rule<unknown> = (fields, path) => {
 const mentions = rules.list(rules.uid, 0, headerLimits.mentions)
 const replyTo = rules.integer(1)
 const customType = rules.text(contentLimits.customTypeBytes)
-/** The last time that a `Date` can have. */
+/** The timestamp is limited to the largest value that a `Date` can represent. */
 const origin = { from: rules.uid, atMs: rules.integer(0, 8.64e15) }
 
 const contentRules = {
@@ -87,8 +87,9 @@ function definedEntries(record: object): [string, unknown][] {
 }
 
 /**
- * Encodes a `Body`. Content that has only a text becomes a plain text, which all clients know.
- * Throws INVALID_ARGUMENT, BAD_UID, BODY_TOO_LARGE, and BAD_PACKET for a text that is not UTF-8.
+ * Encodes a `Body`. Content that contains only text is encoded as plain text, which all clients
+ * support. Throws INVALID_ARGUMENT, BAD_UID, BODY_TOO_LARGE, and BAD_PACKET for a text that is not
+ * UTF-8.
  */
 export function encodeBody(given: unknown, name: string, as?: (typeof sentTypes)[number]): Encoded {
   if (!isRecord(given)) {
@@ -121,7 +122,7 @@ export function decodeBody({ type, body }: Encoded): Decoded {
   return { type: content ? 'structured' : 'other', content: content ?? { text: '' } }
 }
 
-/** The work of `decodeBody` beyond that for a plain text, in bytes: see `prices`. */
+/** The extra cost of `decodeBody` compared with plain text, in bytes: see `prices`. */
 export function workOfDecoding({ type, body }: Encoded): number {
   return type === messageTypes.structured ? prices.value * countValues(body, packLimits) : 0
 }
@@ -156,7 +157,7 @@ function decodeContent(body: Uint8Array): Content | undefined {
   }
 }
 
-/** The body without its reply and its thread, if one of them names this msgid or a later one. */
+/** Strips the reply and thread references if either points to this msgid or a later one. */
 export function withoutReferencesFrom({ type, body }: Encoded, msgid: number): Buffer {
   if (type !== messageTypes.structured) return body
   try {
@@ -169,7 +170,7 @@ export function withoutReferencesFrom({ type, body }: Encoded, msgid: number): B
   }
 }
 
-/** The header repeats what routers need: the files, the thread, and in a group the mentions. */
+/** Copies what routers need into the header: attachments, thread and, in groups, mentions. */
 export function contentHeader(session: string, encoded: Encoded): MessageHeader | undefined {
   if (encoded.type !== messageTypes.structured) return undefined
   const {
@@ -180,7 +181,7 @@ export function contentHeader(session: string, encoded: Encoded): MessageHeader 
     mentionsAll
   } = decodeBody(encoded).content
   const thread = root && { root, broadcast, author: '' }
-  // Between two users, a broadcast is a message of the main timeline that answers the root.
+  // In a direct conversation, a broadcast is a main-timeline reply to the root.
   const parts = definedEntries(
     isGroup(session)
       ? { mentions, thread, mentionsAll }

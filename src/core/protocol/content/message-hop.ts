@@ -4,8 +4,8 @@ import type { Packet } from '../packets/packet.ts'
 import { decodeMessage } from './stored-message.ts'
 
 /**
- * A packet on the path of a message, as its receiver saw it. Of the content it has only the label.
- * Drills and the simulation record these hops, so that a message can be followed afterwards.
+ * A packet on the path of a message, as its receiver saw it. Only the label of the content is kept.
+ * Drills and the simulation record these hops, so that a message can be traced afterwards.
  */
 export interface MessageHop {
   readonly atMs: number
@@ -30,7 +30,10 @@ export interface MessageHop {
   readonly error?: string
 }
 
-/** Names the folder in which a node with `cluster.faultControl` records its hops. */
+/**
+ * Environment variable naming the directory in which a node with `cluster.faultControl` records its
+ * hops.
+ */
 export const hopFolderVariable = 'RINGSET_HOP_FOLDER'
 
 type Place = Pick<MessageHop, 'atMs' | 'node' | 'from' | 'to'>

@@ -3,7 +3,7 @@ import { breakType } from '../eras.ts'
 import type { MessageType } from './content-types.ts'
 import { messageTypes } from './message-check.ts'
 
-/** The types of the API, and their numbers in packets. */
+/** Maps API message types to their wire numbers. */
 export const typeNumbers = { ...messageTypes, break: breakType } as const
 const typeNames = new Map<number, MessageType>(
   Object.entries(typeNumbers).map(([name, number]) => [number, name as MessageType])
@@ -16,7 +16,7 @@ export function typeName(number: number): MessageType {
   return typeNames.get(number) ?? 'other'
 }
 
-/** A string is a text unless the application gives another type. */
+/** Strings default to the text type unless the application specifies another. */
 export function typeOf(type: keyof typeof messageTypes | undefined, body: unknown): number {
   return messageTypes[type ?? (typeof body === 'string' ? 'text' : 'bytes')]
 }

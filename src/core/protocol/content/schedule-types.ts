@@ -5,12 +5,13 @@ export type ScheduleTime =
   /** An absolute time, in milliseconds since 1970. */
   | { readonly atMs: number }
   /**
-   * A time on the clocks of a zone, such as `2027-03-28T09:00` in `Europe/Berlin`. A time that
-   * daylight saving time skips moves forward by the gap. Of a repeated time, the first one counts.
+   * A local time in a time zone, such as `2027-03-28T09:00` in `Europe/Berlin`. A time that
+   * daylight saving time skips moves forward by the gap. An ambiguous time resolves to its first
+   * occurrence.
    */
   | { readonly localTime: string; readonly timeZone: string }
 
-/** Names a message. `history` returns its content, if the user may still read it. */
+/** Identifies a message. `history` returns its content, if the user may still read it. */
 export interface MessageRef {
   readonly session: string
   readonly msgid: number
@@ -29,7 +30,7 @@ export interface Scheduled {
   readonly content: Content
   /** The message to which a reminder refers. */
   readonly about?: MessageRef | undefined
-  /** Why the item has failed: the code of an error, such as `NOT_MEMBER`. */
+  /** The error code if the item failed, such as `NOT_MEMBER`. */
   readonly error?: string | undefined
 }
 

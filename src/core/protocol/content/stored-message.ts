@@ -14,5 +14,5 @@ export function encodeMessage(message: Message): Buffer {
 /** Whether a message in its stored form was erased. No other stored message has a status. */
 export const isRecalled = ({ header }: Message): boolean => header?.status !== undefined
 
-/** Unlike `atMs`, it is also the time of the event of an imported message. */
+/** When the message was stored. Unlike `atMs`, it matches the event time for imports too. */
 export const storedAtMs = ({ atMs, header }: Message): number => header?.importedAtMs ?? atMs

@@ -36,7 +36,7 @@ export const summary = record(
 /** `counted` has the msgids themselves. */
 export type Summary = ValueOf<typeof summary>
 
-/** The message that stands for those after `after`, up to `msgid`. */
+/** Builds the summary message that covers msgids in (`after`, `msgid`]. */
 export function summaryMessage(after: number, msgid: number, content: Summary): Message {
   const writer = new ByteWriter(256)
   summary.write(writer, { ...content, counted: content.counted.map(id => msgid - id) })
@@ -45,7 +45,7 @@ export function summaryMessage(after: number, msgid: number, content: Summary): 
   return { msgid, from: '', deviceId: '', clientMsgId: after, type: 0, atMs: 0, header, body }
 }
 
-/** Undefined for other kinds. The lists omit what is before the message's range. */
+/** Decodes a summary, omitting list items before its range. Undefined for other message kinds. */
 export function summaryIn(received: Message): Summary | undefined {
   if (!isSummary(received)) return undefined
   const { msgid, clientMsgId: after, body } = received
@@ -57,7 +57,7 @@ export function summaryIn(received: Message): Summary | undefined {
   }
 }
 
-/** Whether a message stands for others that a conversation would show, or that change it. */
+/** Whether a message is a summary that omits visible messages or changes to the conversation. */
 export function omitsContent(received: Message): boolean {
   return (summaryIn(received)?.covers ?? 'activity') !== 'activity'
 }

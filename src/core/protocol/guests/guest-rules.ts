@@ -1,9 +1,9 @@
 /*
- * The requests that a guest may make (ADR 370). A kind of packet without a rule in this file is
+ * The requests that a guest may make (ADR 370). A packet kind without a rule in this file is
  * refused, so a new request is closed to guests until it gets one.
  *
  * Gateways and services apply the rules in two steps. `scopeQuestion` lists the conversations that
- * a request names, the set of the guest answers, and `withinScope` turns that into a decision.
+ * a request names, the guest's set answers, and `withinScope` turns that into a decision.
  */
 
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
@@ -15,12 +15,13 @@ import { isGroup, isUid, p2pSession } from '../session.ts'
 export type GuestScope = PayloadOf<'GUEST_SCOPE_OK'>
 
 /**
- * What a request needs. `own`: nothing, because it concerns only the guest's own data. `readable`
- * and `writable`: its conversation must be in that list of the scope. Undefined: it is refused.
+ * The permission that a guest's request requires. `own`: nothing, because it concerns only the
+ * guest's own data. `readable` and `writable`: its conversation must be in that list of the scope.
+ * Undefined: it is refused.
  */
 type Need = 'own' | 'readable' | 'writable' | undefined
 
-/** A user can recall an own message also after the conversation has been closed for new ones. */
+/** Users can recall their own messages even after the conversation is closed to new ones. */
 const ofMessage = ({ header }: Pick<PayloadOf<'APPEND'>, 'header'>): Need =>
   header?.kind === messageKinds.recall ? 'readable' : 'writable'
 /** An empty session stands for all conversations of the user. */
@@ -65,14 +66,14 @@ function needOf({ kind, payload }: Packet): Need {
 
 const sessionOf = ({ payload }: Packet): string => ('session' in payload ? payload.session : '')
 
-/** The question whose answer decides about a request of a guest. */
+/** Builds the scope query needed to authorize a guest's request. */
 export function scopeQuestion(uid: string, request: Packet): PayloadOf<'GUEST_SCOPE'> {
   if (request.kind === 'WATCH') return presenceQuestion(uid, request.payload.uids)
   const need = needOf(request)
   return { uid, sessions: need && need !== 'own' ? [sessionOf(request)] : [], uids: [] }
 }
 
-/** The question whose answer `mayWatch` needs for these users. */
+/** Builds the scope query that `mayWatch` needs for these users. */
 export function presenceQuestion(uid: string, others: readonly string[]): PayloadOf<'GUEST_SCOPE'> {
   return { uid, sessions: others.filter(isUid).map(other => p2pSession(uid, other)), uids: [] }
 }
@@ -82,12 +83,12 @@ export function mayWatch({ writable }: GuestScope, uid: string, other: string): 
   return isUid(other) && writable.includes(p2pSession(uid, other))
 }
 
-/** The refusal for a conversation outside the scope. It is the same if the name does not exist. */
+/** The error for an out-of-scope conversation. It does not reveal whether the name exists. */
 export const scopeRefusal = (session: string): ErrorCode =>
   isGroup(session) ? 'NOT_MEMBER' : 'USER_UNKNOWN'
 
 /**
- * The request as it may be served, or its refusal.
+ * Restricts a request to the guest's scope, or returns an error.
  * @param scope the answer to the `scopeQuestion` of this request.
  */
 export function withinScope(uid: string, request: Packet, scope: GuestScope): Packet | ErrorCode {

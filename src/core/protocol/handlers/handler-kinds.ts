@@ -17,35 +17,32 @@ import { stableChanges, stableChangesMax } from '../table/handlers/stable-change
 
 export const handlerLimits = {
   nameBytes: 64,
-  /** The limit of the handlers of one instance. */
+  /** Maximum number of handlers per instance. */
   names: 256,
   idBytes: 255,
   versionBytes: 32,
-  /** The JSON of a request, and that of its result. */
+  /** Maximum JSON size of a request and of its result. */
   dataBytes: 64 * 1024,
   resultBytes: 256 * 1024,
-  /**
-   * The limit of the nesting in the JSON of a request or a result. The body of a call by HTTP has
-   * one more.
-   */
+  /** Maximum JSON nesting depth of a request or result. An HTTP call's body adds one level. */
   depth: 31,
-  /** The values in the data of a request. An empty list or object counts twice. */
+  /** Maximum number of values in request data. An empty list or object counts twice. */
   values: 6_000,
-  /** The code and the text of a handler's refusal. */
+  /** Maximum sizes of the code and text with which a handler rejects a request. */
   reasonBytes: 64,
   textBytes: 1_000,
   timeoutMs: 60_000,
-  /** An instance keeps the results of a user for this time after the last request. */
+  /** How long an instance caches a user's results after their last request. */
   keepMs: 600_000,
-  /** The price of a request in the budget of its user, in addition to its data and its result. */
+  /** Fixed cost of a request against the user's budget, on top of its data and result. */
   priceBytes: 4 * 1024
 } as const
 
-/** Whether a name consists of words with dots between them, such as `orders.cancel`. */
+/** Whether a name consists of dot-separated words, such as `orders.cancel`. */
 export const isHandlerName = (given: string): boolean =>
   given.length <= handlerLimits.nameBytes && /^[\w-]+(\.[\w-]+)*$/.test(given)
 
-/** The code of a handler's refusal, such as `ORDER_SHIPPED`. */
+/** Whether a string is a valid handler rejection code, such as `ORDER_SHIPPED`. */
 export const isHandlerReason = (given: string): boolean =>
   given.length <= handlerLimits.reasonBytes && /^[\w.-]+$/.test(given)
 
@@ -53,14 +50,15 @@ export const isHandlerReason = (given: string): boolean =>
  * How an instance must treat an attempt of a request.
  * - `once`: the client has chosen no key, and no earlier attempt can have reached a handler.
  * - `recover`: an earlier attempt may have. The instance only looks up its result.
- * - `keyed`: `id` is the key of the application. The instance runs the handler unless it knows it.
+ * - `keyed`: `id` is the application's idempotency key. The instance runs the handler unless it
+ *   knows it.
  */
 const modes = ['once', 'recover', 'keyed'] as const
 
 /**
- * The requests that an instance accepts. It declines the others, and does not note their user.
+ * The requests that an instance accepts. It declines the others, and does not record their user.
  * - `knownUser`: those of a user whom it has served recently.
- * - `knownRequest`: those that it is running, or whose result it has. No handler begins.
+ * - `knownRequest`: those that it is running, or whose result it has. No handler is started.
  */
 const acceptances = ['any', 'knownUser', 'knownRequest'] as const
 
@@ -87,25 +85,22 @@ const outcomes = [
 /**
  * The cause of an outcome.
  * - `user`, with `busy`: the user has as many running handlers as one user may have.
- * - `full`, with `busy`: the instance has no room. Another one may take the request.
+ * - `full`, with `busy`: the instance is at capacity. Another one may take the request.
  * - `later`, with `busy`: the handler has said that it has done nothing, or earlier ones hang.
  * - `later`, with `failed`: a proxy has answered for an HTTP endpoint, so the result is not kept.
  * - `lost`, with `failed`: the same, and the endpoint has then failed its health check.
- * - `lost`, with `forgotten`: the connection to an HTTP endpoint has ended during the request.
+ * - `lost`, with `forgotten`: the connection to an HTTP endpoint was closed during the request.
  */
 const causes = ['user', 'full', 'later', 'lost'] as const
 
-/** What an instance says about itself in each offer. */
+/** The status that an instance reports in each offer. */
 const report = record({
-  /** Whether each user should stay at one instance. */
+  /** Whether each user should stick to one instance. */
   hasAffinity: bool(),
   concurrency: uint(),
-  /** Handlers that have not returned, also those whose deadline has passed. */
+  /** Handlers that have not returned, including those whose deadline has passed. */
   running: uint(),
-  /**
-   * The runs since the start of the instance, and those among them that failed or missed their
-   * deadline.
-   */
+  /** Total runs since the instance started, and how many of them failed or timed out. */
   requests: uint(),
   failures: uint(),
   /** The number of runs with `isGuest`. It returns to 0 when their results are forgotten. */
@@ -122,7 +117,7 @@ const request = {
   timeoutMs: uint(),
   data: blob(handlerLimits.dataBytes)
 }
-/** With a `reason` the handler has refused, and `data` is its text. Otherwise `data` is JSON. */
+/** If `reason` is set, the request was rejected and `data` is the message; else `data` is JSON. */
 const result = { reason: text(handlerLimits.reasonBytes), data: blob(handlerLimits.resultBytes) }
 
 /** Requests of clients to the operator's handlers: see docs/build/handlers.md and ADR 288. */
@@ -131,8 +126,8 @@ export const handlerKinds = {
   REQUEST: kind(38, struct(request)),
   REQUEST_OK: kind(39, struct(result)),
   /**
-   * A gateway passes a request to an instance. A server of the API sends it to a gateway, which
-   * answers as it answers REQUEST.
+   * A gateway passes a request to an instance. An API server sends it to a gateway, which answers
+   * as it answers REQUEST.
    */
   HANDLE: kind(
     40,
@@ -158,7 +153,7 @@ export const handlerKinds = {
     })
   ),
   /**
-   * An instance offers its handlers to each gateway of its sets, repeatedly. `key`: an API key;
+   * An instance offers its handlers to each gateway of its sets, periodically. `key`: an API key;
    * only the holder of an operator's certificate may leave it empty. `startedAtMs`: wall clock.
    */
   OFFER: kind(
@@ -179,9 +174,9 @@ export const handlerKinds = {
    * instances that serve the first name of the offer at this gateway.
    */
   OFFER_OK: kind(43, struct({ peers: added(uint(), 0) })),
-  /** A gateway repeatedly tells the arbiters which changes of stable versions it needs. */
+  /** A gateway periodically reports the stable-version changes it needs to the arbiters. */
   STABLE_REPORT: kind(156, struct({ changes: stableChanges })),
-  /** The leading arbiter asks each gateway whether the version `from` of each change has ended. */
+  /** The leading arbiter asks each gateway whether the version `from` of each change is gone. */
   STABLE_CHECK: kind(158, struct({ changes: stableChanges })),
   STABLE_CHECK_OK: kind(159, struct({ hasEnded: list(bool(), stableChangesMax) }))
 } as const

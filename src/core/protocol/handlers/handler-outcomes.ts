@@ -1,10 +1,10 @@
 /**
- * How a request to a handler has ended, in the figures of a gateway.
+ * The outcome of a handler request, as counted in gateway metrics.
  * - `ok`: with a result.
  * - `refused`: the handler has refused it, or the request was invalid.
  * - `limited`: a limit of its user has refused it.
  * - `failed`, `timeout`, `lost`: the handler has failed, has missed the deadline, or was lost.
- * - `overloaded`: no instance had room, or the handler has said that it should be tried again.
+ * - `overloaded`: no instance had capacity, or the handler asked for a retry.
  * - `unavailable`: there was no instance.
  */
 export const handlerOutcomes = [

@@ -22,23 +22,24 @@ export interface EndpointFacts {
 /** An instance repeats its offer at this interval. */
 export const offerMs = 500
 
-/** Attempts that wait for one run of a handler. The oldest ones have usually been given up. */
+/** Maximum attempts waiting on one handler run. The oldest have usually been abandoned. */
 const repliesMax = 32
 /**
- * The handlers of one user that run at once, also after their deadlines. The share is one of the
- * free places, so that a few users cannot take all (dynamic thresholds; Choudhury and Hahne, 1998).
+ * Limits one user's concurrent handler runs, including overdue ones. The share is a fraction of the
+ * free capacity, so that a few users cannot exhaust it (dynamic thresholds; Choudhury and Hahne,
+ * 1998).
  */
 const userRunsMax = { count: 32, shareOfFree: 1 / 4 } as const
-/** With this share of its places taken, an instance lets another one take a refused request. */
+/** At this utilization, an instance lets another instance take a request that it rejects. */
 const fullShare = 3 / 4
-/** A handler hangs if it has not returned this long after its deadline. */
+/** A handler is considered hung if it has not returned this long after its deadline. */
 const hangMs = 10_000
 
 export interface RunPorts {
   /** The largest number of handlers that run at the same time. */
   readonly concurrency: number
   nowMs(): number
-  /** A short text that differs for different contents. */
+  /** Hashes the request content to a short string. */
   digestOf(content: string | Buffer): string
   /** Runs the handler. It must call `finish` once, and never before it returns. */
   run(request: Handle, data: unknown, finish: Reply): void
@@ -81,19 +82,20 @@ export class HandlerRuns {
     this.#ports = ports
   }
 
-  /** The handlers that have not returned, also those whose deadline has passed. */
+  /** The handlers that have not returned, including those whose deadline has passed. */
   get running(): number {
     return this.#running.size
   }
 
   /**
-   * The number of recent runs with `isGuest`. When it rises, the gateways need an offer at once.
+   * The number of recent runs with `isGuest`. When it increases, the gateways need an offer at
+   * once.
    */
   get guests(): number {
     return this.#guests
   }
 
-  /** Forgets old results, and returns the figures for an offer. */
+  /** Evicts old results, and returns the statistics for an offer. */
   report(): Omit<InstanceReport, 'hasAffinity' | 'peers'> {
     const { concurrency } = this.#ports
     const nowMs = this.#ports.nowMs()
@@ -108,7 +110,7 @@ export class HandlerRuns {
     return { concurrency, running: this.running, ...counts }
   }
 
-  /** Takes a request from a gateway. Calls `reply` at most once. */
+  /** Handles a request from a gateway. Calls `reply` at most once. */
   take(request: Handle, reply: Reply): void {
     const result = this.#take(request, reply)
     if (result !== undefined) reply(result)
@@ -160,7 +162,7 @@ export class HandlerRuns {
     return undefined
   }
 
-  /** Why a request that the instance does not know may not begin. */
+  /** Returns the reason why a new request cannot start, if any. */
   #refusalOf({ uid, mode, accepts }: Handle): RunResult | undefined {
     if (accepts === 'knownRequest' || mode === 'recover') return plainResult('forgotten')
     const { concurrency } = this.#ports

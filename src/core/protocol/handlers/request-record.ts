@@ -6,18 +6,18 @@ export interface RequestRecord {
   /** The outcome of the call: `ok`, or an error code. */
   readonly outcome: string
   readonly durationMs: number
-  /** The user, if a user or a bot has called. */
+  /** The calling user or bot, if any. */
   readonly uid?: string | undefined
   readonly device?: string | undefined
-  /** The name of the API key or of the operator, if one has called. */
+  /** The name of the calling API key or operator, if any. */
   readonly caller?: string | undefined
   readonly tenant?: string | undefined
-  /** The code with which a handler has refused. */
+  /** The handler's rejection code. */
   readonly reason?: string | undefined
-  /** The instance that has got the request, and its version. */
+  /** The instance that has received the request, and its version. */
   readonly instance?: string | undefined
   readonly version?: string | undefined
 }
 
-/** Takes a record without waiting, and never throws. */
+/** Accepts a record. Never blocks or throws. */
 export type RecordRequest = (record: RequestRecord) => void

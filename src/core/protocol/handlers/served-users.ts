@@ -1,9 +1,9 @@
 import type { PayloadOf } from '../packets/kinds.ts'
 import { handlerLimits } from './handler-kinds.ts'
 
-/** The newest results of one user: of requests with a key, and separately of those without. */
+/** Results cached per user. Requests with and without a key are counted separately. */
 const resultsOfUser = { count: 100, sizeBytes: 1024 * 1024 } as const
-/** Above this estimate of the memory of all users, the least recent ones are forgotten. */
+/** Limit on estimated total memory. Above it, the least recently served users are evicted. */
 const memoryBytes = 128 * 1024 * 1024
 /** The estimated memory of a user, and of a result without its id and data. */
 const entryBytes = 400
@@ -46,7 +46,7 @@ const sizeOfUser = ({ keyed, others }: User): number =>
  * results, so a user can neither read nor displace those of another.
  */
 export class ServedUsers {
-  /** The users by their uids, the least recent one first. */
+  /** Users by uid, in LRU order. */
   readonly #users = new Map<string, User>()
   #sizeBytes = 0
 
@@ -54,7 +54,7 @@ export class ServedUsers {
     return this.#users.has(uid)
   }
 
-  /** Notes a request of the user. */
+  /** Marks the user as recently served. */
   touch(uid: string, nowMs: number): void {
     this.#touched(uid, nowMs)
   }
@@ -70,7 +70,7 @@ export class ServedUsers {
     this.#sizeBytes += sizeOfUser(user)
   }
 
-  /** Forgets the users who are idle, or for whom there is no memory. */
+  /** Evicts idle users, and more if the memory limit is exceeded. */
   sweep(nowMs: number): void {
     for (const [uid, user] of this.#users) {
       if (nowMs - user.atMs < handlerLimits.keepMs && this.#sizeBytes <= memoryBytes) break

@@ -70,9 +70,9 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 ])
 
 /**
- * An error as a client may see it. Codes of routing and replication become one with the same
- * outcome. The text is kept only where it explains a mistake of the client: others can name
- * processes and addresses of the cluster.
+ * Sanitizes an error for a client. Routing and replication codes map to a client code with the same
+ * outcome. The text is kept only where it explains a client mistake: others can name processes and
+ * addresses of the cluster.
  */
 export function clientError(error: RingsetError): RingsetError {
   const { code, facts } = error

@@ -54,9 +54,9 @@ export type ThreadState = ValueOf<typeof threadState>
 /** Requests about amendments, settings and privacy: see docs/reference/rules.md. */
 export const conversationKinds = {
   /**
-   * Changes the user's own settings of a conversation. Without effect if `version` is not the
-   * current one, so that a late copy cannot undo a later change. The answer has the state that is
-   * stored now. Logic clients may not send it, because a logic sends RESTRICT afterwards.
+   * Changes the user's own settings of a conversation. Has no effect if `version` is not the
+   * current one, so that a delayed duplicate cannot undo a later change. The answer has the state
+   * that is stored now. Logic clients may not send it, because a logic sends RESTRICT afterwards.
    */
   ...request(
     'SETTINGS',
@@ -130,7 +130,7 @@ export const conversationKinds = {
   ),
   /**
    * The threads that the user follows in a session, or in all if `session` is empty. `examined`:
-   * the number of sessions, for the budget of the user.
+   * the number of sessions, for the user's budget.
    */
   ...request(
     'THREADS',

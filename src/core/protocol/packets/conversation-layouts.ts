@@ -11,25 +11,25 @@ import {
 } from '#base/fields.ts'
 import { type NotifyLevel, notifyLevels } from '../push/notify-level.ts'
 
-/** Limits of amendments and settings: see docs/reference/limits.md. */
+/** Limits on amendments and settings: see docs/reference/limits.md. */
 export const conversationLimits = {
-  /** Edits of one message. */
+  /** Maximum edits per message. */
   edits: 50,
-  /** An emoji, or the name of one. */
+  /** Maximum size of an emoji or emoji name. */
   emojiBytes: 64,
-  /** Different emoji on one message. */
+  /** Maximum distinct emoji per message. */
   emojis: 20,
-  /** Reactions to one message, of all users. */
+  /** Maximum reactions per message, across all users. */
   reactions: 5_000,
-  /** Users that a message names for each emoji. */
+  /** Maximum users listed per emoji on a message. */
   namedUsers: 3,
-  /** Pinned messages of one conversation. */
+  /** Maximum pinned messages per conversation. */
   pins: 20,
-  /** Replies of one thread on the routers. */
+  /** Maximum replies per thread stored on the routers. */
   replies: 5_000,
   /** Conversations in one page of the list. */
   listedAtOnce: 200,
-  /** Threads in the list of a user. */
+  /** Maximum threads in a user's thread list. */
   listedThreads: 1_000,
   /** Users whom one user has blocked. */
   blockedUsers: 1_000,
@@ -91,7 +91,7 @@ export type ReplySummary = ValueOf<typeof replySummary>
 
 export const notifyLevel = oneOf(notifyLevels)
 
-/** The level of the conversations that have none of their own. `version` rises with each change. */
+/** The user's default notification level. `version` increases with each change. */
 export const userLevel = record({ version: uint(), notify: notifyLevel }, 'userLevel')
 export type UserLevel = ValueOf<typeof userLevel>
 
@@ -124,7 +124,7 @@ export const conversationSettings = record(
 )
 export type ConversationSettings = ValueOf<typeof conversationSettings>
 
-/** `muted` alone stands for `mentions`. */
+/** Returns the chosen notification level. `muted` without `notify` means `mentions`. */
 export function chosenLevel(settings: ConversationSettings | undefined): NotifyLevel | 'default' {
   return settings?.notify ?? (settings?.muted ? 'mentions' : 'default')
 }

@@ -20,21 +20,21 @@ import { notification, notificationFields } from '../push/notification-kinds.ts'
 import { request } from './kind.ts'
 import { device, deviceId, hardLimits, name, session, storedMessage, uid } from './layouts.ts'
 
-/** Limits of the journal and its readers: see docs/reference/limits.md. */
+/** Limits on the journal and its readers: see docs/reference/limits.md. */
 export const eventLimits = {
-  /** A page ends at one of these two limits. It has at least one event. */
+  /** A page ends when it reaches either limit, but always contains at least one event. */
   pageEvents: 5_000,
   pageBytes: 1024 * 1024,
-  /** Batches of one sink and set that are delivered at the same time. */
+  /** Maximum concurrent batches per sink and set. */
   lanes: 16,
   slots: 0xffff,
   errorBytes: 512,
   reasonBytes: 64,
-  /** Events that are set aside for one sink in one slot. At the limit, the slot's events wait. */
+  /** Maximum dead-lettered events per sink and slot. At the limit, the slot's delivery pauses. */
   setAsideEvents: 100
 } as const
 
-/** `lost`: the gateway has failed, or the slot of the user has moved. */
+/** `lost`: the gateway has failed, or the user's slot has moved. */
 const disconnectReasons = ['closed', 'replaced', 'kicked', 'banned', 'signed-out', 'lost'] as const
 export type DisconnectReason = (typeof disconnectReasons)[number]
 
@@ -42,8 +42,9 @@ export type DisconnectReason = (typeof disconnectReasons)[number]
 const presence = { uid, device, devices: list(deviceId, 255) }
 
 /**
- * What has happened. The journal stores this form, so a new type or word needs a feature level.
- * `gap` is never stored: it stands for events that were deleted before a reader got them.
+ * The payload of an event. The journal stores this form, so a new type or enum value needs a
+ * feature level. `gap` is never stored: it stands for events that were deleted before a reader got
+ * them.
  */
 const eventFact = variant({
   message: struct({ session, msgid: uint() }),
@@ -66,7 +67,7 @@ const plainItem = struct({ atMs: uint(), era: uint(), fact: eventFact }, 'journa
  */
 export type JournalItem = ValueOf<typeof plainItem> & { branch?: number | undefined }
 
-/** Items have no length, so this number is added to `era` to show that a branch follows. */
+/** Items have no length prefix, so this number is added to `era` to show that a branch follows. */
 const branchFlag = 2 ** 20
 
 export const journalItem: Field<JournalItem> = {
@@ -114,8 +115,9 @@ export const progressFields = {
 }
 
 /**
- * Where a sink continues in a slot. Only the archive reads it.
- * - `generation`: rises when the cursor is moved by other means, which voids batches in flight.
+ * A sink's resume point in a slot. Only the archive reads it.
+ * - `generation`: increases when the cursor is moved by other means, which invalidates batches in
+ *   flight.
  * - `scanAfter`: the last key of an unfinished scan of the slot's messages.
  * - `start`: for the archive, the cursor before the batch.
  */
@@ -137,10 +139,10 @@ const positions = list(slotPosition, eventLimits.slots)
 const reason = text(eventLimits.reasonBytes)
 
 /**
- * What has become of an event of a batch, other than an ordinary delivery.
+ * The outcome of an event that was not delivered normally.
  * - `refused`: by the receiver, for its content.
  * - `missed`: the receiver got it without its message, which had been deleted.
- * - `resent`: it had been set aside, and the receiver has it now.
+ * - `resent`: it had been dead-lettered, and the receiver has it now.
  */
 export const eventOutcome = struct(
   { slot: u16(), position: uint(), outcome: oneOf(['refused', 'missed', 'resent']), reason },
@@ -148,7 +150,7 @@ export const eventOutcome = struct(
 )
 export type EventOutcome = ValueOf<typeof eventOutcome>
 
-/** An event that is set aside. `isDue`: it waits to be sent again. */
+/** A dead-lettered event. `isDue`: it is queued for redelivery. */
 export const setAsideFields = { position: uint(), item: journalItem, reason, isDue: bool() }
 const setAsideEvent = record({ slot: u16(), ...setAsideFields }, 'setAsideEvent')
 export type SetAsideEvent = ValueOf<typeof setAsideEvent>
@@ -161,7 +163,7 @@ const fromNodes = { clients: false, gateways: false, users: false, waits: true }
 /** Requests to the leader of a set for its events; see docs/build/events.md. */
 export const eventKinds = {
   /**
-   * Takes or renews the permission to export to a sink. `error`: of the last attempt. `warning`: of
+   * Acquires or renews the lease to export to a sink. `error`: of the last attempt. `warning`: of
    * the last check of the receiver.
    */
   ...request(
@@ -177,7 +179,7 @@ export const eventKinds = {
   ),
   /**
    * Stores `delivered`, which is `progress` of the previous answer, and returns the next events of
-   * the slots whose number modulo `lanes` is `lane`. `resent`: those that had been set aside.
+   * the slots whose number modulo `lanes` is `lane`. `resent`: those that had been dead-lettered.
    */
   ...request(
     'EVENTS_PULL',
@@ -205,8 +207,8 @@ export const eventKinds = {
     fromNodes
   ),
   /**
-   * Lets a sink continue in each slot with the event at its position, or for position 0 with the
-   * first one from `fromMs` on. The answer has the slots of this set, for which it was done.
+   * Seeks a sink in each slot to the event at its position, or for position 0 with the first one
+   * from `fromMs` on. The response lists the slots of this set, for which it was done.
    */
   ...request(
     'EVENTS_REPLAY',
@@ -216,8 +218,8 @@ export const eventKinds = {
     fromNodes
   ),
   /**
-   * Acts on the events that are set aside at these positions; 0 stands for all of a slot. The
-   * answer has the slots of this set, the number of such events in them, and the first of these.
+   * Acts on the dead-lettered events at these positions; 0 stands for all of a slot. The response
+   * contains the slots of this set, the number of such events in them, and the first of these.
    */
   ...request(
     'EVENTS_ASIDE',

@@ -55,7 +55,7 @@ for (const name of Object.keys(kinds) as KindName[]) {
 const noBytes = platformBytes.allocate(0)
 const encodedHeader = new Uint8Array(headerBytes)
 const headerView = new DataView(encodedHeader.buffer)
-/** Payloads contain no frames, so one reader is enough. */
+/** Frames do not nest, so one shared reader is enough. */
 const reader = new ByteReader(noBytes)
 
 /**
@@ -104,7 +104,7 @@ export function encodeFrame(
 
 /**
  * Decodes the frame at `start` (its length field) up to `end`. Throws BAD_FRAME when these bytes
- * are no frame of this version. Throws UNKNOWN_KIND or BAD_PACKET with the header's `bootId`,
+ * are not a frame of this version. Throws UNKNOWN_KIND or BAD_PACKET with the header's `bootId`,
  * `sequence`, `to`, `from` as facts, so that the receiver can answer it.
  *
  * Byte fields are views only if they are at least a quarter of the memory that they would keep

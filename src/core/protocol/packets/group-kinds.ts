@@ -19,7 +19,7 @@ const fromUsers = { ...fromClients, gateways: true, users: true } as const
 const fewUsers = list(uid, groupLimits.readByMembers)
 
 /**
- * Requests about groups: see docs/reference/rules.md. `uid` is the user who asks. A back end may
+ * Requests about groups: see docs/reference/rules.md. `uid` is the requesting user. A back end may
  * leave it empty, and then has all permissions.
  */
 export const groupKinds = {
@@ -54,7 +54,7 @@ export const groupKinds = {
   ),
   /**
    * The members in no particular order. `after`, `next`: 0 at the beginning and the end. `enough`:
-   * the page takes no further part of the roster when it has this many.
+   * no more roster rows are read once the page has this many members.
    */
   ...request(
     'GROUP_MEMBERS',

@@ -16,33 +16,33 @@ import {
 import type { GroupChoice, GroupSettings } from '../group-settings.ts'
 import { defaultGroupSettings, groupChoices } from '../group-settings.ts'
 
-/** Limits of groups: see docs/reference/limits.md. */
+/** Limits on groups: see docs/reference/limits.md. */
 export const groupLimits = {
   members: 100_000,
-  /** Users that one change names. */
+  /** Maximum users per change. */
   changeUsers: 200,
-  /** Requests to join that wait for approval. */
+  /** Maximum pending join requests. */
   requests: 200,
   titleBytes: 128,
   descriptionBytes: 1_024,
   inviteBytes: 64,
   /** Shorter codes could be guessed. */
   inviteMinBytes: 16,
-  /** An answer with this many members takes no further part of the roster. */
+  /** No more roster rows are read once a page has this many members. */
   pageMembers: 500,
-  /** A group is *large* after it has had more members. Clients then do not read all of them. */
+  /** A group that has ever exceeded this size is *large*: clients do not fetch all its members. */
   listedMembers: 5_000,
   /** Periods of membership that are kept for one user in one group. */
   intervals: 8,
   /** Unread mentions that are counted for one member. */
   mentions: 256,
-  /** Largest group that answers who has read a message. */
+  /** Maximum group size for listing who has read a message. */
   readByMembers: 100,
   /** Largest group that forwards signals, such as `typing`. */
   signalMembers: 50,
-  /** Groups that a passive device shows at once. */
+  /** Maximum groups that a passive device displays at once. */
   shownGroups: 32,
-  /** A passive device that lacks more messages of a large group that it shows gets a summary. */
+  /** A passive device further behind than this in a displayed large group gets a summary. */
   missedMessages: 1_000,
   /** Unread mentions that a passive device gets when it catches up. */
   missedMentions: 20,
@@ -78,7 +78,7 @@ export type SettingsPatch = { [K in keyof GroupSettings]?: GroupSettings[K] | un
 
 const allowedTo = oneOf(['members', 'admins'])
 
-/** The first settings. All others are written with their names. */
+/** The original settings, which are encoded by position. Later ones are encoded by name. */
 const positional = {
   title,
   description,
@@ -91,7 +91,7 @@ const positional = {
 export const isPositional = (name: string): boolean => Object.hasOwn(positional, name)
 
 const namedList = added(list(struct({ name: text(32), value: text(32) }), 32), [])
-/** An empty list has no bytes, so all versions store the same for a group without such settings. */
+/** An empty list encodes to zero bytes, so groups without named settings match across versions. */
 const named: typeof namedList = {
   ...namedList,
   write: (writer, items) => items.length > 0 && namedList.write(writer, items)
@@ -172,7 +172,9 @@ const changeFields = {
   untilMs: uint()
 }
 
-/** Stored logs may have a `+` after an action with settings. A new action follows these words. */
+/**
+ * Stored logs may have a `+` after an action with settings. Append new actions after these values.
+ */
 const sentChange = record(
   {
     action: oneOf<string[]>([...groupActions, 'create+', 'update+']),
@@ -191,7 +193,7 @@ export const groupChange = converted(
   sent => ({ ...sent, action: sent.action.replace('+', '') }) as GroupChange
 )
 
-/** The fields that an action does not use. */
+/** Default values for the fields that an action does not use. */
 export const blankChange: Omit<GroupChange, 'action'> = {
   uids: [],
   settings: {},
@@ -231,7 +233,7 @@ export function decodeGroupEvent(body: Buffer): GroupEvent {
   return groupEvent.read(new ByteReader(body))
 }
 
-/** The number of members after an event, minus the number before it. */
+/** The net change in member count caused by an event. */
 export function memberCountChange(event: {
   readonly action: GroupEvent['action']
   readonly uids: readonly string[]
@@ -242,8 +244,8 @@ export function memberCountChange(event: {
 }
 
 /**
- * What a connection wants of a large group. `all`: each message. The others are for passive
- * devices, depending on whether they show the group.
+ * A connection's subscription level for a large group. `all`: each message. The others are for
+ * passive devices, depending on whether they show the group.
  */
 export const interest = oneOf(['all', 'shown', 'hidden'], 'all')
 export type Interest = ValueOf<typeof interest>
@@ -258,7 +260,9 @@ export type GroupMember = ValueOf<typeof groupMember>
 /** `admins` includes the owner. */
 export const memberClasses = ['all', 'admins', 'bots'] as const
 
-/** Selects members. `prefix`: of the uid, in any case. `uids`: only these, unless it is empty. */
+/**
+ * Selects members. `prefix`: of the uid, case-insensitive. `uids`: only these, unless it is empty.
+ */
 export const memberFilter = record(
   { prefix: uid, uids: list(uid, groupLimits.changeUsers), only: oneOf(memberClasses) },
   'memberFilter'

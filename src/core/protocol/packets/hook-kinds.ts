@@ -6,8 +6,8 @@ import { roomPublication } from './room-kinds.ts'
 const fromLogics = { clients: false, gateways: false, users: false, waits: true } as const
 
 /**
- * A logic asks these before it runs a hook. They change nothing. The answer is the
- * refusal that the message would get, or else says whether an earlier attempt has `stored` it.
+ * Read-only checks that a logic makes before running a hook. The answer is the error that the
+ * message would get, or else says whether an earlier attempt has `stored` it.
  */
 export const hookKinds = {
   ...request(

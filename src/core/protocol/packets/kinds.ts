@@ -104,7 +104,7 @@ const secretIds = list(text(16), 4)
 
 /**
  * All packet kinds: number on the wire (never re-used) and payload layout. The answer to a request
- * is the kind with the suffix `_OK`, or ERROR; it repeats the request's (bootId, sequence).
+ * is the kind with the suffix `_OK`, or ERROR; it echoes the request's (bootId, sequence).
  */
 export const kinds = {
   // Any link
@@ -149,20 +149,20 @@ export const kinds = {
       /** The client understands QUEUED. */
       canWait: added(optional(bool()), undefined),
       highWaterMark,
-      /** A user waits for this connection, or it has something to send. */
+      /** A user is waiting for this connection, or the client has data to send. */
       isUrgent: added(optional(bool()), undefined)
     })
   ),
   /**
-   * Many clients sign in, and the receiver has a place in their queue. The next packet follows
-   * within this time. `mayHurry`: the gateway understands HURRY.
+   * The client's sign-in is queued behind others. The next packet follows within this time.
+   * `mayHurry`: the gateway understands HURRY.
    */
   QUEUED: kind(36, struct({ withinMs: uint(), mayHurry: added(optional(bool()), undefined) })),
-  /** A queued sign-in has become urgent. It is not answered. */
+  /** Marks a queued sign-in as urgent. There is no response. */
   HURRY: kind(37, empty),
   /**
-   * `reconnectMs`: longest delay between attempts to connect, after the connection is lost.
-   * `position`: for a device that has none. `restoredEra`: 0 unless the cluster was restored.
+   * `reconnectMs`: maximum reconnect backoff. `position`: initial position for a device that has
+   * none. `restoredEra`: 0 unless the cluster was restored.
    */
   CONNECTED: kind(
     17,
@@ -190,10 +190,10 @@ export const kinds = {
   PUSH: kind(21, struct({ pages: list(page, hardLimits.listItems), mark: logMark })),
   PUSH_ACK: kind(22, struct({ cursors })),
   /**
-   * `intervalMs`: maximum time until the next PING. `share`: the sessions of which these are all
-   * cursors. `fromNewest`: for sessions without a cursor, or with cursor 0, the device needs only
-   * future messages. `position`: the answer has the changes since. `periodic`: only the interval
-   * has caused this PING, so its answer may be delayed.
+   * `intervalMs`: maximum time until the next PING. `share`: the sessions for which the cursor list
+   * is complete. `fromNewest`: for sessions without a cursor, or with cursor 0, the device needs
+   * only future messages. `position`: requests the changes since this position. `periodic`: this is
+   * a routine heartbeat, so its answer may be delayed.
    */
   PING: kind(
     23,
@@ -224,14 +224,14 @@ export const kinds = {
   RECONNECT: kind(28, struct({ withinMs: uint(), addresses })),
   /** The first packet to a relay: gateways that it may connect the client to, best first. */
   RELAY: kind(102, struct({ addresses })),
-  /** All further packets are those of this gateway. */
+  /** All subsequent packets are relayed to and from this gateway. */
   RELAY_OK: kind(103, struct({ address: text(256) })),
   /** The client closes the connection intentionally. */
   BYE: kind(29, empty),
   /**
    * The gateways of the user's set: after CONNECTED, and with a PING after the list has changed.
    * `reconnectMs` replaces that of CONNECTED. `idleReconnectMs`: a device whose sign-in is not
-   * urgent spreads its return over this time.
+   * urgent reconnects at a random point in this window.
    */
   GATEWAYS: kind(
     30,
@@ -243,7 +243,7 @@ export const kinds = {
   ),
   /** The connection is closed after this time unless a newer TOKEN has arrived. */
   TOKEN_EXPIRES: kind(31, struct({ withinMs: uint() })),
-  /** Not answered. What a device misses arrives before the next PONG. */
+  /** Not acknowledged. Anything a device misses is delivered before the next PONG. */
   NOTICE: kind(32, notice),
   /**
    * Subscribes the connection to the presence of these users, and ends its previous subscription.
@@ -257,10 +257,7 @@ export const kinds = {
   TOKEN: kind(44, struct({ token })),
   TOKEN_OK: kind(45, empty),
 
-  /**
-   * A notice for the devices of the other member that are online. Not answered, not stored and not
-   * retried.
-   */
+  /** An ephemeral signal to the other member's online devices: no response, storage or retry. */
   SIGNAL: kind(50, struct({ uid, session, name: text(hardLimits.signalNameBytes), piece })),
 
   ...requestKinds,
@@ -277,7 +274,7 @@ export const kinds = {
   ...handlerKinds,
 
   // Router and transfer
-  /** `interest`: in a large group, that of these connections as far as the leader knows. */
+  /** `interest`: for a large group, the leader's view of these connections' interest. */
   DELIVER: kind(
     88,
     struct({
@@ -308,7 +305,7 @@ export const kinds = {
     91,
     struct({ items: list(record({ uid, session, msgid: uint() }), hardLimits.listItems) })
   ),
-  /** These connections have another interest in a large group than the leader assumes. */
+  /** Corrects the leader's view of these connections' interest in a large group. */
   INTEREST: kind(
     92,
     struct({
@@ -334,9 +331,7 @@ export const kinds = {
       part: oneOf(slotParts),
       after: text(hardLimits.rowKeyBytes),
       ranges: list(sessionRange, 1_000),
-      /**
-       * A lost set is recovered, or the caller resumes, and asks for any copies of the sessions.
-       */
+      /** Asks for any copies of the sessions, when recovering a lost set or resuming the caller. */
       ofCopies: optional(bool()),
       /** The slots of the batch, for the parts `seal`, `sizes` and `plain`. */
       slots: batchSlots
@@ -362,7 +357,7 @@ export const kinds = {
         record({ key: text(hardLimits.rowKeyBytes), value: blob(hardLimits.frameBytes) }),
         hardLimits.listItems
       ),
-      /** Precede the messages of sessions whose requested messages have expired. */
+      /** Base state sent ahead of the messages, for sessions whose requested messages expired. */
       bases: optional(list(record({ session, base }), hardLimits.listItems)),
       /**
        * The slots that an answer to `sizes` or `plain` covers. `isHeld`: the slot cannot move yet.
@@ -405,7 +400,7 @@ export const kinds = {
   CHANNEL_OK: kind(99, struct({ position: uint(), mark: senderMark })),
   ...witnessKinds,
 
-  // Anybody and the arbiter
+  // Any process and the arbiter
   ANNOUNCE: kind(
     112,
     struct({
@@ -444,20 +439,20 @@ export const kinds = {
   NEWEST_EPOCH_OK: kind(55, struct({ epoch: uint() })),
 
   // Arbiter and observer, observer and observer
-  /** Whether the receiver can reach these starts of nodes now. */
+  /** Asks whether the receiver can currently reach these node incarnations. */
   OBSERVE: kind(
     116,
     struct({
       suspects: list(record({ nodeId: name, bootId: id48() }), hardLimits.suspects)
     })
   ),
-  /** `heard`: in the order of the question. */
+  /** `heard` is in request order. */
   OBSERVE_OK: kind(117, struct({ heard: list(bool(), hardLimits.suspects) })),
   PROBE: kind(118, empty),
   /** The boot id of the answering process, and the highest feature level that it knows. */
   PROBE_OK: kind(119, struct({ bootId: id48(), level: uint() })),
   DESCRIBE: kind(210, empty),
-  /** The node of the answering process, as its own configuration has it. */
+  /** Describes the responding node according to its own configuration. */
   DESCRIBE_OK: kind(
     211,
     struct({ peerAddress: text(256), controlAddress: text(256), zone: text(256) })
@@ -493,7 +488,7 @@ export const answerTo = Object.fromEntries(
   requestNames.map(name => [name, `${name}_OK`])
 ) as Readonly<Record<RequestKind, KindName>>
 
-/** Their names. */
+/** Lists the names of the request kinds with the given rule. */
 export function requestsWith(rule: keyof RequestRules): ReadonlySet<KindName> {
   return new Set(requestNames.filter(name => kinds[name].rules[rule]))
 }

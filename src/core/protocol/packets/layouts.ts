@@ -36,7 +36,7 @@ export const hardLimits = {
   listItems: 10_000,
   /** Users whose presence one connection may watch. */
   watchedUsers: 200,
-  /** Users of one ONLINE. */
+  /** Maximum users per ONLINE request. */
   onlineUsers: 500,
   /** Maximum number of nodes in one OBSERVE. */
   suspects: 256
@@ -46,10 +46,12 @@ export const uid = text(hardLimits.uidBytes)
 export const deviceId = text(hardLimits.deviceIdBytes)
 export const session = text(hardLimits.sessionBytes)
 export const name = text(hardLimits.nameBytes)
-/** A class of a later version is shown as `desktop`. CONNECT accepts only known classes. */
+/**
+ * A device class from a later version is shown as `desktop`. CONNECT accepts only known classes.
+ */
 const reportedClass = oneOf(deviceClasses, 'desktop')
 export const body = blob(hardLimits.bodyBytes)
-/** The content that a hook has put in place of that of the user. */
+/** The replacement content produced by a hook. */
 export const rewrittenBody = record({ type: u8(), body }, 'rewrittenBody')
 export const messageHeader = headerField(hardLimits.uidBytes)
 
@@ -94,13 +96,14 @@ export const route = record(
 )
 export type Route = ValueOf<typeof route>
 
-/** "I hold this session without a gap up to msgid." */
+/** States that the sender has every message of a session up to `msgid`. */
 export const cursor = record({ session, msgid: uint() }, 'cursor', cursorCodec(hardLimits))
 export type Cursor = ValueOf<typeof cursor>
 
 /**
- * A place in the log of a user's set: the ownership epoch of the user's slot, which identifies the
- * log, an index in it, and the branch that has this index (ADR 246). Clients treat it as opaque.
+ * A position in the log of a user's set: the ownership epoch of the user's slot, which identifies
+ * the log, an index in it, and the branch that has this index (ADR 246). Clients treat it as
+ * opaque.
  */
 export const position = record(
   { slotEpoch: uint(), index: uint(), branch: added(optional(id48()), undefined) },
@@ -108,7 +111,7 @@ export const position = record(
 )
 export type Position = ValueOf<typeof position>
 
-/** The furthest position of which a device may have messages. See "Rollbacks" in protocol.md. */
+/** The furthest position from which a device may have messages. See "Rollbacks" in protocol.md. */
 export const highWaterMark = added(optional(position), undefined)
 
 /** How far the log of a set was applied when a message left its leader. */
@@ -128,8 +131,8 @@ const wantedFrom = added(optional(uint()), undefined)
 /**
  * Consecutive messages of one session in ascending order.
  * - `first`: the oldest msgid that is still stored. `latest`: the newest.
- * - `wantedFrom`: only in the answer to a heartbeat. Earlier messages were not for the device.
- *   If it is below `first`, the device has missed the messages between the two.
+ * - `wantedFrom`: only in the answer to a heartbeat. Earlier messages were not intended for the
+ *   device. If it is below `first`, the device has missed the messages between the two.
  */
 export const page = record(
   { ...pageFields, wantedFrom },
@@ -154,7 +157,7 @@ const archivedTo = added(optional(uint()), undefined)
 export const historyPage = record({ ...historyFields, archivedTo }, 'historyPage')
 export type HistoryPage = ValueOf<typeof historyPage>
 
-/** What a copy of a session needs in place of expired messages. Only routers read it. */
+/** The state that a session copy needs in place of expired messages. Only routers read it. */
 export const base = blob(hardLimits.frameBytes)
 
 /**
@@ -165,7 +168,7 @@ const baseCursor = record({ first: uint(), next: uint(), sizeBytes: uint() })
 export type BaseCursor = ValueOf<typeof baseCursor>
 export const stagedBase = added(optional(baseCursor), undefined)
 
-/** The answer of a router. Only another router gets a `base`. */
+/** A page as returned by a router. Only another router gets a `base`. */
 export const routerPage = record({
   ...historyFields,
   base: added(optional(base), undefined),
@@ -189,13 +192,13 @@ export const readState = record(
     peerReadTo: uint(),
     peerDeliveredTo: uint(),
     mentions: added(optional(uint()), undefined),
-    /** Undefined while the user has changed none. */
+    /** Undefined until the user changes a setting. */
     settings: added(optional(conversationSettings), undefined),
-    /** True: the other member has begun the session, and the user has not accepted it yet. */
+    /** True if the other member started the session and the user has not accepted it yet. */
     isRequest: added(optional(bool()), undefined),
     /** Changes when the user's threads in a group change, except by a further reply. */
     threadsVersion: added(optional(uint()), undefined),
-    /** Undefined while the user has set none. */
+    /** Undefined until the user sets a default notification level. */
     userLevel: added(optional(userLevel), undefined)
   },
   'readState'
@@ -203,7 +206,7 @@ export const readState = record(
 export type ReadState = ValueOf<typeof readState>
 
 /**
- * What a heartbeat has found, apart from messages.
+ * The changes reported to a heartbeat, apart from messages.
  * - `heads`: the latest msgids of sessions that have changed or whose cursors differ. The device
  *   sends its cursors in these sessions again.
  * - `reads`: read states that have changed.
@@ -219,8 +222,8 @@ export const changeFields = {
 }
 
 /**
- * Wall clock. The device does not want the messages up to this time. 0: it has no such time, but
- * can keep one. See "Starting at the newest messages" in docs/reference/protocol.md.
+ * Wall clock. The device does not want the messages up to this time. 0: the device has no start
+ * time yet, but can store one. See "Starting at the newest messages" in docs/reference/protocol.md.
  */
 export const startMs = added(optional(uint()), undefined)
 
@@ -245,7 +248,7 @@ export const piece = added(
   undefined
 )
 
-/** A short-lived notice of a member of a session, such as `typing`. */
+/** An ephemeral signal from a session member, such as `typing`. */
 const signal = record({ session, from: uid, name: text(hardLimits.signalNameBytes), piece })
 export type Signal = ValueOf<typeof signal>
 
@@ -317,19 +320,17 @@ export type KickReason = (typeof kickReasons)[number]
 export const evictionReasons = [...kickReasons, 'role-changed'] as const
 export type EvictionReason = (typeof evictionReasons)[number]
 
-/**
- * Whether the contacts of a user see when the user is online. `changes`: number of changes so far.
- */
+/** Whether contacts can see the user's presence. `changes` counts the changes so far. */
 export const visibility = record({ visible: bool(), changes: uint() }, 'visibility')
 export type Visibility = ValueOf<typeof visibility>
 
 export const signInLimits = {
-  /** Sign-ins that one request ends. */
+  /** Maximum sign-ins revoked per request. */
   endedAtOnce: 64,
-  /** Ended sign-ins that a set remembers for one user. */
+  /** Maximum revoked sign-ins that a set stores per user. */
   ended: 500
 } as const
-/** Sign-ins of one user, each by the time of issue of its tokens. */
+/** A user's sign-ins, each identified by the issue time of its tokens. */
 export const signInIds = list(uint(), signInLimits.endedAtOnce)
 
 /**
@@ -339,7 +340,7 @@ export const signInIds = list(uint(), signInLimits.endedAtOnce)
 const userChanges = ['kick', 'ban', 'unban', 'sign-out'] as const
 export type UserChange = (typeof userChanges)[number]
 
-/** With the changes on behalf of the user's tenant, which leave an operator's ban as it is. */
+/** Also includes changes made on behalf of the tenant, which do not affect an operator's ban. */
 export const allUserChanges = [...userChanges, 'tenant-ban', 'tenant-unban'] as const
 export type AnyUserChange = (typeof allUserChanges)[number]
 
@@ -363,8 +364,8 @@ export const slotParts = [
 export const batchSlots = optional(list(u16(), 0xffff))
 
 /**
- * The time for which a message has waited for the hook, as a logic states it. A gateway does not
- * count that time as congestion.
+ * How long a message waited for the hook, as reported by the logic. A gateway does not count that
+ * time as congestion.
  */
 export const hookMs = added(optional(uint()), undefined)
 

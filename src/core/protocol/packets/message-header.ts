@@ -29,7 +29,7 @@ import {
  * - `roster`: restates a part of a group after a break. Only routers read it.
  * - `expiry`: older messages have left the routers; its body is an `expiry`.
  * - `retention`: its sender has set the `retentionPolicy` in its body for the conversation.
- * - `disappearance`: the timer of some messages has ended; its body is a `disappearance`.
+ * - `disappearance`: some messages' timer has expired; its body is a `disappearance`.
  * - `summary`: stands for several messages of a large group; its body is a `summary`. Never stored.
  */
 export const messageKinds = {
@@ -49,7 +49,7 @@ export const messageKinds = {
   summary: 14
 } as const
 
-/** Limits of the format: the bytes of a header, and the lengths of its lists. */
+/** Limits on the format: the bytes of a header, and the lengths of its lists. */
 export const headerLimits = { headerBytes: 16_384, mentions: 100, edits: 255 } as const
 
 /** The part of a message that servers read. The body stays opaque. */
@@ -86,25 +86,25 @@ export interface MessageHeader {
    * msgids of the edits that it erases on the routers.
    */
   readonly late?: readonly number[] | undefined
-  /** Of a reply in a thread. Routers add it to the recall of one. */
+  /** Set on a thread reply. Routers also add it to the recall of a reply. */
   readonly thread?: ThreadLink | undefined
   /** Added by routers to the root of a thread. */
   readonly replies?: ReplySummary | undefined
-  /** It mentions all members of the group. */
+  /** Whether the message mentions all group members. */
   readonly mentionsAll?: boolean | undefined
   /** Set by routers: copies add the message to the lists of mentions. */
   readonly indexed?: boolean | undefined
-  /** When an import has stored the message, whose `atMs` is the original time. */
+  /** When the message was imported. Its `atMs` is the original send time. */
   readonly importedAtMs?: number | undefined
   /**
-   * Of an edit that only adds the preview of a link: the version of the target that it extends. It
-   * has no effect if an edit follows the msgid `asOf`. The target keeps this `editedAtMs`. Users
-   * cannot send it.
+   * Set on an edit that only adds a link preview: the version of the target that it extends. It has
+   * no effect if an edit follows the msgid `asOf`. The target keeps this `editedAtMs`. Users cannot
+   * send it.
    */
   readonly previewOf?: Pick<MessageStatus, 'asOf' | 'editedAtMs'> | undefined
   /**
-   * Of a message that a webhook posts to a group: the member who is responsible for it. That member
-   * needs the permission to write, and the message counts for that member's storage.
+   * Set on a message that a webhook posts to a group: the member who is responsible for it. That
+   * member needs permission to write, and the message counts toward that member's storage.
    */
   readonly onBehalfOf?: string | undefined
   /** A notice that completes an earlier one, such as the end of a call. */
@@ -114,20 +114,20 @@ export interface MessageHeader {
    * read the earlier messages.
    */
   readonly deferred?: boolean | undefined
-  /** The home stores the message only if it can use up this permit (ADR 380). */
+  /** The home set stores the message only if it can consume this permit (ADR 380). */
   readonly permit?: number | undefined
   /** A notice in a user's own notes that is unread for that user. */
   readonly reminder?: boolean | undefined
   /**
-   * Set by the home set for content under a timer: it disappears this long after `atMs`. Devices
-   * use it to delete their copies without a network.
+   * Set by the home set for disappearing messages, which expire this long after `atMs`. Devices use
+   * it to delete their copies while offline.
    */
   readonly lifetimeMs?: number | undefined
-  /** The encoded fields of a newer release. They are kept when the message is encoded again. */
+  /** Encoded fields from a newer release, preserved when the message is re-encoded. */
   readonly unknownFields?: Buffer
 }
 
-/** The values of the fields that a header omits. */
+/** Default values for omitted header fields. */
 export const plainHeader: MessageHeader = { ordinalOffset: 0, kind: 0, target: 0, mentions: [] }
 
 /** The fields after the first four. A decoded header lacks those that have their default. */
@@ -158,7 +158,7 @@ const isSet = (name: string, value: unknown): boolean =>
 
 /**
  * A length, then the fields in their order. Fields at the end are omitted if they have their
- * default, so a plain message has the one byte 0, and its decoded header is undefined.
+ * default, so a plain message encodes to a single zero byte, and its decoded header is undefined.
  */
 export function headerField(uidBytes: number): Field<MessageHeader | undefined> {
   const mentions = list(text(uidBytes), headerLimits.mentions)
@@ -232,7 +232,7 @@ export function isSummary({ header }: { readonly header?: MessageHeader | undefi
   return header?.kind === messageKinds.summary
 }
 
-/** Whether only its thread shows a content message. */
+/** Whether a content message appears only in its thread. */
 export function isThreadOnly({ header }: { readonly header?: MessageHeader | undefined }): boolean {
   return header?.kind === messageKinds.content && header.thread?.broadcast === false
 }
@@ -264,7 +264,7 @@ export function editTimeOf(edit: {
   return edit.header?.previewOf?.editedAtMs ?? edit.atMs
 }
 
-/** Whether a message is a recall by the erasure of its sender. No device has sent it. */
+/** Whether a message is a recall generated by erasing its sender, rather than sent by a device. */
 export function isErasure(message: {
   readonly header?: MessageHeader | undefined
   readonly deviceId: string

@@ -11,7 +11,7 @@ export const noSlot = 0xffff
 export interface PacketHeader {
   /** Number of hops between routers; more than 3 are refused. */
   hop: number
-  /** 0 most urgent … 15. */
+  /** From 0 (most urgent) to 15. */
   priority: number
   /**
    * With `sequence`: the idempotency id. Retries do not change it, and an answer repeats that of
@@ -53,8 +53,8 @@ export type Packet<K extends KindName = KindName> = K extends KindName
 export const priorities = { urgent: 0, normal: 8, unhurried: 12, low: 15 } as const
 
 /**
- * Whether a link between nodes keeps the packet for its next write, for about 100 ms at most. On a
- * CHANNEL, the priority applies only to the answer.
+ * Whether a link between nodes may hold the packet until its next write, for about 100 ms at most.
+ * On a CHANNEL, the priority applies only to the answer.
  */
 export function mayWait({ kind, priority }: Packet): boolean {
   if (kind === 'RECEIPTS') return true

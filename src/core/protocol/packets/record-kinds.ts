@@ -15,10 +15,10 @@ import {
 import { request } from './kind.ts'
 import { hardLimits, message, session } from './layouts.ts'
 
-/** Limits of records: see docs/reference/limits.md. */
+/** Limits on records: see docs/reference/limits.md. */
 export const recordLimits = {
   ownerBytes: 256,
-  /** With the name of the collection, and after `recordKey` has escaped it. */
+  /** Maximum key size, including the collection name, after escaping by `recordKey`. */
   keyBytes: 1_024,
   valueBytes: 4_096,
   /** The default quota: records of one user in one collection. */
@@ -35,7 +35,7 @@ export const recordLimits = {
  */
 export type RecordScope = 'user' | 'shared'
 
-/** The part that all keys of a scope begin with. */
+/** The common prefix of all keys in a scope. */
 export const scopePrefix = (scope: RecordScope): string => `${scope[0]}/`
 
 /**
@@ -59,7 +59,7 @@ export function parseRecordKey(stored: string): { collection: string; key: strin
   return { collection: stored.slice(2, at), key }
 }
 
-/** Whether the set of a record also finds it without its owner: see RECORDS_FIND. */
+/** Whether a record can be looked up within its set without its owner: see RECORDS_FIND. */
 export const isLocalKey = (stored: string): boolean => stored.startsWith('local-', 2)
 
 /** The task that a finished erasure leaves for the entry points. Its owner is the user. */
@@ -70,20 +70,20 @@ const key = text(recordLimits.keyBytes)
 const limit = uintTo(recordLimits.page)
 
 /**
- * `dueAtMs`: a time of the wall clock, or 0 for never. A due record is deleted; if it `isTask`, an
- * entry point first runs the handler of its collection.
+ * `dueAtMs`: a wall-clock time, or 0 for never. A due record is deleted; if it `isTask`, an entry
+ * point first runs the handler of its collection.
  */
 const content = { value: blob(recordLimits.valueBytes), dueAtMs: uint(), isTask: bool() }
 export const recordContent = struct(content)
 export type RecordContent = ValueOf<typeof recordContent>
 
-/** `version` changes with each write. It has no order. */
+/** `version` changes with each write. Versions are not ordered. */
 const stored = record({ owner: recordOwner, key, version: id48(), ...content })
 export type StoredRecord = ValueOf<typeof stored>
 
 /**
- * `version`: the one that the record must have; 0 if it must not exist; none for any.
- * `content`: none deletes the record.
+ * `version`: the expected version; 0 if the record must not exist; absent to skip the check.
+ * `content`: absent to delete the record.
  */
 const change = record({ key, version: optional(id48()), content: optional(record(content)) })
 export type RecordChange = ValueOf<typeof change>
@@ -106,7 +106,7 @@ export const importedBatch = {
 const records = list(stored, recordLimits.page)
 const fromServices = { clients: true, gateways: false, users: false, waits: true } as const
 
-/** The store of the services: see docs/internals/records.md. */
+/** The key-value store used by services: see docs/internals/records.md. */
 export const recordKinds = {
   /**
    * With `limit` 0, the record with this key. Otherwise the records whose keys begin with `key` and
@@ -164,9 +164,10 @@ export const recordKinds = {
     { ...fromServices, clients: false }
   ),
   /**
-   * Stores messages with their own times, and writes records of the session's routing key, in one
-   * step. Nothing happens unless the messages follow `latest` and the records have their versions.
-   * `refused`: stored as a placeholder, or for a reply, outside its thread.
+   * Stores messages with their original timestamps, and writes records of the session's routing
+   * key, atomically. Nothing happens unless the messages follow `latest` and the records match
+   * their expected versions. `refused`: stored as a placeholder, or for a reply, outside its
+   * thread.
    */
   ...request(
     'IMPORT',

@@ -73,7 +73,7 @@ const users = list(
     notBeforeMs: uint(),
     changes: uint(),
     /**
-     * The ids of the ended sign-ins, and the sign-in id of each entry in `routes`. Both lists are
+     * The ids of the revoked sign-ins, and the sign-in id of each entry in `routes`. Both lists are
      * present only if the request names one user.
      */
     endedSignIns: added(optional(list(uint(), signInLimits.ended)), undefined),
@@ -112,7 +112,7 @@ const append = struct(
   appendCodec(hardLimits, messageHeader, counted)
 )
 /**
- * `newerConnSeq`: above 0 nothing was registered, because the device has a connection with this
+ * `newerConnSeq`: if nonzero, nothing was registered, because the device has a connection with this
  * higher connSeq. `position`: of the log entry.
  */
 const registered = struct({ newerConnSeq: uint(), position, isRolledBack, guest: guestStatus })
@@ -185,7 +185,7 @@ export const requestKinds = {
     fromUsers
   ),
   /**
-   * Changes whether contacts see the user online. Without effect if `changes` is not the current
+   * Changes whether contacts see the user online. Has no effect if `changes` is not the current
    * number. The answer has the state that is stored now.
    */
   ...request(
@@ -247,8 +247,8 @@ export const requestKinds = {
     fromGateways
   ),
   /**
-   * Changes the access of a user. `changed`: false if the access was already so. `connections`: the
-   * number of ended connections.
+   * Changes the access of a user. `changed`: false if the access was already as requested.
+   * `connections`: the number of closed connections.
    */
   ...request(
     'USER_CHANGE',
@@ -257,7 +257,7 @@ export const requestKinds = {
     struct({ changed: bool(), connections: uint() }),
     fromClients
   ),
-  /** Ends these sign-ins of a user, and all before `beforeMs`, with their connections. */
+  /** Revokes these sign-ins and all before `beforeMs`, and closes their connections. */
   ...request(
     'END_SIGN_INS',
     146,

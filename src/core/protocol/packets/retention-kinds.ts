@@ -4,7 +4,7 @@ import { kind, request } from './kind.ts'
 import { type Message, session, uid } from './layouts.ts'
 import { messageKinds } from './message-header.ts'
 
-/** Limits of a retention policy: see docs/reference/limits.md. */
+/** Limits on a retention policy: see docs/reference/limits.md. */
 export const retentionLimits = { minAgeMs: 1_000, maxAgeMs: 3_153_600_000_000 } as const
 
 /** Messages expire at this age, or when this many newer content messages exist. 0 = no limit. */
@@ -26,7 +26,7 @@ export const expiryOutcome = oneOf(['deleted', 'archived', 'disappeared'])
 export const expiry = record({ first: uint(), outcome: expiryOutcome }, 'expiry')
 export type Expiry = ValueOf<typeof expiry>
 
-/** Undefined for a message of another kind. */
+/** Decodes the body of an `expiry` message; undefined for other kinds. */
 export function expiryIn({ header, body }: Message): Expiry | undefined {
   return header?.kind === messageKinds.expiry ? expiry.read(new ByteReader(body)) : undefined
 }
@@ -44,13 +44,13 @@ export const disappearance = record(
 )
 export type Disappearance = ValueOf<typeof disappearance>
 
-/** Undefined for a message of another kind. */
+/** Decodes the body of a `disappearance` message; undefined for other kinds. */
 export function disappearanceIn({ header, body }: Message): Disappearance | undefined {
   const isNotice = header?.kind === messageKinds.disappearance
   return isNotice ? disappearance.read(new ByteReader(body)) : undefined
 }
 
-/** Whether a stored message is the stub of one that has disappeared. No amendment has erased it. */
+/** Whether a stored message is the stub of a disappeared message, as opposed to a recalled one. */
 export const hasDisappeared = ({ header }: Message): boolean => header?.status?.asOf === 0
 
 const sessionExtent = struct({ first: uint(), sharedTo: uint() })

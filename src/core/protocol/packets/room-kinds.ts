@@ -16,7 +16,7 @@ import {
 import { kind, request } from './kind.ts'
 import { body, hardLimits, hookMs, uid } from './layouts.ts'
 
-/** Limits of rooms that several roles apply. */
+/** Limits on rooms that several roles apply. */
 export const roomLimits = {
   bodyBytes: 4 * 1024,
   /** Messages that a room can keep. */
@@ -28,7 +28,7 @@ export const roomLimits = {
 
 export const roomName = text(hardLimits.uidBytes)
 
-/** `id` rises with each message of the room, in steps of any size. */
+/** `id` increases with each message of the room, in steps of any size. */
 export const roomMessage = record(
   { id: uint(), from: uid, type: u8(), atMs: uint(), body: blob(roomLimits.bodyBytes) },
   'roomMessage'
@@ -50,7 +50,7 @@ const identity = { room: roomName, nonce: id48() }
 /** Larger bodies are refused with BODY_TOO_LARGE, not as malformed packets. */
 const content = { ...identity, type: u8(), body }
 export const roomPublication = { ...content, uid }
-/** Absent values stay as they are. */
+/** A partial update of room settings. Absent fields are left unchanged. */
 export const roomChange = {
   ...identity,
   keep: optional(keep),
@@ -72,7 +72,7 @@ export const roomKinds = {
   /** The answer has the kept messages with an id above `after`. */
   ROOM_JOIN: kind(180, struct({ room: roomName, after: uint() })),
   ROOM_JOIN_OK: kind(181, update),
-  /** Not answered. */
+  /** There is no response. */
   ROOM_LEAVE: kind(182, room),
   /** The connection is no longer in the room. `code`: the number of an error. */
   ROOM_LEFT: kind(183, struct({ room: roomName, code: u16() })),

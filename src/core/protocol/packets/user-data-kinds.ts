@@ -16,14 +16,14 @@ import { request } from './kind.ts'
 import { hardLimits, message, name, readState, session, uid } from './layouts.ts'
 import { roomMessage } from './room-kinds.ts'
 
-/** Limits of a search: see docs/reference/limits.md. */
+/** Limits on a search: see docs/reference/limits.md. */
 export const searchLimits = {
   queryBytes: 256,
   /** Messages in one answer. */
   results: 100,
   /** Open groups in one request. */
   openGroups: 100,
-  /** Words are found in this part of a text, in UTF-16 code units. */
+  /** Only this many leading UTF-16 code units of a text are searched. */
   textLength: 16_384
 } as const
 
@@ -40,7 +40,7 @@ export const userDataPage = 100
 const fromBackEnds = { clients: true, gateways: false, users: false, waits: true } as const
 const fromUsers = { ...fromBackEnds, gateways: true, users: true } as const
 
-/** A time, a msgid and a session. */
+/** A search cursor made of a time, a msgid and a session. */
 const place = text(hardLimits.sessionBytes + 40)
 const rowKey = text(hardLimits.rowKeyBytes)
 
@@ -60,11 +60,11 @@ const erasure = record({
  */
 export const userDataKinds = {
   /**
-   * The messages that the user may read and that have all words, the newest first. `session`: empty
-   * for all. `after`, `next`: as in CONVERSATIONS; an answer may have `next` and no message.
-   * `prefix`: only the conversations whose group, or both users, have it.
-   * `from`: only this sender. With it or with `hasFiles`, `words` may be empty.
-   * `isPartial`: the archive was not searched. `costBytes`: as in SYNC.
+   * The messages that the user may read and that contain all words, the newest first. `session`:
+   * empty for all. `after`, `next`: as in CONVERSATIONS; an answer may have `next` and no message.
+   * `prefix`: only the conversations whose group, or both users, have it. `from`: only this sender.
+   * With it or with `hasFiles`, `words` may be empty. `isPartial`: the archive was not searched.
+   * `costBytes`: as in SYNC.
    */
   ...request(
     'SEARCH',
@@ -88,8 +88,8 @@ export const userDataKinds = {
     fromUsers
   ),
   /**
-   * Like SEARCH, in those of these groups whose home is one set, and whose past the user could read
-   * by joining. `others`: the groups of other sets.
+   * Like SEARCH, over the listed groups that are homed in one set and whose history the user could
+   * read by joining. `others`: the groups of other sets.
    */
   ...request(
     'SEARCH_OPEN',

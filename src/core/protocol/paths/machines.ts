@@ -25,7 +25,7 @@ interface Place {
 }
 
 /**
- * Those of `places` that are on other machines than `own`. If all are on one machine, as in a
+ * Filters `places` to those on a different machine from `own`. If all are on one machine, as in a
  * development cluster, each node counts as a machine.
  */
 export function onOtherMachines<T extends Place>(own: Place, places: readonly T[]): T[] {
@@ -42,7 +42,8 @@ export function allowsDetours(table: RoutingTable | undefined): table is Routing
 
 /**
  * The nodes through which `ownId` may reach `peerId`, best first. Links break between machines, so
- * the list starts with one node of each third machine. Nodes with a working link precede others.
+ * the list starts with one node from each machine other than those two. Nodes with a working link
+ * precede others.
  * @param stateOf the state of the path to a node; undefined if this process may not connect to it.
  */
 export function detourCandidates(

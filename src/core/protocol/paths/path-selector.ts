@@ -21,7 +21,7 @@ import { stretchedMs } from '#base/retry/recurring-lag.ts'
 
 /** A ping or probe is overdue when it takes this much longer than the shortest round trip. */
 export const overdueMs = 700
-/** The search leaves this time to an ordinary connection attempt. */
+/** How long an ordinary connection attempt may take before the detour search starts. */
 const missingMs = 500
 /** The interval between trials is half the age of the search, within these bounds. */
 const searchMinMs = 250
@@ -37,7 +37,7 @@ const returnProbeMs = 250
 const returnRetryMs = 1_000
 const holdDownMinMs = 5_000
 const holdDownMaxMs = 160_000
-/** After this time without a detour, the hold-down period is the shortest again. */
+/** After this time without a detour, the hold-down period resets to its minimum. */
 const holdDownResetMs = 600_000
 
 /**
@@ -56,7 +56,7 @@ export interface Trial {
   close(): void
 }
 
-/** Never called during a call by the selector. */
+/** Trial callbacks. They are never invoked synchronously from a call by the selector. */
 export interface TrialEvents {
   onEcho(): void
   onClosed(): void
@@ -77,7 +77,7 @@ interface Attempt {
   readonly trial: Trial
   echoes: number
   firstEchoAtMs: number
-  /** The shortest one; 0 before the second echo. */
+  /** The minimum round-trip time; 0 before the second echo. */
   roundTripMs: number
   probedAtMs: number
   isAnswered: boolean
@@ -129,7 +129,7 @@ export class PathSelector {
 
   #follow(state: PathState, nowMs: number): void {
     const isHealthy = state === 'direct' || state === 'unused'
-    // A lossy link works now and then, so only the direct trial can win a race.
+    // A lossy link works intermittently, so only the direct trial can win a race.
     if (state === 'direct' && this.#racer !== undefined) return
     const phase = isHealthy ? 'idle' : state === 'detour' ? 'return' : 'search'
     if (phase === this.#phase) return

@@ -14,9 +14,9 @@ import {
 import { kind, request } from '../packets/kind.ts'
 import { deviceId, session, uid } from '../packets/layouts.ts'
 
-/** Limits of push notifications: see docs/reference/limits.md. */
+/** Limits on push notifications: see docs/reference/limits.md. */
 export const notificationLimits = {
-  /** A request to a push service, including its encryption. */
+  /** Maximum size of a push service request, including encryption overhead. */
   payloadBytes: 4_096,
   /** Notifications in one WEB_PUSH, and sessions in one UNACKNOWLEDGED. */
   items: 1_000
@@ -28,7 +28,7 @@ const notificationRef = struct(notificationFields)
 export type NotificationRef = ValueOf<typeof notificationRef>
 
 /**
- * What a device is to show for a conversation.
+ * The notification that a device should show for a conversation.
  * - `subscription`: the JSON of its `Subscription`.
  * - `title`: of a group.
  * - `unread`: of the conversation and its followed threads, as far as its level includes them.
@@ -46,9 +46,9 @@ export const notification = record(
     isMention: bool(),
     isWithdrawn: bool(),
     content: optional(record({ type: u8(), body: blob(notificationLimits.payloadBytes) })),
-    /** The root, if only its thread shows the message. */
+    /** The thread root, if the message appears only in its thread. */
     thread: optional(uint()),
-    /** Of an invitation to a call. */
+    /** Set for a call invitation. */
     call: optional(oneOf(['ringing', 'over'] as const, 'over'))
   },
   'notification'
@@ -57,11 +57,11 @@ export type Notification = ValueOf<typeof notification>
 
 /** See docs/reference/rules.md. */
 export const notificationKinds = {
-  /** From a leader to a sender of push notifications, which answers when it has queued them. */
+  /** Sent by a leader to a push sender, which responds once it has queued the notifications. */
   WEB_PUSH: kind(202, struct({ items: list(notification, notificationLimits.items) })),
-  /** `backlog`: the notifications that wait for push services that work. */
+  /** `backlog`: notifications queued for healthy push services. */
   WEB_PUSH_OK: kind(203, struct({ backlog: uint() })),
-  /** The present form of a notification that has waited; none if it is no longer wanted. */
+  /** Refreshes a delayed notification. Returns none if it is no longer wanted. */
   ...request(
     'NOTIFICATION_READ',
     204,

@@ -10,7 +10,7 @@ export type NotifyLevel = (typeof notifyLevels)[number]
 /** Whether the default level of a group is at most `mentions`. */
 export const isCrowded = (memberCount: number): boolean => memberCount > groupLimits.listedMembers
 
-/** The level of a conversation, given the choice for it and the user's default. */
+/** A conversation's effective notification level, from its own setting and the user's default. */
 export function levelInForce(
   chosen: NotifyLevel | 'default',
   ofUser: NotifyLevel,
@@ -19,7 +19,7 @@ export function levelInForce(
 ): NotifyLevel {
   if (chosen !== 'default') return chosen
   if (ofUser === 'all' && isCrowded(memberCount)) return 'mentions'
-  // A message of one person to another is addressed as a mention is.
+  // A direct message counts as a mention.
   return ofUser === 'mentions' && !isGroup ? 'all' : ofUser
 }
 
@@ -35,12 +35,12 @@ interface ThreadCounts {
   readonly broadcastMentions: number
 }
 
-/** The unread messages of a main timeline that its level includes. */
+/** Counts the unread main-timeline messages that notify at the given level. */
 export function notifiedCount({ notify, unread, unreadMentions }: ConversationCounts): number {
   return { all: unread, mentions: unreadMentions, nothing: 0 }[notify]
 }
 
-/** The unread replies of a followed thread that the level includes, and `notifiedCount` omits. */
+/** Counts a followed thread's unread replies that notify, excluding those in `notifiedCount`. */
 export function notifiedReplies(notify: NotifyLevel, thread: ThreadCounts): number {
   if (notify === 'nothing') return 0
   return thread.unread - (notify === 'all' ? thread.broadcasts : thread.broadcastMentions)

@@ -4,25 +4,25 @@ export interface PushPayload {
   readonly type: 'message' | 'withdrawn' | 'test'
   /** The user who is notified. */
   readonly uid: string
-  /** Empty in a test. */
+  /** Empty for a test notification. */
   readonly session: string
   readonly msgid: number
   readonly atMs: number
   /** Unread messages of the conversation and its followed threads that its level includes. */
   readonly unread: number
-  /** Of a group that has one. */
+  /** The group's title, if it has one. */
   readonly title?: string | undefined
   readonly from?: string | undefined
   /** The name in the sender's profile. */
   readonly fromName?: string | undefined
-  /** The root, if only its thread shows the message. */
+  /** The thread root, if the message appears only in its thread. */
   readonly thread?: number | undefined
-  /** Of an invitation to a call. `over` comes with `withdrawn`: it was answered or declined. */
+  /** Set for a call invitation. `over` comes with `withdrawn`: it was answered or declined. */
   readonly call?: 'ringing' | 'over' | undefined
   readonly mentioned?: boolean | undefined
-  /** Of a text or a URL. It ends with … if it was cut. */
+  /** The content of a text or URL message, ending with … if truncated. */
   readonly text?: string | undefined
-  /** Of other types, if it fits: the number of the type, and the body in Base64. */
+  /** For other types, the type number and the Base64 body, if they fit. */
   readonly bodyType?: number | undefined
   readonly body?: string | undefined
 }

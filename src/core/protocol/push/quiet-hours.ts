@@ -8,7 +8,7 @@ export interface QuietHours {
   readonly to: string
   /** An IANA name, such as `Europe/Berlin`. */
   readonly timeZone: string
-  /** Days that are quiet as a whole, such as `['sat', 'sun']`. */
+  /** Days that are quiet all day, such as `['sat', 'sun']`. */
   readonly days?: readonly Weekday[] | undefined
   /** Unless it is set, the chat page replaces `timeZone` by that of the device in use. */
   readonly keepsTimeZone?: boolean | undefined
@@ -20,7 +20,7 @@ const shownParts = {
   minute: '2-digit',
   hourCycle: 'h23'
 } as const
-/** By time zone. Entry points store canonical names, so there are few. */
+/** Formatter cache by time zone. It stays small because entry points store canonical names. */
 const formats = new Map<string, Intl.DateTimeFormat>()
 
 export function isQuiet({ from, to, timeZone, days }: QuietHours, atMs: number): boolean {

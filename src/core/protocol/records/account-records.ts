@@ -1,7 +1,7 @@
 import * as z from 'zod'
 import { collection, exporters } from './declaration.ts'
 
-/** Ordered by their permissions. */
+/** User roles, ordered by privilege. */
 export const userRoles = ['none', 'viewer', 'administrator'] as const
 
 export type UserRole = (typeof userRoles)[number]
@@ -16,14 +16,17 @@ export const factor = z.object({
 export type Factor = z.output<typeof factor>
 
 const factorSecrets = z.looseObject({
-  /** Random, from the first factor on. Tickets and sign-ins store it when they prove a factor. */
+  /**
+   * A random value, set when the first factor is added. Tickets and sign-ins store it when they
+   * prove a factor.
+   */
   epoch: z.string(),
   totp: z.object({ secret: z.string(), usedStep: z.number() }).optional(),
   /** Hashes of the unused recovery codes. */
   recovery: z.array(z.string()),
   /**
-   * Time steps whose codes are void. A refusal for a wrong clock tells the caller that a code is
-   * right at another time, so that code must never be accepted.
+   * TOTP time steps whose codes are invalidated. A clock-skew error tells the caller that a code is
+   * valid at another time, so that code must never be accepted.
    */
   voidSteps: z.array(z.number()).optional(),
   wrongCodes: z.number(),
@@ -42,9 +45,12 @@ const passkey = z.object({
 export type Passkey = z.output<typeof passkey>
 
 const account = z.looseObject({
-  /** Random. Tokens and renewal secrets carry it, so a new one voids them. See `noAccountId`. */
+  /**
+   * A random id. Tokens and renewal secrets carry it, so a new one invalidates them. See
+   * `noAccountId`.
+   */
   id: z.string().optional(),
-  /** For display, from the invitation or the provider. */
+  /** The display name, from the invitation or the identity provider. */
   name: z.string().default(''),
   role: z.enum(userRoles).catch('none'),
   createdAtMs: z.number(),
@@ -54,7 +60,9 @@ const account = z.looseObject({
   factors: z.array(factor).optional(),
   /** Set while the account has a factor. */
   factorSecrets: factorSecrets.optional(),
-  /** The newest link was given to a key that may not give roles. It may know the password. */
+  /**
+   * The latest link went to an API key that cannot assign roles. Its holder may know the password.
+   */
   isOfNarrowKey: z.boolean().optional(),
   /** The uid had no conversations at its first invitation. */
   isOfNewUser: z.boolean().optional(),
@@ -70,7 +78,7 @@ const account = z.looseObject({
       /** The link works only while this administrator or this API key could create it. */
       creatorUid: z.string().optional(),
       keyHash: z.string().optional(),
-      /** The record of the team link that has created this link, which ends with it. */
+      /** The team link that created this link. Revoking it also revokes this one. */
       teamLink: z.object({ owner: z.string(), id: z.string() }).optional()
     })
     .optional()
@@ -78,11 +86,11 @@ const account = z.looseObject({
 
 export type Account = z.output<typeof account>
 
-/** The link of an account that needs a new one after a restore. No code matches it. */
+/** Placeholder for an account that needs a new link after a restore. No code matches it. */
 export const voidLink = { hash: 'void', expiresAtMs: 0 } as const
 
 const ticketFacts = z.object({
-  /** The ticket ends with this password. */
+  /** The ticket is valid only while the password has this hash. */
   passwordHash: z.string(),
   issuedAtMs: z.number(),
   /** Set if the user is signed in, and only changes the factors. */
@@ -94,7 +102,9 @@ const ticketFacts = z.object({
 export type TicketFacts = z.output<typeof ticketFacts>
 
 const ticket = ticketFacts.extend({
-  /** That of the account after a proof. Until then random: a first factor gives it the account. */
+  /**
+   * The account's factor epoch once proved. Until then, a random value that a first factor adopts.
+   */
   epoch: z.string(),
   challenge: z.string(),
   /** For a new authenticator app. */
@@ -110,7 +120,7 @@ const ticket = ticketFacts.extend({
 
 export type StoredTicket = z.output<typeof ticket>
 
-/** The place of a renewal secret among those of its sign-in. */
+/** The position of a renewal secret in its sign-in's rotation sequence. */
 export const generationSchema = z.object({ step: z.number(), id: z.string(), atMs: z.number() })
 
 export type Generation = z.output<typeof generationSchema>
@@ -119,7 +129,7 @@ const signIn = z.object({
   name: z.string(),
   address: z.string(),
   lastUsedAtMs: z.number(),
-  /** From the latest claims. */
+  /** The role from the latest claims. */
   role: z.enum(userRoles).catch('none'),
   isRoleWithdrawn: z.boolean().optional(),
   used: generationSchema.optional(),
@@ -180,7 +190,7 @@ export const accountRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
-  /** By the id of their factor. */
+  /** Passkeys, keyed by factor id. */
   passkey: collection({ name: 'passkey', schema: passkey, erasure: 'owner', export: 'secret' }),
   /** Exists while the password is being changed. */
   passwordChange: collection({
@@ -196,7 +206,7 @@ export const accountRecords = {
     erasure: 'owner',
     export: 'secret'
   }),
-  /** A password that was accepted, while the second factor is missing. */
+  /** A sign-in that has passed the password check and awaits the second factor. */
   ticket: collection({
     name: 'ticket',
     schema: ticket,
@@ -204,7 +214,7 @@ export const accountRecords = {
     erasure: 'owner',
     export: 'secret'
   }),
-  /** The uid by the session at the identity provider. */
+  /** Maps an identity provider session to its uid. */
   providerSession: collection({
     name: 'provider-session',
     schema: z.string(),
@@ -222,7 +232,7 @@ export const accountRecords = {
       json: records => records.flatMap(({ value }) => value.networks)
     }
   }),
-  /** The uid of each user name that a service of the operator has accepted. */
+  /** The uid of each user name that the operator's service has accepted. */
   knownName: collection({
     name: 'known-name',
     schema: z.string(),

@@ -23,7 +23,7 @@ const ofFeatures = featureCollections.map(rules => ({
   schema: { parse: (value: unknown) => value }
 }))
 
-/** All collections of records. Access and the export of a user follow from this list. */
+/** All record collections. Access rules and user data exports are derived from this list. */
 export const collections = [
   directoryRecords,
   accountRecords,
@@ -48,7 +48,7 @@ const collectionOf = (key: string): Declaration<unknown> | undefined =>
 /** See `Declaration.atQuota`. */
 export const atQuotaOf = (key: string): AtQuota | undefined => collectionOf(key)?.atQuota
 
-/** The most records that an owner may have in the collection of this key; 0 for any number. */
+/** The per-owner record quota of this key's collection; 0 means unlimited. */
 export const quotaOf = (key: string): number => collectionOf(key)?.quota ?? noQuota
 
 /** @param key of a record, or a prefix of such keys. */
@@ -56,7 +56,7 @@ export function mayUseRecord(role: string, operation: 'read' | 'write', key: str
   return role === 'node' || collectionOf(key)?.access?.[operation]?.includes(role) === true
 }
 
-/** The value of a record for a reader that is no node. */
+/** Strips a record's secret fields for a reader other than a node. */
 export function withoutSecrets(key: string, value: Buffer): Buffer {
   const collection = collectionOf(key)
   if (collection?.access?.fields === undefined) return value

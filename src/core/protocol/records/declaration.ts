@@ -22,14 +22,14 @@ export interface CollectionFormat<T> {
 export type ExportedRecords<T> = readonly { readonly key: string; readonly value: T }[]
 
 /**
- * What happens to a write of a tenant that is at its storage quota. Content is `refused`. What its
+ * What happens to a write by a tenant that is at its storage quota. Content is `refused`. What its
  * administration needs, such as a new profile or a change of roles, is `rationed` to a low rate.
  */
 export type AtQuota = 'refused' | 'rationed'
 
 /** How a replay treats a revoked secret. */
 export interface CredentialRule {
-  /** The plural by which a plan lists it, such as `bot keys`. */
+  /** The plural name shown in a replay plan, such as `bot keys`. */
   readonly title: string
   /**
    * What is deleted: the whole `record`, the top-level `field` of the path, or only that field's
@@ -50,8 +50,8 @@ export interface Declaration<T> extends CollectionFormat<T> {
    */
   readonly erasure: 'owner' | 'service' | 'kept'
   /**
-   * The most records that one owner may have. If the owner is a user, the default is
-   * `recordLimits.ofUser`. Other owners are shared by users, and have no quota by default.
+   * Maximum records per owner. If the owner is a user, the default is `recordLimits.ofUser`. Other
+   * owners are shared by users, and have no quota by default.
    */
   readonly quota?: number
   /**
@@ -60,8 +60,8 @@ export interface Declaration<T> extends CollectionFormat<T> {
    */
   readonly atQuota?: AtQuota
   /**
-   * The fields with a secret that admits somebody, by a path such as `webhook.secret`. A write that
-   * replaces or deletes such a secret is a revocation, which a restore or a recovery replays.
+   * The fields that hold a credential, by a path such as `webhook.secret`. A write that replaces or
+   * deletes such a secret is a revocation, which a restore or a recovery replays.
    */
   readonly credentials?: Readonly<Record<string, CredentialRule>>
   /** Who may use it besides the nodes, by the role in the certificate. By default, no one. */
@@ -74,7 +74,7 @@ export interface Declaration<T> extends CollectionFormat<T> {
   /**
    * The field of `user` in the export of a user's data. It needs read access for `exporters`. Or
    * the reason why there is none:
-   * - `secret`: it would allow to act as the user, or to reach the user's devices.
+   * - `secret`: it would allow impersonating the user or reaching the user's devices.
    * - `derived`: the export has the same information elsewhere.
    * - `operational`: it is the state of a service.
    */
@@ -98,7 +98,7 @@ export interface ExportTools {
 
 export type ValueOfCollection<C> = C extends CollectionFormat<infer T> ? T : never
 
-/** The `quota` of a collection whose number of records another limit bounds. */
+/** The `quota` for a collection whose size is already bounded by another limit. */
 export const noQuota = 0
 
 /** The roles that may export the data of a user. */
@@ -126,8 +126,8 @@ export function decodeValue<T>({ schema }: CollectionFormat<T>, value: Buffer): 
 }
 
 /**
- * The fields of a value, without the check of the schema. Commands use this: schemas differ between
- * versions, but all replicas must apply a command alike. Undefined if the value is not JSON.
+ * The fields of a value, without schema validation. Commands use this: schemas differ between
+ * versions, but all replicas must apply a command identically. Undefined if the value is not JSON.
  */
 export function recordFields<T>(_: CollectionFormat<T>, value: Buffer): Partial<T> | undefined {
   try {

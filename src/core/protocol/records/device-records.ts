@@ -4,7 +4,7 @@ import { collection, noQuota } from './declaration.ts'
 const mqttSubscription = z.object({
   filter: z.string(),
   qos: z.union([z.literal(0), z.literal(1)]),
-  /** In a room: without the messages of the client's own user. */
+  /** For rooms: excludes the messages of the client's own user. */
   noLocal: z.boolean().optional(),
   /** The Subscription Identifier of MQTT 5. */
   id: z.number().optional()
@@ -17,18 +17,18 @@ const mqttSession = z.object({
   id: z.number(),
   /** Random for each connection. Only the newest one may write. */
   writer: z.number(),
-  /** 0 while the cursors are incomplete. The record's own time is postponed by its task. */
+  /** 0 while the cursors are incomplete. The record's due time is postponed by its task. */
   expiresAtMs: z.number(),
   subscriptions: z.array(mqttSubscription),
   /** Signs the positions of an HTTP client. */
   secret: z.string().optional(),
-  /** The cluster in which the client has last continued this session. A backup keeps the old id. */
+  /** The cluster in which the client has last resumed this session. A backup keeps the old id. */
   clusterId: z.number().optional(),
   /** Identifies the positions that an HTTP client has confirmed: their number and their hash. */
   revision: z.object({ count: z.number(), digest: z.string() }).optional(),
   /** After a reset, the HTTP client may already have the messages up to this time. */
   skipToMs: z.number().optional(),
-  /** The last programs that have polled with the name of an HTTP client, the present one last. */
+  /** The most recent programs to poll under this HTTP client name; the current one is last. */
   pollers: z.array(z.string()).optional()
 })
 
@@ -65,7 +65,7 @@ export const pushRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
-  /** By device. */
+  /** Keyed by device. */
   device: collection({
     name: 'push-subscription',
     schema: subscription,
@@ -77,7 +77,7 @@ export const pushRecords = {
 
 /** The collections of stored sessions: of MQTT clients, and of the devices of `Sync`. */
 export const storedSessionRecords = {
-  /** By device. */
+  /** Keyed by device. */
   session: collection({
     name: 'mqtt-session',
     schema: mqttSession,
@@ -88,7 +88,7 @@ export const storedSessionRecords = {
   /** The positions of a session in its conversations, in chunks. */
   cursors: collection({
     name: 'mqtt-cursors',
-    // These records follow the conversations of a limited number of sessions.
+    // These records are bounded by the conversations of a limited number of sessions.
     quota: noQuota,
     schema: chunkSchema,
     erasure: 'owner',

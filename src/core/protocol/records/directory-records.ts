@@ -5,11 +5,11 @@ export const probePrefix = 'ringset-probe-'
 
 export interface StoredProfile {
   name: string
-  /** Empty until the first one is claimed. */
+  /** Empty until a handle is claimed. */
   handle: string
   status: string
   isListed: boolean
-  /** Until the first sign-in. */
+  /** Set until the first sign-in. */
   isInvited?: boolean | undefined
   isDeactivated?: boolean | undefined
   isBot?: boolean | undefined
@@ -18,7 +18,7 @@ export interface StoredProfile {
   picture?: { id: string; type: string; parts: number } | undefined
   /**
    * What the last sign-in has provided, unless the user has replaced it: the name, and a hash of
-   * the address of the picture.
+   * the picture URL.
    */
   provided: { name?: string | undefined; picture?: string | undefined }
 }
@@ -40,7 +40,7 @@ export type Names = z.output<typeof namesSchema>
 
 const access = { read: exporters, write: ['admin'] }
 
-/** A picture in Base64, divided into texts with the keys 0, 1, 2 … */
+/** A picture in Base64, split into chunks with keys 0, 1, 2 … */
 const picture = collection({
   name: 'profile-picture',
   atQuota: 'rationed',
@@ -102,7 +102,7 @@ export const directoryRecords = {
     erasure: 'service',
     export: 'derived'
   }),
-  /** The index of the search for people. All information is in the keys. */
+  /** The people search index. All data is stored in the keys. */
   person: collection({
     name: 'person',
     schema: z.literal(0),
@@ -114,7 +114,7 @@ export const directoryRecords = {
 
 export const profileKey = keyIn(directoryRecords.profile)
 
-/** Between the term and the uid of a `person`. It sorts first, so shorter terms come first. */
+/** Separates the term and the uid of a `person`. It sorts first, so shorter terms come first. */
 export const termSeparator = '  '
 
 export function splitPersonKey(key: string): { term: string; uid: string } {

@@ -7,11 +7,11 @@ const fileRecord = z.looseObject({
   uid: z.string(),
   /** `cancelled`: the transfer may continue, but the file will be deleted. */
   state: z.enum(['reserved', 'uploading', 'cancelled', 'ready', 'attached', 'deleting']),
-  /** The message that has the file; 0 before the file is attached. */
+  /** The message that the file is attached to; 0 until then. */
   msgid: z.int(),
   name: z.string(),
   sizeBytes: z.int(),
-  /** The media type that the uploader has stated. */
+  /** The media type declared by the uploader. */
   type: z.string(),
   /** The type with which browsers may show the file; empty if they must save it. */
   inlineType: z.string(),
@@ -22,7 +22,7 @@ export type FileRecord = z.output<typeof fileRecord>
 
 const ownFile = z.object({ session: z.string(), chargedBytes: z.int() })
 
-/** The order of the keys of a session is that of the msgids. */
+/** Builds a key that sorts by msgid within a session. */
 export const messageFilesKey = (session: string, msgid: number): string =>
   `${session}/${`${msgid}`.padStart(16, '0')}`
 
@@ -35,14 +35,14 @@ export const isStored = ({ state }: Pick<FileRecord, 'state'>): boolean =>
  * owner is the routing key of the conversation, so they are in its home slot.
  */
 export const fileRecords = {
-  /** The amount that the files of a user add to the sum of the user's set. Routers write it. */
+  /** A user's contribution to the set's total file size. Written by routers. */
   countedFiles: collection({
     name: 'counted-files',
     schema: z.object({ partition: z.string(), sizeBytes: z.int() }),
     erasure: 'owner',
     export: 'derived'
   }),
-  /** By id. When it is due, the file is deleted. */
+  /** Keyed by id. The file is deleted when the record is due. */
   file: collection({
     name: 'file',
     schema: fileRecord,
@@ -50,7 +50,7 @@ export const fileRecords = {
     erasure: 'service',
     export: 'derived'
   }),
-  /** By `messageFilesKey`. When it is due, these files are deleted. */
+  /** Keyed by `messageFilesKey`. The attachments are deleted when the record is due. */
   message: collection({
     name: 'file-message',
     schema: z.object({ ids: z.array(z.string()).readonly() }),
@@ -58,7 +58,7 @@ export const fileRecords = {
     erasure: 'service',
     export: 'derived'
   }),
-  /** By session: the msgid of the newest message with files. */
+  /** Keyed by session: the msgid of the newest message with files. */
   session: collection({
     name: 'file-session',
     schema: z.object({ latest: z.int() }),
@@ -66,7 +66,7 @@ export const fileRecords = {
     erasure: 'kept',
     export: 'operational'
   }),
-  /** By session: a task to delete the files of the earlier messages. */
+  /** Keyed by session: a task to delete the attachments of earlier messages. */
   sweep: collection({
     name: 'file-sweep',
     schema: z.object({ before: z.int() }),
@@ -74,10 +74,10 @@ export const fileRecords = {
     erasure: 'kept',
     export: 'operational'
   }),
-  /** By id: the files that count towards the quota of the user. */
+  /** Keyed by id: the files that count towards the quota of the user. */
   own: collection({
     name: 'own-file',
-    // Each file counts for the quota of bytes.
+    // Bounded by the byte quota, which every file counts toward.
     quota: noQuota,
     atQuota: 'refused',
     schema: ownFile,

@@ -10,7 +10,7 @@ export const indexRecords = {
     erasure: 'owner',
     export: 'derived'
   }),
-  /** By the key of a copy: its entry may differ from it. `key` is the stored key of the entry. */
+  /** Marks a copy whose index entry may be out of sync. `key` is the entry's stored key. */
   change: collection({
     name: 'index-change',
     schema: z.object({ owner: z.string(), key: z.string() }),

@@ -20,7 +20,7 @@ const entrySchema = z.object({
   /** Its key. Later entries sort first. */
   id: z.string(),
   atMs: z.number(),
-  /** The last sign of life of a running action. */
+  /** The last heartbeat of a running action. */
   updatedAtMs: z.number(),
   actor: z.string(),
   via: z.enum(['console', 'control', 'api']),
@@ -30,11 +30,11 @@ const entrySchema = z.object({
   state: z.enum(['running', 'done', 'failed', 'stopped']),
   /** What it waits for, or its result. */
   text: z.string(),
-  /** From 0 to 1, if it is known. */
+  /** Progress from 0 to 1, if known. */
   share: z.number().optional(),
   /** Version 3.0.0 has copied the entry from an abandoned history. */
   isAbandoned: z.boolean().optional(),
-  /** Of an action that can be stopped and continued. */
+  /** Set for an action that can be paused and resumed. */
   action: z.unknown().optional()
 })
 
@@ -42,16 +42,16 @@ export type AuditEntry = z.output<typeof entrySchema>
 
 /** The collections of the audit log and of the console. */
 export const operatorRecords = {
-  /** By id. An entry expires, but an erasure does not remove it. */
+  /** Keyed by id. Entries expire, but user erasure does not remove them. */
   audit: collection({ name: 'audit', schema: entrySchema, erasure: 'kept', export: 'operational' }),
-  /** Apart, so that they cannot hide a running action. */
+  /** Audit entries for API keys, stored separately so that they cannot hide a running action. */
   auditOfKeys: collection({
     name: 'audit-api',
     schema: entrySchema,
     erasure: 'kept',
     export: 'operational'
   }),
-  /** By collection and id: entries that another set has taken while that of the log was down. */
+  /** Entries stored in another set while the audit log's set was down, by collection and id. */
   divertedAudit: collection({
     name: 'local-audit',
     schema: entrySchema,
@@ -89,7 +89,7 @@ export const operatorRecords = {
     erasure: 'kept',
     export: 'operational'
   }),
-  /** Alerts that have ended. */
+  /** Resolved alerts. */
   pastAlert: collection({
     name: 'past-alert',
     schema: storedAlert,

@@ -18,9 +18,11 @@ export const savedMessage = z.object({
 
 export const savedMessagesMax = 500
 
-/** What users keep for themselves. */
+/** Collections of private per-user data. */
 export const personalRecords = {
-  /** By session and msgid. It has no content, so recalls and permissions need no second step. */
+  /**
+   * Keyed by session and msgid. Holds no content, so recalls and access changes need no cleanup.
+   */
   saved: collection({
     name: 'saved-message',
     quota: savedMessagesMax,

@@ -3,7 +3,7 @@ export interface Profile {
   readonly uid: string
   /** Chosen freely, and not unique: show it together with the handle. */
   readonly name: string
-  /** Unique, in lower case, without `@`. That of another tenant ends with `@TENANT`. */
+  /** Unique, in lower case, without `@`. A handle from another tenant ends with `@TENANT`. */
   readonly handle: string
   readonly status: string
   /** Changes with the picture; empty without one. */
@@ -12,11 +12,11 @@ export interface Profile {
   readonly state?: 'invited' | 'deactivated' | undefined
   /** A bot or an incoming webhook. Applications should show a label. */
   readonly isBot?: boolean | undefined
-  /** A guest, who sees only the own groups. Applications should show a label. */
+  /** A guest, who sees only their own groups. Applications should show a label. */
   readonly isGuest?: boolean | undefined
 }
 
-/** What a cluster can have off, by its configuration or until an upgrade is finalized. */
+/** A feature that may be disabled, by configuration or until an upgrade is finalized. */
 export type Feature =
   | 'calls'
   | 'directorySearch'
@@ -44,11 +44,11 @@ export interface OwnProfile extends Profile {
   readonly mayManageGuests?: boolean
   /** `directory.teamName`, if it is set. */
   readonly teamName?: string
-  /** The features that are on. Later versions may add names. */
+  /** The features that are enabled. Later versions may add names. */
   readonly features?: Feature[]
 }
 
-/** Missing fields stay as they are. */
+/** A partial profile update. Omitted fields are left unchanged. */
 export interface ProfileChange {
   /** 1 to 64 characters. */
   readonly name?: string | undefined
@@ -57,7 +57,7 @@ export interface ProfileChange {
   /** At most 140 characters. */
   readonly status?: string | undefined
   readonly isListed?: boolean | undefined
-  /** PNG, JPEG or WebP of at most 32 KiB and 1,024 × 1,024 pixels. No bytes remove the picture. */
+  /** PNG, JPEG or WebP of at most 32 KiB and 1,024 × 1,024 pixels. An empty value removes it. */
   readonly picture?: Uint8Array | undefined
 }
 

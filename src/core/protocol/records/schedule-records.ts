@@ -4,22 +4,22 @@ import { decodeBody, type Encoded } from '../content/content.ts'
 import { withBase64 } from '../content/content-json.ts'
 import { collection, exporters, noQuota } from './declaration.ts'
 
-/** Limits of reminders and scheduled messages: see docs/reference/limits.md. */
+/** Limits on reminders and scheduled messages: see docs/reference/limits.md. */
 export const scheduleLimits = {
-  /** The limit of the items of one user, including those that have ended within `endedMs`. */
+  /** Maximum items per user, including those that finished within `endedMs`. */
   items: 1_000,
-  /** The limit of the content parts of one user. Each item that has not ended has at least one. */
+  /** Maximum content parts per user. Each unfinished item uses at least one. */
   parts: 300,
   partBytes: 3_000,
-  /** The values of structured content in one part. A list of the items decodes all of them. */
+  /** Maximum structured content values per part. Listing the items decodes all of them. */
   partValues: 100,
   bodyBytes: 65_536,
   aheadMs: 366 * 86_400_000,
-  /** A message that could not be sent within this time after its own fails. */
+  /** A message fails if it cannot be sent within this long after its scheduled time. */
   lateMs: 86_400_000,
-  /** The result of an item is remembered for this time. */
+  /** The result of an item is remembered for this long. */
   endedMs: 86_400_000,
-  /** The files of a message are kept for this time after its own. */
+  /** How long a message's attachments are kept after its scheduled time. */
   filesMs: 7 * 86_400_000
 } as const
 
@@ -50,7 +50,7 @@ const item = z.looseObject({
   accountId: z.string().optional(),
   /** The last of the earlier messages with the same conversation and time, and their number. */
   after: z.object({ id: z.string(), count: z.int() }).optional(),
-  /** The permit of the present attempt to send the item or, after a failure, its notice. */
+  /** The permit of the current attempt to send the item or, after a failure, its notice. */
   permit: z.int().optional(),
   /** The code of the failure. */
   error: z.string().optional(),
@@ -59,7 +59,7 @@ const item = z.looseObject({
 })
 export type ScheduledRecord = z.output<typeof item>
 
-/** The common beginning of the keys of the parts of a content. */
+/** The key prefix shared by all parts of one message's content. */
 export const partsPrefix = (id: string, { revision }: ScheduledRecord): string =>
   `${id}/${revision}/`
 
@@ -80,7 +80,7 @@ const part = collection({
 
 /** Reminders and scheduled messages (ADR 380). */
 export const scheduleRecords = {
-  /** The scheduled items, by id. A record is due when the next step has to be made. */
+  /** The scheduled items, by id. A record is due when its next step must run. */
   item: collection({
     name: 'scheduled',
     quota: scheduleLimits.items,
@@ -112,7 +112,7 @@ export const scheduleRecords = {
         })
     }
   }),
-  /** The pieces of encoded bodies, in Base64. A key is `partsPrefix` and a number of two digits. */
+  /** The chunks of encoded bodies, in Base64. A key is `partsPrefix` and a two-digit number. */
   part,
   /**
    * The permit for one message. Its key is its number, and its owner is the routing key of the

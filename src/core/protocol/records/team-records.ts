@@ -5,11 +5,11 @@ import { collection, exporters, keyIn } from './declaration.ts'
 
 const teamLink = z.looseObject({
   hash: z.string(),
-  /** Of the tenant of the new users. */
+  /** The tenant prefix for new users. */
   prefix: z.string(),
   /**
-   * The epoch of the routing table when the link was created. A later change of its tenant ends the
-   * link.
+   * The epoch of the routing table when the link was created. A later change of its tenant
+   * invalidates the link.
    */
   epoch: z.number().optional(),
   limit: z.number(),
@@ -25,7 +25,7 @@ export type StoredTeamLink = z.output<typeof teamLink>
 
 /** The collections for users who join or leave. */
 export const teamRecords = {
-  /** By id. It expires with the link. */
+  /** Keyed by id. The record expires with the link. */
   link: collection({
     name: 'local-team-link',
     atQuota: 'rationed',
@@ -34,7 +34,7 @@ export const teamRecords = {
     erasure: 'kept',
     export: 'secret'
   }),
-  /** A task, by the name of a default group: add the user. */
+  /** A task to add the user to a default group, keyed by group name. */
   defaultGroup: collection({
     name: 'default-group',
     schema: z.object({ id: z.string() }),
@@ -84,7 +84,7 @@ export const teamRecords = {
     erasure: 'kept',
     export: 'operational'
   }),
-  /** A task: ban, profile, sets and groups may not agree with `deactivation`. */
+  /** A task to reconcile the ban, profile, sets and groups with `deactivation`. */
   deactivationChange: collection({
     name: 'deactivation-change',
     schema: z.object({}),
@@ -127,7 +127,7 @@ export const teamRecords = {
         record ? { since: timeOf(record.value.sinceMs), until: timeOf(record.value.untilMs) } : null
     }
   }),
-  /** A task: profile, deactivation, memberships and `groupGuest` may not agree with `guest`. */
+  /** A task to reconcile the profile, deactivation, memberships and `groupGuest` with `guest`. */
   guestChange: collection({
     name: 'guest-change',
     schema: z.object({}),
@@ -145,7 +145,7 @@ export const teamRecords = {
     erasure: 'service',
     export: 'derived'
   }),
-  /** By the id of a set: the users who were deactivated before it had slots have got a task. */
+  /** Keyed by set id: tasks have been created for users deactivated before the set had slots. */
   informedSet: collection({
     name: 'informed-set',
     schema: z.object({}),
@@ -156,7 +156,7 @@ export const teamRecords = {
 
 export const guestKey = (uid: string): string => keyIn(teamRecords.guest, uid)
 
-/** The same for all spellings of a name in one tenant. Usually the name in lower case. */
+/** Normalizes a group name so that all spellings in a tenant match; usually to lower case. */
 export function groupNameOwner(name: string, tenants: readonly Tenant[]): string {
   const prefixOf = (text: string): string => tenantOf(text, tenants)?.prefix ?? ''
   const prefix = prefixOf(name)

@@ -1,9 +1,9 @@
 /*
- * The permissions that the records of services hold, such as an account's password and role.
+ * The permissions that service records hold, such as an account's password and role.
  *
  * A router calls `recordChanges` while it applies a write, so no service can forget to log a
- * revocation. Like any code of a command, it must accept malformed values, and a change of its
- * results needs a feature level. Only the list of secrets may grow, because it is in the Raft log.
+ * revocation. Like all command code, it must accept malformed values, and a change of its results
+ * needs a feature level. Only the list of secrets may grow, because it is in the Raft log.
  */
 
 import { type Account, accountRecords, userRoles } from '../records/account-records.ts'
@@ -34,7 +34,7 @@ export type RecordFields = Readonly<Record<string, unknown>> | undefined
 export type Permission = Omit<AccessChange, 'from' | 'to'> & { readonly level: number }
 type Levels = (value: RecordFields, key: string) => Omit<Permission, 'name'>[]
 
-/** Stands for a password that admits its user without a second factor. It is not a stored field. */
+/** Pseudo path for a password that works without a second factor. It is not a stored field. */
 export const solePasswordPath = 'solePassword'
 
 const numberIn = (value: unknown): number => (typeof value === 'number' ? value : 0)
@@ -95,7 +95,7 @@ function secretsAt(value: RecordFields, path: string): unknown[] {
   return [found].flat().filter(Boolean)
 }
 
-/** The subject of a `credential`. Of a second factor, only the id and the time count. */
+/** The subject of a `credential`. For a second factor, only the id and the time count. */
 export function subjectOfSecret({ key, path }: { key: string; path: string }, secret: unknown) {
   const { id, createdAtMs } = secret as NonNullable<RecordFields>
   return digestOf([key, path, id === undefined ? secret : [id, createdAtMs]])

@@ -12,10 +12,13 @@
 import { isUid } from '../session.ts'
 import { type SlotSpace, slotOfKey } from '../table/slot-of.ts'
 
-/** The most successors of one user name. A sign-in reads the tombstones of all earlier holders. */
+/**
+ * Maximum number of times a user name can be reused. A sign-in reads the tombstones of all earlier
+ * holders.
+ */
 export const successorsMax = 20
 
-/** What the set of a banned user has stored. Times are by the wall clock, and 0 means never. */
+/** What the set of a banned user has stored. Times are wall-clock times, and 0 means never. */
 interface BanFacts {
   readonly bannedSinceMs: number
   readonly isBeingErased: boolean

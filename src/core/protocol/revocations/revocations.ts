@@ -1,9 +1,9 @@
 /*
  * The revocation log.
  *
- * Data that goes back in time grants access that was revoked since. Comparing it with newer data
- * cannot tell "revoked" from "not created yet". So the Raft entry that revokes something also
- * writes a record of that, and a recovery replays the records that its data lacks.
+ * Rolled-back data grants access that was revoked since. Comparing it with newer data cannot tell
+ * "revoked" from "not created yet". So the Raft entry that revokes something also writes a record
+ * of that, and a recovery replays the records that its data lacks.
  *
  * A record says that one *permission* has changed from one level to another. A lower level means
  * less access, so `to < from` is a revocation. A record with `to > from` is never replayed. It only
@@ -19,7 +19,7 @@ import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
 import { generationSchema } from '../records/account-records.ts'
 import { collection } from '../records/declaration.ts'
 
-/** Records are kept, and can be replayed, for this time. */
+/** How long revocation records are retained for replay. */
 export const revocationKeepMs = 90 * 24 * 3_600_000
 
 /**
@@ -106,7 +106,7 @@ export const accessChange = z.object({
   guest: z.object({ invitedBy: z.string(), isAddress: z.boolean() }).optional()
 })
 
-/** A change of the level of one permission. */
+/** A change in the level of one permission. */
 export type AccessChange = z.output<typeof accessChange>
 
 export const revocationRecord = accessChange.extend({
@@ -136,11 +136,11 @@ export const revocationRecords = {
 export const revoked = { from: 1, to: 0 } as const
 export const granted = { from: 0, to: 1 } as const
 
-/** Recognises a value. With 32 bits, it does not help to guess a secret. */
+/** Fingerprints a value. At 32 bits, the digest is too short to help guess a secret. */
 export const digestOf = (value: unknown): string =>
   hashValue(extendHash(emptyHash, JSON.stringify(value))).toString(36)
 
-/** Equal for all changes of one permission. */
+/** Returns a key shared by all changes to one permission. */
 export const permissionOf = (change: Omit<AccessChange, 'from' | 'to'>): string =>
   JSON.stringify([change.kind, change.name, change.subject, change.createdAtMs])
 

@@ -1,4 +1,4 @@
-/** Includes each character whose decomposition begins with a combining mark. */
+/** Matches every character whose decomposition begins with a combining mark. */
 const mark = '[\\p{M}\\uff9e\\uff9f]'
 /** No language has longer runs: see the Stream-Safe Text Format in UAX 15, section 13. */
 const marksMax = 30

@@ -31,12 +31,12 @@ export function tokenAt(bytes: Uint8Array, at: number): Token | undefined {
   return sized(bytes, at, first < 0xde ? 'array' : 'map', 2 << (first & 1))
 }
 
-/** The bytes of the string that a MessagePack map has for a key of ASCII. Decodes nothing else. */
+/** Extracts the string bytes for an ASCII key from a MessagePack map without decoding the rest. */
 export function stringAtKey(bytes: Uint8Array, key: string): Uint8Array | undefined {
   return stringAt(bytes, valueAtKey(bytes, 0, key))
 }
 
-/** The same for `field` of the first `count` maps in the array at `key`. */
+/** Like `stringAtKey`, for `field` of the first `count` maps in the array at `key`. */
 export function stringsInList(
   bytes: Uint8Array,
   key: string,
@@ -72,7 +72,7 @@ function valueAtKey(bytes: Uint8Array, start: number, key: string): number | und
   return undefined
 }
 
-/** Bounds of the work for one map: its pairs, and the tokens of each value. */
+/** Work limits for one map: the number of pairs, and tokens per value. */
 const pairsMax = 16
 const tokensMax = 2_500
 

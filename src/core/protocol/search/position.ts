@@ -1,6 +1,6 @@
 import { RingsetError } from '#base/errors.ts'
 
-/** A place in the results of a search. */
+/** A pagination cursor in search results. */
 export interface SearchPosition {
   readonly atMs: number
   readonly session: string
@@ -16,7 +16,7 @@ export function compare(a: SearchPosition, b: SearchPosition): number {
 export const placeText = ({ atMs, msgid, session }: SearchPosition): string =>
   `${atMs}/${msgid}/${session}`
 
-/** Undefined for the empty text, which is the beginning. Throws BAD_SEARCH. */
+/** Parses a cursor; undefined for the empty string, which means the start. Throws BAD_SEARCH. */
 export function parsePlace(text: string): SearchPosition | undefined {
   if (text === '') return undefined
   const found = /^(\d{1,14})\/(\d{1,16})\/([^\0]+)$/s.exec(text)

@@ -31,14 +31,12 @@ const plainLetters = new Map(
     .map(entry => [entry[0]!, entry.slice(1)])
 )
 const specialLetters = new RegExp(`[${[...plainLetters.keys()].join('')}]`, 'g')
-/**
- * The beginnings of a word that are indexed. A shorter word of a search matches only as a whole.
- */
+/** The word prefix lengths that are indexed. A shorter query word matches only whole words. */
 const prefixLengths = [3, 4, 6, 8, 12, 16]
 /** A letter decomposes into at most four characters, but some signs expand to whole phrases. */
 const decomposedLength = 4 * searchLimits.textLength
 
-/** The text without case, accents and differences of width. */
+/** Folds case, accents and character width. */
 function folded(text: string): string {
   if (!nonAscii.test(text)) return text.toLowerCase()
   const plain = normalized(text, 'NFKD')
@@ -52,7 +50,7 @@ function folded(text: string): string {
 /** Words, and runs of the characters of an unspaced script. */
 const termsOf = (foldedText: string): string[] => foldedText.match(termPattern) ?? []
 
-/** The words of a name in the directory. Each character of a run is one. */
+/** Splits a directory name into words. In unspaced scripts, each character is a word. */
 export function nameWords(name: string): string[] {
   return termsOf(folded(name)).flatMap(term => (runPattern.test(term) ? [...term] : term))
 }
@@ -86,7 +84,7 @@ const innerWordStart = /(?<=\p{Ll})(?=\p{Lu})|(?<=\p{L})(?=\d)|(?<=\d)(?=\p{L})/
 const prefixesOf = (word: string): string[] =>
   prefixLengths.filter(length => length <= word.length).map(length => word.slice(0, length))
 
-/** All pairs of neighbours in a run. */
+/** The bigrams of a run. */
 function pairsOf(run: string): string[] {
   const characters = [...run]
   return characters.slice(1).map((next, i) => characters[i] + next)
@@ -98,7 +96,7 @@ const keysOf = (tokens: readonly string[]): number[] => [
   ...new Set(tokens.map(token => keyOf(token)))
 ]
 
-/** No word has a space. */
+/** These tokens contain a space, so they cannot collide with words. */
 const filterTokens = (from: string, hasFiles: boolean): string[] => [
   ...(from === '' ? [] : [`from ${from}`]),
   ...(hasFiles ? ['has files'] : [])
@@ -111,7 +109,7 @@ export function messageKeys(message: Searched): number[] {
   return [...indexKeys(text), ...keysOf(filterTokens(message.from, fileNames(message).length > 0))]
 }
 
-/** Signed 32-bit hashes of words and their beginnings, and of the characters and pairs of runs. */
+/** Signed 32-bit hashes of words and their prefixes, and of the characters and bigrams of runs. */
 export function indexKeys(text: string): number[] {
   const keys: number[] = []
   for (const term of new Set(termsOf(folded(text)))) {
@@ -136,8 +134,8 @@ interface Filters {
 }
 
 /**
- * The work for one character or byte in each step of a comparison. A unit takes at most about 5 ns,
- * also for the slowest texts.
+ * The cost per character or byte in each step of a comparison. A unit takes at most about 5 ns,
+ * even for the slowest texts.
  */
 const workOf = { scan: 1, unpack: 12, foldUnicode: 16, splitAscii: 8, splitUnicode: 40 } as const
 
@@ -158,8 +156,8 @@ function phrasesOf(foldedWords: string): string[] {
 }
 
 /**
- * A search. A text matches if each word begins one of its words, and it has each run anywhere. The
- * words of a phrase in quotation marks must be whole, and follow each other.
+ * A search query. A text matches if each query word is a prefix of one of its words, and each run
+ * of an unspaced script occurs in it. A quoted phrase must match whole, consecutive words.
  */
 export class SearchQuery {
   readonly #terms: readonly string[]
@@ -180,7 +178,7 @@ export class SearchQuery {
     this.#phrases = phrasesOf(folded(words))
   }
 
-  /** The `messageKeys` of each matching message include these. Others may have them too. */
+  /** Keys in the `messageKeys` of every matching message. False positives are possible. */
   keys(): number[] {
     const tokens = this.#terms.flatMap(term => {
       const pairs = runPattern.test(term) ? pairsOf(term) : []

@@ -5,7 +5,7 @@ import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
  * sketch fits a record.
  */
 const registerCount = 3_600
-/** A register has a value from 0 to this one, and its text has a letter for each value above 0. */
+/** The maximum register value. The text form uses one letter for each nonzero value. */
 const rankMax = 26
 const beforeLetters = 'A'.charCodeAt(0) - 1
 /** Makes the rank of a uid independent of its register. */
@@ -66,7 +66,7 @@ export class UserSketch {
     return Math.round(registerCount ** 2 / (2 * Math.LN2 * sum))
   }
 
-  /** A letter for each register above 0, after the decimal number of the empty ones before it. */
+  /** Encodes each nonzero register as a letter, preceded by the count of empty ones before it. */
   toText(): string {
     let text = ''
     let zeros = 0

@@ -1,6 +1,6 @@
 import { list, struct, text, uint } from '#base/fields.ts'
 
-/** A key of the server API. The cluster does not know the key itself. */
+/** A server API key. The cluster stores only its hash. */
 export interface ApiKey {
   readonly name: string
   /** SHA-256 of the key, as 64 hex digits. */
@@ -16,7 +16,7 @@ export interface ApiKey {
   readonly callsPerSecond: number
 }
 
-/** The scopes of this release, and what they allow. api.proto names that of each method. */
+/** The scopes of this release, and what they allow. api.proto gives each method's scope. */
 export const apiScopes = {
   tokens: 'issue connect tokens, and so act as any user',
   'messages:read': 'read and search histories, and list conversations',
@@ -49,9 +49,7 @@ export const dialScope: keyof typeof apiScopes = 'calls:dial'
 
 export const smsScope: keyof typeof apiScopes = 'sms:send'
 
-/**
- * This scope covers all names of handlers. `handlers:orders` covers only `orders` and `orders.…`.
- */
+/** This scope covers all handler names. `handlers:orders` covers only `orders` and `orders.…`. */
 export const handlersScope: keyof typeof apiScopes = 'handlers'
 
 /** Whether this release knows a scope. */

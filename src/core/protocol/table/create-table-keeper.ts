@@ -22,8 +22,8 @@ import type { TableView } from './table-view.ts'
 
 export interface TableKeeperOptions {
   /**
-   * Called for a violation of E-3: `refused` has the epoch of the present table but different
-   * content. The present table stays.
+   * Called for a violation of E-3: `refused` has the epoch of the current table but different
+   * content. The current table stays.
    */
   readonly onConflict?: (inForce: TableView, refused: TableLabel) => void
   /** Default: no sharing between keepers. */

@@ -10,7 +10,7 @@ export interface RouteExplanation {
   readonly slotCount: number
   /** Ownership epoch of the slot. */
   readonly slotEpoch: number
-  /** The present owner of the slot. */
+  /** The current owner of the slot. */
   readonly setId: string
   /** The set of the slot's pin; undefined without a pin. */
   readonly pinnedTo: string | undefined
@@ -22,7 +22,7 @@ export interface RouteExplanation {
   readonly tenantPinned: boolean
   /** The target of a move in progress; undefined if there is none. */
   readonly movingTo: string | undefined
-  /** The matching rule of a grey release; undefined if there is none. */
+  /** The matching rule of a canary release; undefined if there is none. */
   readonly grey: GreyMatch | undefined
   /** Logic services of the set that are up and serve the uid. */
   readonly logics: readonly ProcessEntry[]

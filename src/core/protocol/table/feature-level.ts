@@ -25,13 +25,13 @@ export const featureLevels = {
   housekeeping: 9,
   /** Routers keep the idempotency keys of messages for a time, not only the last 255. */
   keptKeys: 9,
-  /** An upload address names the API key that has created it, and ends with that key. */
+  /** An upload URL is bound to the API key that created it, and is revoked with that key. */
   keyedUploads: 9,
   /** The arbiters hold the maintenance lease. */
   maintenanceLease: 9,
-  /** The routing table tells a set from an earlier one with the same name. */
+  /** The routing table distinguishes a set from an earlier one with the same name. */
   setIncarnations: 9,
-  /** Tenants can be suspended, and routers tell their bans from those of the operator. */
+  /** Tenants can be suspended, and routers distinguish their bans from those of the operator. */
   tenantControl: 9,
   /** Routers and arbiters record each revocation, so that a recovery can replay it. */
   revocationLog: 9
@@ -61,7 +61,7 @@ export function hasLevel(table: Pick<RoutingTable, 'level'> | undefined, level: 
   return level <= (table?.level ?? oldestLevel)
 }
 
-/** The error that stops a node which knows `knownLevel`, if it cannot serve that `level`. */
+/** The fatal error for a node that supports `knownLevel` and cannot serve `level`. */
 export function levelFault(level: number, knownLevel: number): RingsetError | undefined {
   if (level < oldestLevel) {
     const text = 'the cluster version of this data is older than 3.0'

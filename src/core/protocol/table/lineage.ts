@@ -57,8 +57,8 @@ export function incarnationOf(table: RoutingTable | undefined, setId: string): n
 }
 
 /**
- * The epoch at which the channels between two sets have last begun again, because one of the sets
- * was resumed or has an incarnation; otherwise 0. Positions from before it mean nothing.
+ * The epoch at which the channels between two sets were last restarted, because one of the sets was
+ * resumed or has an incarnation; otherwise 0. Earlier positions are invalid.
  */
 export function channelEpoch(table: RoutingTable | undefined, a: string, b: string): number {
   if (table?.resumptions === undefined && table?.incarnations === undefined) return 0
@@ -79,7 +79,7 @@ export function modeOf(table: Pick<RoutingTable, 'lineage'>): ClusterMode {
 }
 
 /**
- * Whether the cluster may change other systems. False while the table is unknown, and while the
+ * Whether the cluster may modify external systems. False while the table is unknown, and while the
  * cluster is closed: its sinks, webhooks and subscriptions may have been revoked.
  */
 export function isProduction(
@@ -129,8 +129,9 @@ export function withAncestorsReplaced(table: RoutingTable, atMs: number): Routin
 }
 
 /**
- * A node has found another owner in a store. A takeover changes the stores before the table, so the
- * report counts only if the node knew of the last takeover before it read the store.
+ * Handles a node's report that another cluster owns a store. A takeover changes the stores before
+ * the table, so the report counts only if the node knew of the last takeover before it read the
+ * store.
  * @param knownEpoch of the node's table before that read.
  */
 export function withReplacement(table: RoutingTable, knownEpoch: number): RoutingTable {

@@ -36,12 +36,12 @@ export function pinnersOf(table: Pinned, slot: number): string[] {
   return pinsOf(table, slot).flatMap(({ match, value }) => (match === 'uid' ? [value] : []))
 }
 
-/** For messages: `"ann"`, `tenant acme`. */
+/** Formats a pin for messages: `"ann"`, `tenant acme`. */
 export function pinName({ match, value }: Pin): string {
   return match === 'tenant' ? `tenant ${value}` : `"${value}"`
 }
 
-/** For messages: the pins that hold a slot, at most three of them. */
+/** Formats up to three of the pins that hold a slot, for messages. */
 export function pinNames(table: Pinned, slot: number): string {
   const names = pinsOf(table, slot).map(pinName)
   const others = names.length > 3 ? ` and ${names.length - 3} more` : ''

@@ -20,7 +20,7 @@ export function runsOf(owners: readonly string[], slotEpochs: readonly number[])
   return runs
 }
 
-/** The parts of the runs with the slots from `from` up to, but without, `to`. */
+/** Clips the runs to the slot range [`from`, `to`). */
 export function runsWithin(runs: readonly SlotRun[], from: number, to: number): SlotRun[] {
   const within: SlotRun[] = []
   for (const run of runs) {
@@ -31,7 +31,7 @@ export function runsWithin(runs: readonly SlotRun[], from: number, to: number): 
   return within
 }
 
-/** The runs with further slots after their last one. `first` of the further runs is ignored. */
+/** Appends runs after the last slot. The `first` field of the appended runs is ignored. */
 export function appendRuns(runs: readonly SlotRun[], further: readonly SlotRun[]): SlotRun[] {
   const all = [...runs]
   for (const run of further) {

@@ -9,7 +9,7 @@ import type { TableView } from './table-view.ts'
  */
 export class SharedTables implements TableWork {
   readonly #max: number
-  /** Content hash → view. The last used one is at the end. */
+  /** Content hash → view, in LRU order. */
   readonly #views = new Map<number, TableView>()
   /** The last used updates, newest first. */
   readonly #updates: { readonly base: Buffer; readonly delta: Buffer; readonly next: Buffer }[] = []

@@ -32,7 +32,7 @@ export function slotOfKey(key: string, space: SlotSpace): number {
   return splits === undefined ? original : original + slotCount * layerOf(key, splits)
 }
 
-/** The slot of a key without all splits. It never changes. */
+/** The slot of a key, ignoring splits. It never changes. */
 function originalSlotOf(key: string, { slotCount, tenants }: SlotSpace): number {
   const hash = crc32OfString(key)
   if (tenants.length === 0) return hash & (slotCount - 1)
@@ -50,7 +50,7 @@ export function slotTotal({ slotCount, splits }: Omit<SlotSpace, 'tenants'>): nu
   return slotCount * (1 + (splits?.length ?? 0))
 }
 
-/** The slot that had the keys of this one before its split. @param slot not an original one. */
+/** The slot from which this one was split. @param slot not an original one. */
 export function parentSlot(slot: number, { slotCount, splits = [] }: SlotSpace): number {
   const index = Math.floor(slot / slotCount) - 1
   return (slot % slotCount) + slotCount * layerOf(splits[index]!.prefix, splits.slice(0, index))

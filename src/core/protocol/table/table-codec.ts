@@ -44,10 +44,10 @@ import { type Additions, joinAdditions, separateAdditions } from './tenants/addi
 /** A set, the runs or the pins of a decoded table. */
 interface TablePart {
   readonly bytes: Buffer
-  /** The texts that occur here for the first time. */
+  /** The strings that occur here for the first time. */
   readonly texts: readonly string[]
   /**
-   * The part refers to pooled texts by number. It can be reused only if this many texts at the
+   * The part refers to pooled strings by number. It can be reused only if this many strings at the
    * start of the pool are unchanged.
    */
   readonly neededTexts: number
@@ -64,18 +64,18 @@ interface DecodedParts {
 const partsOf = new WeakMap<RoutingTable, DecodedParts>()
 
 /**
- * The texts of one table. Each distinct text is written once: 0 and the text the first time, then
- * its number (1 = the first text). Node ids, addresses and versions repeat for the processes of a
- * node.
+ * The string pool of one table. Each distinct string is written once: 0 and the string the first
+ * time, then its number (1 = the first string). Node ids, addresses and versions repeat for the
+ * processes of a node.
  */
 class StringPool implements DecodedParts {
   readonly texts: string[] = []
   readonly parts = new Map<string, TablePart>()
   readonly #numbers = new Map<string, number>()
   readonly #earlier: DecodedParts | undefined
-  /** The number of texts at the beginning that the earlier table has too. */
+  /** The number of leading strings shared with the earlier table. */
   #sharedTexts = 0
-  /** The highest number of a text that the present part has used. */
+  /** The highest string number used by the current part. */
   #highestNumber = 0
   readonly #reused = new Map<unknown, TablePart>()
   readonly #encoded: Buffer

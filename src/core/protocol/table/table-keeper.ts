@@ -23,7 +23,7 @@ export interface TableKeeper {
    */
   adopt(encoded: Buffer): Adoption
   /**
-   * The bytes that update a process with an older epoch to the present table: a delta if its base
+   * The bytes that update a process with an older epoch to the current table: a delta if its base
    * is known and it is shorter, otherwise the table.
    */
   updateFrom(epoch: number): Buffer

@@ -28,7 +28,7 @@ import type {
   TransferEntry
 } from './table.ts'
 
-/** Limits of a table (I-7). Strings are limited by their UTF-8 bytes. */
+/** Limits on a table (I-7). Strings are limited by their UTF-8 bytes. */
 export const tableLimits = {
   /** Slot numbers have 16 bits, and the highest one means "no slot". */
   slotCount: 32_768,
@@ -51,12 +51,12 @@ export const tableLimits = {
   pins: 10_000,
   tenants: 64,
   splits: 64,
-  /** The limit of the slots of one declared tenant, because a pin moves all of them at once. */
+  /** Maximum slots per declared tenant, because a pin moves all of them at once. */
   tenantSlots: 1_024,
   tenantPrefixBytes: 32,
   /** The moves in the first section of an encoded table. See also `movesMax`. */
   moves: 1_024,
-  /** Rules of grey releases. */
+  /** Maximum number of canary rules. */
   greyRules: 16,
   /** Users and prefixes of one rule, together. */
   greyNames: 256,
@@ -72,7 +72,7 @@ export const tableLimits = {
   versionBytes: 32,
   zoneBytes: 64,
   drainedZones: 16,
-  /** The limit of the nodes in all drained zones together. */
+  /** Maximum total number of nodes in drained zones. */
   drainedNodes: 4_096,
   pinBytes: 128,
   encodedBytes: 8 * 1024 * 1024
@@ -157,7 +157,7 @@ export function processCount(sets: readonly SetEntry[]): number {
   )
 }
 
-/** Whole hundredths from 0.01 to the limit. */
+/** Whether a weight is a multiple of 0.01 between 0.01 and the limit. */
 function validSetWeight(weight: number): boolean {
   return (
     weight >= 0.01 && weight <= tableLimits.setWeight && Math.round(weight * 100) / 100 === weight
@@ -290,7 +290,7 @@ export function validPrefix(prefix: string): boolean {
   return prefix !== '' && validText(prefix, tableLimits.tenantPrefixBytes)
 }
 
-/** The limit of the slots that move at the same time. */
+/** Maximum number of concurrent slot moves. */
 export function movesMax({ level }: Pick<RoutingTable, 'level'>): number {
   return level >= tableLevels['2.2.0'] ? tableLimits.slotTotal : tableLimits.moves
 }

@@ -14,7 +14,7 @@
  * Invariants:
  * - A table is immutable. New epochs are assigned where the arbiters apply their Raft log.
  * - The epoch never decreases, and one epoch has one content.
- * - Every slot has exactly one owner, also while it is moving.
+ * - Every slot has exactly one owner, even while it is moving.
  *
  * This file has the types. table-rules.ts validates a table, table-codec.ts encodes it, and
  * create-table-keeper.ts holds a process's copy. Rules named E-1 to E-8 are in
@@ -60,26 +60,26 @@ export interface RoutingTable {
   readonly origin?: TableOrigin | undefined
   /** The cluster-wide settings; missing until an operator changes one. */
   readonly settings?: Settings | undefined
-  /** The keys of the server API, sorted by name. Missing if there are none. */
+  /** The server API keys, sorted by name. Missing if there are none. */
   readonly apiKeys?: readonly ApiKey[] | undefined
   /** The cluster's mode and ancestors; missing until it is restored or replaced. */
   readonly lineage?: Lineage | undefined
   /**
-   * For each ancestor in `lineage`, the time (wall clock) after which its sign-ins do not count
-   * here: that of the backup. Version 2.2.0 has stored that of the takeover instead.
+   * For each ancestor in `lineage`, the time (wall clock) after which its sign-ins are invalid
+   * here: that of the backup. Version 2.2.0 stored that of the takeover instead.
    */
   readonly replacedAtMs?: readonly number[] | undefined
   /** The drained zones, sorted by name; missing if there are none. */
   readonly drainedZones?: readonly DrainedZone[] | undefined
-  /** The last recovery of lost sets; missing until a set is given up. */
+  /** The last recovery of lost sets; missing until a set is declared lost. */
   readonly recovery?: LastRecovery | undefined
   /** The last resumption of each set that has had one, sorted by set; missing if there is none. */
   readonly resumptions?: readonly Resumption[] | undefined
   /** See `incarnationOf`; missing if no set has one. */
   readonly incarnations?: readonly { readonly setId: string; readonly epoch: number }[] | undefined
-  /** Who is kept out after a restore or a recovery; missing while all users are admitted. */
+  /** Who is locked out after a restore or a recovery; missing while all users are admitted. */
   readonly closure?: Closure | undefined
-  /** The times before which the sign-ins of many users do not count; missing if there are none. */
+  /** Bulk sign-outs, which invalidate earlier sign-ins; missing if there are none. */
   readonly cutoffs?: readonly Cutoff[] | undefined
   /** The suspended tenants; missing if there are none. */
   readonly suspended?: readonly Pick<Tenant, 'id' | 'prefix'>[] | undefined
@@ -91,7 +91,7 @@ export interface RoutingTable {
 
 /**
  * The version of a handler that serves the users whom no canary rule (`GreyRule`) selects. It is
- * stored in the table so that all gateways agree on it, also after a restart.
+ * stored in the table so that all gateways agree on it, even after a restart.
  */
 export interface StableVersion {
   /** The tenant of the instances; empty for those that serve all users. */
@@ -113,7 +113,7 @@ export interface RejectedVersion {
  */
 export interface LastRecovery {
   /**
-   * Recovered slots continue at least in this era. It rises with each lost set, because the
+   * Recovered slots continue at least in this era. It increases with each lost set, because the
    * survivor of a set may not know of an earlier recovery.
    */
   readonly era: number
@@ -136,7 +136,7 @@ export interface Resumption {
   readonly epoch: number
 }
 
-/** Some of the slots that existed at one time. */
+/** A subset of the slots that existed at a given time. */
 export interface SlotSet {
   /** The number of all slots at that time. */
   readonly total: number
@@ -145,7 +145,7 @@ export interface SlotSet {
 }
 
 /**
- * Keeps users out after a restore or a recovery, until an operator opens access again. The older
+ * Locks users out after a restore or a recovery, until an operator opens access again. The older
  * data may lack bans and sign-outs, and would accept revoked credentials.
  */
 export interface Closure {
@@ -157,7 +157,7 @@ export interface Closure {
   readonly epoch: number
 }
 
-/** Ends the sign-ins and tokens that were issued before a time. */
+/** Revokes the sign-ins and tokens that were issued before a time. */
 export interface Cutoff {
   /** The prefix of the affected uids. The empty one matches all. */
   readonly prefix: string
@@ -184,7 +184,7 @@ export interface DrainedZone {
  */
 export type ClusterMode = 'production' | 'trial' | 'replaced'
 
-/** How a cluster is related to the others that were made from its data, or it from theirs. */
+/** A cluster's relationship to the clusters it was restored from or replaced by. */
 export interface Lineage {
   readonly mode: ClusterMode
   /** The ids of the clusters from which it descends by restores, the oldest first. */
@@ -268,7 +268,7 @@ export interface TenantSplit extends Split {
   readonly changedEpoch: number
 }
 
-/** Keeps the slots of a tenant in some sets. */
+/** Confines a tenant's slots to specific sets. */
 export interface Placement {
   readonly tenant: string
   /** The ids of the sets, ascending. There is at least one. */
@@ -357,14 +357,14 @@ export interface RouterEntry extends ReplicaEntry {
 }
 
 /**
- * Node id → peer address of the nodes that the cluster depends on. Replicas count also while they
+ * Node id → peer address of the nodes that the cluster depends on. Replicas count even while they
  * are down. A gateway or logic stays in the table after its node was retired, so it counts only
  * while it is not down.
  */
 export function nodesInUse({ arbiters, sets }: RoutingTable): Map<string, string> {
   const routers = sets.flatMap(set => set.routers)
   const all = sets.flatMap(set => [...set.routers, ...set.transfers, ...set.logics])
-  // Later entries take precedence: a running process has announced the present address.
+  // Later entries take precedence: a running process has announced the current address.
   const entries = [...arbiters, ...routers, ...all.filter(({ state }) => state !== 'down')]
   return new Map(entries.map(({ nodeId, address }) => [nodeId, address]))
 }

@@ -50,14 +50,14 @@ export function marksIn(stored: WitnessedMarks | undefined, clusterId: string): 
   return stored?.clusterId === clusterId ? stored.marks : []
 }
 
-/** Whether one of the marks proves all that `mark` does. */
+/** Whether one of the marks subsumes `mark`. */
 export function covers(marks: readonly SetMark[], { branch, index }: SetMark): boolean {
   return marks.some(known => known.branch === branch && known.index >= index)
 }
 
 /**
- * The stored marks with a further one. A mark never replaces that of another branch, because the
- * set may have lost that branch without knowing it yet.
+ * Adds a mark to the stored ones. A mark never replaces that of another branch, because the set may
+ * have lost that branch without knowing it yet.
  */
 export function withMark(
   stored: WitnessedMarks | undefined,

@@ -1,12 +1,12 @@
-/** Limits of the slots that move together. */
+/** Limits on the slots that move together. */
 export const batchLimits = {
   /** The size of the rows of all slots in a batch. Users wait while these are copied. */
   sizeBytes: 64 * 1024,
   /** A slot with more bytes than this is not measured further, and moves alone. */
   largeBytes: 32 * 1024,
-  /** The limit of the slots with conversations. Each needs requests of its own. */
+  /** Maximum slots with conversations per batch. Each needs its own requests. */
   slotsWithSessions: 16,
-  /** The limit of the slots without data of users. They never share a batch with other slots. */
+  /** Maximum slots without user data per batch. They never share a batch with other slots. */
   emptySlots: 4_096
 } as const
 

@@ -60,7 +60,7 @@ const unserved = new Set<ErrorCode>([
   'DISK_NEARLY_FULL'
 ])
 
-/** Notes the effect of a request to a set that has succeeded. A new kind counts as a change. */
+/** Records the effect of a request to a set that has succeeded. A new kind counts as a change. */
 export function noteEffect(meter: WorkMeter, kind: KindName, payload: unknown): void {
   if (kind === 'RECORDS_WRITE') meter.effect ??= 'records'
   else if (!withoutEffect.has(kind) || carriesChange(kind, payload)) meter.effect = 'data'
@@ -77,7 +77,7 @@ function carriesChange(kind: KindName, payload: unknown): boolean {
  * The error that a caller gets when a step fails after earlier steps have had an effect. An error
  * with the outcome `not-done` must not follow one (ADR 310):
  *
- * - A temporary refusal invites a blind retry, so it becomes TIMEOUT.
+ * - A transient error invites a blind retry, so it becomes TIMEOUT.
  * - A final one keeps its code, which explains it, and gets the fact `hasEffect`.
  *
  * An operation that has written only records undoes them when it refuses its caller, so its own

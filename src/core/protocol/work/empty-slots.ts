@@ -4,15 +4,15 @@ import type { PayloadOf } from '../packets/kinds.ts'
 const pauseRequests = 64
 
 /**
- * Lets a visit of all slots skip those without the rows that it looks for. A router that answers
- * NAMES or USER_ROOMS for one slot can also scan its next slots.
+ * Lets a scan over all slots skip those with no matching rows. A router that answers NAMES or
+ * USER_ROOMS for one slot can also scan its next slots.
  */
 export class EmptySlots {
   /** Slot → whether it was empty. */
   readonly #scanned = new Map<number, boolean>()
   #pausedRequests = 0
 
-  /** Whether the owner of the slot has found nothing in it since the visit began. */
+  /** Whether the owner of the slot has found nothing in it since the scan began. */
   has(slot: number): boolean {
     return this.#scanned.get(slot) === true
   }

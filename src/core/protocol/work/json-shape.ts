@@ -1,7 +1,7 @@
 import { RingsetError } from '#base/errors.ts'
 import { endOfString } from '#base/parse-json.ts'
 
-/** Bounds of the structure of a document. The key of an object is not a value. */
+/** Structural limits of a document. Object keys do not count as values. */
 export interface ShapeLimits {
   readonly values: number
   readonly depth: number
@@ -9,7 +9,7 @@ export interface ShapeLimits {
 
 const quote = 0x22
 const comma = 0x2c
-/** With this bit, a bracket is a brace. */
+/** Setting this ASCII bit turns a bracket into a brace. */
 const braceBit = 0x20
 const openBrace = 0x7b
 const closeBrace = 0x7d

@@ -1,13 +1,13 @@
 /*
- * The work that a request causes is counted by the layers that do it, and is charged to the budget
- * of its user (ADR 310). Its unit is the byte: the work to pass one byte of a message to a reader.
+ * The work that a request causes is counted by the layers that do it, and is charged to its user's
+ * budget (ADR 310). Its unit is the byte: the work to pass one byte of a message to a reader.
  */
 
-/** The prices of work, in bytes. */
+/** The cost of each kind of work, expressed in bytes. */
 export const prices = {
-  /** A request to a set, with its way back. */
+  /** One round trip to a set. */
   request: 512,
-  /** A number, a text, a list or a structure that is decoded or encoded, without its bytes. */
+  /** Encoding or decoding one number, string, list or struct, excluding its bytes. */
   value: 32,
   /** A value in a request that is not a packet. It is also checked and converted. */
   requestValue: 176,
@@ -18,16 +18,16 @@ export const prices = {
   cachedRow: 4,
   /** A row that a command writes. */
   writtenRow: 128,
-  /** Each byte of the memory of a row, when all of it is processed, and when it is only used. */
+  /** Per byte of a row in memory: when the whole row is processed, and when it is only accessed. */
   convertedByte: 1 / 8,
   cachedByte: 1 / 64,
   /** A step of a long read, in addition to its rows. */
   step: 8,
-  /** A query of the archive, without its answer. */
+  /** An archive query, excluding its result. */
   archiveQuery: 32 * 1024,
   /** A value in the content of a message, which the ports of its readers convert later. */
   contentValue: 128,
-  /** A user whom a change of a group names. The sets of all members process the change later. */
+  /** A user named in a group change. The sets of all members process the change later. */
   namedMember: 4 * 1024,
   /** A character of the title or description of a group, which searches split into words. */
   searchedCharacter: 64,
@@ -42,7 +42,7 @@ export const prices = {
 /** What requests have changed: only records of services, or also other data. */
 export type Effect = 'records' | 'data'
 
-/** Adds up work. */
+/** Accumulates the cost of work. */
 export interface WorkMeter {
   bytes: number
   /** Undefined while no request has changed anything. */

@@ -12,7 +12,7 @@
  *
  * Invariants:
  * - A peer whose log has diverged is a *rival*. A replica with a rival *halts*: it keeps its log
- *   and processes no Raft message, also after a restart.
+ *   and processes no Raft message, even after a restart.
  * - It continues only when each rival has shown a compatible log, or when an operator has
  *   *refounded* the group, that is, chosen one history (refounding.ts).
  * - An *idle* log has only elections and housekeeping since the fork. Peers with such logs are
@@ -31,14 +31,14 @@ export interface GuardPorts {
   readonly id: ReplicaId
   readonly own: OwnLineage
   readonly log: Log
-  /** The rivals that the replica had when it last stopped. */
+  /** The peers with diverged logs (rivals) that were known when the replica last stopped. */
   readonly rivals: readonly ReplicaId[]
   /** The other members of the group. */
   peers(): readonly ReplicaId[]
   membership(): Membership
   term(): number
   send(message: RaftMessage): void
-  /** The rivals have changed. The replica must store them, and neither lead nor follow with any. */
+  /** Called when the rivals change. The replica must persist them and halt while any exist. */
   onRivals(rivals: readonly ReplicaId[]): void
   /** The log belongs to an abandoned history. The replica must wait for a leader to replace it. */
   onSuperseded(): void
@@ -175,7 +175,7 @@ export class LineageGuard {
     return isIdle(own, other) && other.commit > commonIndex(own, other)
   }
 
-  /** Whether a message of a peer that is not a rival can do no harm. */
+  /** Whether it is safe to process a message from a peer that is not a rival. */
   #isSafe(message: RaftMessage, other: LogLineage): boolean {
     const { own, term } = this.#ports
     if (other.refoundedAt < this.#newestRefounding()) return isRequestForHealing(message)

@@ -5,7 +5,7 @@
  *
  * So each leader begins a *branch* of the log, by putting a random id into the first entry of its
  * term. The list of its branches is the *lineage* of a log. Two lineages show exactly where their
- * logs part, even after both logs were compacted. PostgreSQL's timeline history is the model.
+ * logs diverge, even after both logs were compacted. PostgreSQL's timeline history is the model.
  *
  * This file compares lineages, and `LineageGuard` acts on the result. docs/internals/lineage.md
  * describes the whole design.

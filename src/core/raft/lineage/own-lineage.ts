@@ -39,7 +39,7 @@ export class OwnLineage implements LogLineage {
   refoundedAt = 0
   /** The id of the last branch; 0 if there is none. */
   branch = 0
-  /** An upper bound, because the entries that were compacted before the start are unknown. */
+  /** This is an upper bound, because entries compacted before startup are unknown. */
   lastChangeIndex = 0
   readonly #machine: StateMachine
 
@@ -47,7 +47,7 @@ export class OwnLineage implements LogLineage {
     this.#machine = machine
   }
 
-  /** Reads the lineage from a store, at the start and whenever its log was replaced. */
+  /** Reads the lineage from a store, at startup and whenever its log is replaced. */
   load(store: GroupStore, { applied, commit }: { applied: number; commit: number }): void {
     const row = store.getState(rowKey)
     const stored = row && decodeRow(rowFormat, row)
@@ -61,7 +61,7 @@ export class OwnLineage implements LogLineage {
     }
   }
 
-  /** Follows a write to the log. The entries replace any others from their first index on. */
+  /** Tracks a write to the log. The entries replace any others from their first index on. */
   append(entries: readonly LogEntry[]): void {
     for (const entry of entries) {
       const { index, term } = entry
@@ -86,7 +86,7 @@ export class OwnLineage implements LogLineage {
     rows.put(rowKey, encodeRow(rowFormat, { branches, refoundedAt: this.refoundedAt }))
   }
 
-  /** The present state, which later changes of the log do not affect. */
+  /** Returns a copy that is unaffected by later log changes. */
   copy(): LogLineage & { lastChangeIndex: number } {
     const { branches, commit, lastIndex, refoundedAt, lastChangeIndex } = this
     return { branches, commit, lastIndex, refoundedAt, lastChangeIndex }

@@ -1,7 +1,7 @@
 import type { RaftStatus } from '../raft-api.ts'
 import { entryKinds, type LogEntry, type ReplicaId } from '../types.ts'
 
-/** An operator's order to continue a group from the log of one replica, and abandon all others. */
+/** An operator command to rebuild a group from one replica's log, abandoning all other logs. */
 export interface Refounding {
   /** The replicas that stay in the group. A snapshot replaces their logs. */
   readonly learners: readonly ReplicaId[]

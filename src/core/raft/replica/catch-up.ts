@@ -20,7 +20,7 @@ export class CatchUps {
   readonly #peers = new Map<ReplicaId, CatchUp>()
 
   /**
-   * Begins without followers.
+   * Creates an empty tracker.
    * @param match the index up to which a follower is known to hold the log.
    */
   constructor(match: (peer: ReplicaId) => number) {

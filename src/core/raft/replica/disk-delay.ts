@@ -17,7 +17,7 @@ export class DiskDelay {
 
   /**
    * Records the duration of a synced write.
-   * @param writeMs from its start to its end, with its wait for earlier writes.
+   * @param writeMs total latency, including time queued behind earlier writes.
    */
   synced(writeMs: number): void {
     const repeatedMs = Math.min(writeMs, this.#lastMs)

@@ -7,8 +7,8 @@ import type { ReplicaId } from '../types.ts'
 const roundTripsPerTimeout = 4
 const factorMax = 8
 /**
- * The timeout covers the queue of a link this many times, because single messages wait several
- * times as long as the queue that is measured.
+ * The timeout covers this multiple of a link's queueing delay, because individual messages can wait
+ * several times longer than the measured delay.
  */
 const queuesPerTimeout = 4
 const queueFactorMax = 32
@@ -19,17 +19,14 @@ const checkEveryMs = 500
  * other data on a slow link. Timeouts that suit a local network would depose healthy leaders there.
  */
 export class Distance {
-  /** The factor by which the election timeout and the check of the quorum are lengthened. */
+  /** Multiplier for the election timeout and the check-quorum interval. */
   factor = 1
   /** The round trip to the farthest voter. */
   roundTripMs = 0
   checkAtMs = 0
   readonly #electionMs: number
   readonly #measure: (id: ReplicaId) => number | undefined
-  /**
-   * The last round trip to each voter. It stays while a voter is down, because an election may
-   * follow.
-   */
+  /** The last round-trip time to each voter, kept while it is down in case of an election. */
   #known = new Map<ReplicaId, number>()
 
   constructor(electionMs: number, measure: (id: ReplicaId) => number | undefined) {
@@ -38,7 +35,7 @@ export class Distance {
   }
 
   /**
-   * Computes `factor` again. The replica calls this from `checkAtMs` on.
+   * Recomputes `factor`. The replica calls this from `checkAtMs` on.
    * @param queueMs see `LinkWindow.queueMs`.
    */
   check(nowMs: number, voters: readonly ReplicaId[], queueMs = 0): void {

@@ -32,11 +32,11 @@ const pauseMs = 500
 const changedHeldMs = 10_000
 const changedHeldMax = 2_048
 /**
- * The index of entries that changed no row is written with the next change, or after this many of
- * them.
+ * Entries that change no rows advance the stored applied index only with the next row change, or
+ * once this many have accumulated.
  */
 const emptyEntriesMax = 1_000
-/** The rows that one turn encodes. That is about a millisecond of work. */
+/** Rows encoded per event loop turn: about a millisecond of work. */
 const encodedAtOnce = 256
 /**
  * The encoding of one write takes at most this many turns. A busy process has long turns, and must
@@ -53,16 +53,16 @@ interface Reader {
   readonly prefix: string | undefined
 }
 
-/** A write that the store prepares. It has all rows as of this index. */
+/** A write that the store is preparing. It contains all rows as of this index. */
 interface Prepared {
   readonly applied: number
   readonly readers: readonly Reader[]
   isReady: boolean
 }
 
-/** The row changes of applied entries that the database does not have yet. */
+/** Write-back buffer for row changes that are applied but not yet in the database. */
 export class HeldRows implements Rows {
-  /** The rows that were read in advance. All reads of the store go through it. */
+  /** The read-ahead cache. All store reads go through it. */
   readonly ahead: ReadAhead
   readonly #store: GroupStore
   readonly #wake: () => void
@@ -81,7 +81,7 @@ export class HeldRows implements Rows {
   #changedMs: number
   #addedBytes = 0
   #writtenApplied: number
-  /** The newest applied index, and since when it is known. */
+  /** The latest applied index, and when it was first seen. */
   #applied: number
   #appliedMs: number
 

@@ -40,7 +40,7 @@ export class PendingProposals {
   }
 
   /**
-   * Ends the pending proposals with an unknown outcome.
+   * Completes the pending proposals with an unknown outcome.
    * @param but keep those of this term, in which the replica leads.
    */
   lose(but: number | undefined): void {

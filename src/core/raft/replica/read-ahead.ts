@@ -21,15 +21,12 @@ export const ready: Readiness = { isReady: true }
  * depend on another row, as that of a member's connections depends on the roster.
  */
 const roundsMax = 4
-/** With this many keys for the next round, further work reads its rows itself. */
+/** Maximum number of keys per round. Beyond it, callers read their rows synchronously. */
 const wantedKeysMax = 16_384
-/** The rows that were read are kept in two generations. A generation ends at this size. */
+/** Prefetched rows are cached in two generations, which rotate at this size. */
 const generationBytes = 512 * 1024
 const rowOverheadBytes = 200
-/**
- * An attempt is ended by throwing this. It is not an `Error`, whose stack would cost more than the
- * read.
- */
+/** Thrown to abort an attempt. It is not an `Error`, whose stack would cost more than the read. */
 const notInMemory = Symbol('not in memory')
 
 /**
@@ -55,7 +52,7 @@ export class ReadAhead {
   #isIncomplete = false
 
   /**
-   * Begins with no rows in memory.
+   * Creates an empty cache.
    * @param wake reports that a round has ended, and that `submit` must be called soon.
    */
   constructor(store: Store, wake: () => void) {
@@ -65,7 +62,7 @@ export class ReadAhead {
 
   /**
    * Reads a row from memory, or else from the store. The row must not have changed since the store
-   * has got it.
+   * has received it.
    */
   get(key: string): Buffer | undefined {
     const row = this.#young.get(key) ?? this.#old.get(key)
@@ -77,7 +74,7 @@ export class ReadAhead {
     throw notInMemory
   }
 
-  /** Discards what was read of a row, because the row has changed. */
+  /** Invalidates the prefetched value of a row that has changed. */
   forget(key: string): void {
     this.#young.delete(key)
     this.#old.delete(key)
@@ -85,7 +82,7 @@ export class ReadAhead {
     this.#reading?.delete(key)
   }
 
-  /** Discards everything that was read, because all rows were replaced. */
+  /** Clears the cache after all rows have been replaced. */
   reset(): void {
     this.#young.clear()
     this.#old.clear()
@@ -148,8 +145,8 @@ export class ReadAhead {
   }
 
   /**
-   * An attempt ignores all errors. The code that needs the rows meets them again, and can answer
-   * its request.
+   * Runs an attempt, ignoring errors. The real read will hit the same error and can report it to
+   * its caller.
    */
   readonly #attempt: Attempt = read => {
     try {

@@ -7,8 +7,8 @@ import type { RaftState } from '../state.ts'
 const turnElections = 120
 
 /*
- * A replica with damaged files has to discard its copy to be healed, and counts for no majority
- * until then. So the leader permits one replica at a time, and only while the others are a
+ * A replica with damaged files has to discard its copy to be healed, and does not count toward a
+ * quorum until then. So the leader permits one replica at a time, and only while the others are a
  * majority. Heartbeats announce whose turn it is during the first half of the turn; in the second
  * half the replica leaves. At the next turn the leader sees whether it is down, in quarantine, or
  * healed. A new leader waits for one turn, because the previous one may have given permission.

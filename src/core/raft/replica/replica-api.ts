@@ -9,7 +9,7 @@ import type { GroupStore, RowPage, RowRange, SnapshotSource } from './store.ts'
 import type { TrimLimits } from './trim.ts'
 
 /**
- * How a proposal has ended. `results` has one result of the state machine for each command of the
+ * The outcome of a proposal. `results` has one result of the state machine for each command of the
  * entry. After `lost`, the outcome is unknown, because the leadership has changed.
  */
 export type ProposeOutcome = { readonly results: readonly unknown[] } | 'lost'
@@ -64,7 +64,7 @@ export interface ReplicaOptions {
    * such as the end of a disk write.
    */
   wake(): void
-  /** The replica began or ceased to lead and serve requests (see `leading`). */
+  /** Called when the replica starts or stops serving as leader (see `leading`). */
   onLeadership?(leading: boolean): void
 }
 
@@ -72,7 +72,7 @@ export interface LineageStatus extends LogLineage {
   readonly lastChangeIndex: number
   /** The peers whose logs have diverged from this one, and that halt the replica. */
   readonly rivals: readonly ReplicaId[]
-  /** The replica may have lost data, and takes no part until a leader has healed it. */
+  /** The replica may have lost data, and does not participate until a leader has healed it. */
   readonly needsHealing: boolean
 }
 
@@ -93,7 +93,7 @@ export interface ReplicaApi {
   status(): RaftStatus
   lineage(): LineageStatus
   stability(): Stability
-  /** Reads a row. It has the effects of all entries that were applied so far. */
+  /** Reads a row, reflecting all entries applied so far. */
   getRow(key: string): Buffer | undefined
   /**
    * A page of rows with everything applied before the call; `done` runs in a later turn, after
@@ -114,7 +114,7 @@ export interface ReplicaApi {
    */
   openSnapshot(done: (source: SnapshotSource | undefined) => void, isLocal?: boolean): void
   /**
-   * Proposes one entry with `data`. After a refusal there was no effect and `done` is never called.
+   * Proposes one entry with `data`. A rejected proposal has no effect, and `done` is never called.
    * Otherwise `done` is called exactly once, in a later `flush`.
    */
   propose(data: Buffer, done: (outcome: ProposeOutcome) => void): Refusal | undefined
@@ -131,31 +131,31 @@ export interface ReplicaApi {
   /** The round trip to the farthest voter; 0 while it is unknown. */
   roundTripMs(): number
   /**
-   * Begins to pass the leadership to another voter.
+   * Starts transferring leadership to another voter.
    * @param to by default the voter that lacks the fewest entries, preferably one that accepts
    * leadership.
    */
   handOverLeadership(to?: ReplicaId): Refusal | undefined
   /**
-   * Ends the term of the leader without its help, if it is one of the avoided replicas, and the
-   * others that are reachable are a majority. Otherwise it has no effect.
+   * Forces an election if the leader is one of the replicas to avoid and the other reachable
+   * replicas form a majority. Otherwise does nothing.
    */
   replaceLeader(isAvoided: (id: ReplicaId) => boolean): void
   /**
-   * Starts a membership change; `status().changing` is true until it is complete. After a refusal
-   * there was no effect.
+   * Starts a membership change; `status().changing` is true until it is complete. A rejected change
+   * has no effect.
    */
   changeMembers(target: MembershipTarget): Refusal | undefined
   /**
    * The group has lost its majority permanently and is abandoned. This replica applies all entries
-   * of its log and no longer takes part. Once this returns true, its rows never change again. Call
-   * it repeatedly until then, and again after a restart.
+   * of its log and no longer participates. Once this returns true, its rows never change again.
+   * Call it repeatedly until then, and again after a restart.
    */
   abandon(): boolean
   /**
-   * Continues the group with this replica's log, and with this replica as its only voter. All other
+   * Rebuilds the group from this replica's log, and with this replica as its only voter. All other
    * logs are abandoned. `done` is called when the change is durable.
-   * @returns false, without an effect, while the log is being replaced.
+   * @returns false, with no effect, while the log is being replaced.
    */
   refound(refounding: Refounding, done: () => void): boolean
   step(message: RaftMessage): void
@@ -171,7 +171,7 @@ export interface ReplicaApi {
 }
 
 export interface Stability {
-  /** Changes of the term in the last five minutes. */
+  /** Number of term changes in the last five minutes. */
   readonly recentElections: number
   /**
    * The factor by which the election timeout is lengthened. It is above 1 while the process is

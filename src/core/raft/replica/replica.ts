@@ -227,7 +227,7 @@ class Replica implements ReplicaApi {
     })
   }
 
-  /** Continues like a replica with an empty disk, but keeps the term and the vote. */
+  /** Discards the log as if the disk were empty, but keeps the term and vote. */
   #discardLog(leader: ReplicaId): void {
     if (this.#replacesLog || this.#appending > 0) return
     const { bootstrap, log } = this.#options
@@ -429,7 +429,7 @@ class Replica implements ReplicaApi {
     this.#trimmer.reset(index)
   }
 
-  /** Whether the replica takes no part in its group at present. */
+  /** Whether the replica is currently withdrawn from its group. */
   get #isWithdrawn(): boolean {
     return this.#abandoned || this.#refounding !== undefined || this.#guard.rivals.length > 0
   }

@@ -9,7 +9,7 @@ import type { Codec } from '#base/fields.ts'
 export type RowFormat = { readonly name: string } & (
   | { readonly version: 1 }
   | {
-      /** The present version of the format, from 2 to 255. */
+      /** The current version of the format, from 2 to 255. */
       readonly version: number
       /**
        * Converts the content of a row to the next version. It runs whenever an older row is read,

@@ -47,7 +47,7 @@ export class SnapshotReceiver {
    */
   #neededBytes = 0
   #waitsForRoom = false
-  /** The snapshot whose chunk waits for the disk. The answer to that chunk also serves queries. */
+  /** The snapshot whose chunk is being written. That chunk's response also answers queries. */
   #storing: number | undefined
   /** The switch is being written to the disk and is not durable yet. */
   finishing = false
@@ -155,8 +155,7 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Answers a chunk that the store has taken. The answer waits for that, so that at most one chunk
-   * waits for the disk.
+   * Acknowledges a chunk once the store has accepted it, so at most one chunk is queued for disk.
    */
   #onStored(message: Chunk): void {
     if (message.snapshotId !== this.#snapshotId) return

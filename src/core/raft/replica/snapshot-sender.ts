@@ -30,8 +30,8 @@ const queryTicks = 30
  */
 const giveUpTicks = { first: 500, later: 3_000 }
 /**
- * Number of answers to one chunk that ask for it again, or for an earlier one, before the sender
- * cancels the stream. Late answers look the same.
+ * How many responses may request the current or an earlier chunk before the sender cancels the
+ * stream. Delayed responses are indistinguishable from such requests.
  */
 const doubtsMax = 6
 const noData = Buffer.alloc(0)
@@ -58,7 +58,7 @@ interface Stream {
  * Streams snapshots to followers that are behind the start of the log. Each follower gets one chunk
  * at a time, and can resume by chunk number.
  *
- * A chunk without an answer may still be on its way, so a timeout never repeats it. The sender
+ * A chunk without an answer may still be on its way, so a timeout never retransmits it. The sender
  * queries the follower instead, with an empty chunk whose number the follower cannot accept. The
  * query travels behind the chunk, so a follower that still asks for the chunk has not received it.
  */
@@ -178,8 +178,7 @@ export class SnapshotSender {
       // A follower that has all chunks, but crashed before it switched, needs the last one again.
       this.#sendChunk(message.from, stream)
     } else {
-      // This may be a late answer to an earlier chunk, so the sender asks before it repeats
-      // anything.
+      // This may be a late response to an earlier chunk, so query before retransmitting.
       this.#query(message.from, stream)
     }
   }

@@ -2,9 +2,9 @@
 const stallCount = 5
 const stallWindowMs = 30_000
 const factorMax = 8
-/** The factor is halved after each such time without starvation. */
+/** The factor is halved after each interval of this length without starvation. */
 const recoveryMs = 15_000
-/** `recentElections` counts the changes of the term within this time. */
+/** The window over which `recentElections` counts term changes. */
 const electionWindowMs = 300_000
 const electionsKept = 1_000
 
@@ -15,10 +15,7 @@ const electionsKept = 1_000
  * replaces a starved leader.
  */
 export class Starvation {
-  /**
-   * The factor by which the election timeout and the check of the quorum are lengthened: 1, 2, 4 or
-   * 8.
-   */
+  /** Multiplier for the election timeout and the check-quorum interval: 1, 2, 4 or 8. */
   factor = 1
   readonly #stallMs: number
   readonly #stallsAtMs: number[] = []
@@ -26,7 +23,7 @@ export class Starvation {
   #tickAtMs: number
   #recoversAtMs = 0
 
-  /** Begins with the factor 1. @param stallMs a longer time between two ticks is a stall. */
+  /** Starts with a factor of 1. @param stallMs a longer time between two ticks is a stall. */
   constructor(nowMs: number, stallMs: number) {
     this.#tickAtMs = nowMs
     this.#stallMs = stallMs

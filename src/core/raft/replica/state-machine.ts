@@ -19,14 +19,11 @@ export interface Rows {
   delete(key: string): void
 }
 
-/**
- * Runs a function that reads rows and changes none. It ends the function at the first row that is
- * not in memory, and returns undefined then.
- */
+/** Runs a read-only function. Aborts it and returns undefined at the first row not in memory. */
 export type Attempt = <T>(read: () => T) => T | undefined
 
 /**
- * Names the rows that some work will need, by attempting its reads. Reads that do not depend on
+ * Discovers the rows that some work will need, by attempting its reads. Reads that do not depend on
  * each other belong in separate attempts, so that they share a round. It runs after each round.
  */
 export type ReadPlan = (attempt: Attempt) => void

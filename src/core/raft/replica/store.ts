@@ -1,7 +1,7 @@
 import type { HardState, LogEntry, Membership, SnapshotMeta, StandingRecord } from '../types.ts'
 
 /**
- * What a replica needs of its disk. One store serves one group; the stores of one process share a
+ * A replica's storage interface. One store serves one group; the stores of one process share a
  * database and its synced writes. Reads of the log are synchronous and include all earlier writes,
  * durable or not. Reads of rows may lack the rows of a write until its `done` is called.
  */
@@ -20,7 +20,7 @@ export interface GroupStore {
 
   // State machine rows. Keys compare by their UTF-8 bytes.
   getState(key: string): Buffer | undefined
-  /** Whether the store knows without its disk that `getState` finds nothing. */
+  /** Whether the store can tell, without disk I/O, that `getState` would find nothing. */
   isAbsent(key: string): boolean
   /**
    * Reads several rows like `getState`, but off the event loop. The result is undefined if any row
@@ -37,7 +37,7 @@ export interface GroupStore {
   prepareRows(rows: ReadonlyMap<string, Buffer | undefined>, done: () => void): boolean
   /**
    * Rows in order, as stored at the time of the call. `done` runs in a later turn, unless the
-   * process ends first.
+   * process exits first.
    */
   readRange(range: RowRange, done: (page: RowPage) => void): void
 
@@ -49,9 +49,8 @@ export interface GroupStore {
   write(write: GroupWrite, done: () => void): void
 
   /**
-   * The group is abandoned, and no replica has more data than this one. Restores the damaged
-   * remains if they are still set aside. From now on skips damaged rows instead of stopping the
-   * process.
+   * The group is abandoned, and no replica has more data than this one. Restores the damaged copy
+   * if it is still retained. From now on skips damaged rows instead of stopping the process.
    * @returns the applied index of the restored data.
    */
   salvage(): number | undefined
@@ -76,7 +75,7 @@ export interface GroupStore {
    * chunk, unless the install ends first.
    */
   installChunk(chunk: number, data: Buffer, done?: () => void): void
-  /** Drops the data received of an unfinished snapshot. */
+  /** Discards a partially received snapshot. */
   dropInstall(): void
   /**
    * Switches to the received snapshot, even if it precedes the log. No rows may be written until
@@ -111,7 +110,9 @@ export interface RecoveredGroup {
   readonly hardState: HardState
   /** Index of the last entry whose effects are in the rows. */
   readonly applied: number
-  /** The membership as of `applied`; undefined for a group that has never been started here. */
+  /**
+   * The membership as of `applied`; undefined for a group that has never been started on this node.
+   */
   readonly membership: Membership | undefined
   /**
    * Why the replica is in quarantine, as a text for the operator; undefined if the log and the rows
@@ -122,13 +123,13 @@ export interface RecoveredGroup {
   /** The record of `Vouching`, as it was last written; undefined if it never was. */
   readonly standing?: StandingRecord | undefined
   /**
-   * After damage, the log and rows match no leader's. They are set aside, and the store appears
+   * After damage, the log and rows match no leader's. They are moved aside, and the store appears
    * empty. The first entry or a complete snapshot replaces them.
    */
   readonly remains?: RemainsEnd | undefined
 }
 
-/** The end of the remains of a damaged copy. */
+/** The last log position of a retained damaged copy. */
 export interface RemainsEnd {
   readonly applied: number
   readonly lastIndex: number

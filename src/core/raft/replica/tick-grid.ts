@@ -1,6 +1,6 @@
 /**
- * The most ticks that are made up after a stall. libuv runs timers before it reads sockets, so
- * running all missed ticks would cause an election while heartbeats are waiting to be read.
+ * Maximum number of missed ticks replayed after a stall. libuv runs timers before it reads sockets,
+ * so running all missed ticks would cause an election while heartbeats are waiting to be read.
  */
 const catchUpTicksMax = 5
 

@@ -11,7 +11,7 @@ export interface TrimLimits {
  * of any size can complete while there is space, and a stalled one does not fill the disk.
  */
 const neededShare = 0.25
-/** The most entries that are kept for such followers. Each costs memory and start-up time. */
+/** Maximum number of entries retained for such followers. Each costs memory and start-up time. */
 const neededEntries = 10_000_000
 
 /**
@@ -28,7 +28,9 @@ export class LogTrimmer {
   #newBytes = 0
   #compacted = 0
 
-  /** Begins without marks. @param spareBytes returns the free disk space. */
+  /**
+   * Creates a trimmer with no recorded byte counts. @param spareBytes returns the free disk space.
+   */
   constructor(limits: TrimLimits, spareBytes = () => Number.POSITIVE_INFINITY) {
     this.#limits = limits
     this.#spareBytes = spareBytes

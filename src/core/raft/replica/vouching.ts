@@ -7,7 +7,7 @@
  * and its peers store it. A starting replica sends its mark as a *claim*, and a peer *vouches* for
  * it if it knows no later one.
  *
- * The invariant: a replica takes part (votes, campaigns and counts for commits) only if one of
+ * The invariant: a replica participates (votes, campaigns and counts for commits) only if one of
  * these holds. Until then replica.ts keeps it in quarantine (../quarantine.ts).
  * - It is `returning` with data, and a majority, itself included, has vouched for it.
  * - It is `new`, and was present at the group's *founding* with the same *incarnation*, a random
@@ -50,14 +50,14 @@ export interface VouchingPorts {
   readonly membership: Membership
   readonly random: Random
   readonly log: Log
-  /** The present membership. */
+  /** The current membership. */
   members(): Membership
   /** The highest index that a peer acknowledged to this replica in its term, while it leads. */
   acknowledged(peer: ReplicaId): number
   send(message: RaftMessage): void
-  /** Lets this replica take part from now on. */
+  /** Lets this replica participate from now on. */
   trust(): void
-  /** Keeps this replica from taking part until a leader has healed it. */
+  /** Keeps this replica from participating until a leader has healed it. */
   distrust(): void
 }
 
@@ -68,20 +68,15 @@ type ClaimAnswer = Extract<RaftMessage, { type: 'claimAnswer' }>
 const reportOnly = 0
 const nothing: DurableMark = { term: 0, lastTerm: 0, lastIndex: 0 }
 
-/**
- * Ticks between two claims of a replica that does not take part yet, and between two marks of one
- * that does.
- */
+/** Interval in ticks between a waiting replica's claims, and between a member's state reports. */
 const claimEveryTicks = 5
 const markEveryTicks = 50
 
-/** Makes the claims of one replica, and judges those of its peers. */
+/** Sends this replica's claims about its durable state, and verifies those of its peers. */
 export class Vouching {
   readonly #ports: VouchingPorts
   readonly #startMark: DurableMark
-  /**
-   * This random number binds answers to this start of the process, and to a round of the founding.
-   */
+  /** A nonce that binds responses to this process run and to one round of the founding. */
   #token: number
   readonly #peers = new Map<ReplicaId, PeerRecord>()
   #standing: Standing
@@ -96,11 +91,11 @@ export class Vouching {
   #claimTicks = claimEveryTicks
   #markTicks = 0
   /**
-   * Whether the data with which the replica has started still matters. It does not once a leader
-   * has healed the replica, or the replica was present at the founding.
+   * Whether the data found at startup still matters. It does not once a leader has healed the
+   * replica, or the replica was present at the founding.
    */
   #startMatters = true
-  /** Replicas that know no newer state of this one than it had at the start. */
+  /** Peers that have confirmed that this replica's startup state is not stale. */
   readonly #vouchers = new Map<ReplicaId, true>()
   /**
    * The new replicas with their incarnations, and those that confirmed that they were new when all
@@ -208,7 +203,7 @@ export class Vouching {
     this.#rivals = []
   }
 
-  /** Keeps this replica from taking part until a leader has healed it, also after a restart. */
+  /** Keeps this replica from participating until a leader has healed it, even after a restart. */
   awaitHealing(): void {
     this.#member = false
     this.#standing = 'waiting'
@@ -350,7 +345,7 @@ export class Vouching {
   }
 
   /**
-   * Records that this replica was present at the founding. It takes part once the record is
+   * Records that this replica was present at the founding. It participates once the record is
    * durable.
    */
   #join(): void {

@@ -3,7 +3,7 @@ import type { RoutingTable } from '#protocol/table/table.ts'
 
 export type KeyRefusal = 'malformed' | 'unknownTenant' | 'usedKey' | 'tooManyKeys'
 
-/** The table with a new key of the server API; the same object if it has the key. */
+/** Adds a server API key to the table. Returns the same object if the key already exists. */
 export function withKey(table: RoutingTable, key: ApiKey): RoutingTable | KeyRefusal {
   const { apiKeys = [], tenants } = table
   if (!validApiKey(key)) return 'malformed'
@@ -17,7 +17,8 @@ export function withKey(table: RoutingTable, key: ApiKey): RoutingTable | KeyRef
 }
 
 /**
- * Revokes a key. It is named by its hash, so a late retry cannot hit a new key of the same name.
+ * Revokes a key. It is identified by its hash, so a late retry cannot hit a new key of the same
+ * name.
  */
 export function withoutKey(table: RoutingTable, hash: string): RoutingTable {
   const { apiKeys = [] } = table

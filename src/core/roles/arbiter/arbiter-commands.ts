@@ -65,7 +65,7 @@ const replicas = list(
 )
 
 /**
- * A change of a set; see sets.ts. `clean`: its routers reported that the set is empty according to
+ * A change to a set; see sets.ts. `clean`: its routers reported that the set is empty according to
  * the table of `epoch`. Zone, weight (in hundredths) and the voters of its router group are used
  * only for `add`; for `lose`, `routers` is the replica with the remaining data.
  */
@@ -97,7 +97,7 @@ const layouts = {
   order: struct({ order: orderField }),
   /** Raises the feature level. A lower level is ignored. */
   level: struct({ level: uint() }),
-  /** Continues after a loss of the majority, from the newest known table; see recovery.ts. */
+  /** Recovers from quorum loss, starting from the newest known table; see recovery.ts. */
   recover: struct({ table: blob(tableLimits.encodedBytes), arbiters: replicas }),
   /** Replaces the cluster-wide settings, if the revision is the next version. */
   settings: struct({ revision: settingsRevision }),
@@ -111,12 +111,12 @@ const layouts = {
   /** A set has committed an entry of its own log. The table does not change. */
   mark: struct({ setId: text(idBytes), mark: setMark }),
   stable: struct({ changes: stableChanges }),
-  /** Ends a canary release, and stores that its version is rejected. */
+  /** Ends a canary release and marks its version as rejected. */
   reject: struct({
     version: text(versionBytes),
     services: list(text(idBytes), tableLimits.rejectedVersions)
   }),
-  /** Like `move`, for all of these slots or for none. */
+  /** Like `move`, but for several slots atomically. */
   moves: struct({ slots: list(uint()), to: text(idBytes) }),
   /** Like `endMove`, for each of these moves. */
   endMoves: struct({ moves: list(struct({ slot: uint(), epoch: uint() })), done: bool() }),
@@ -156,7 +156,7 @@ const commands = list(variant(layouts, numbers))
 export const commandTypes = Object.keys(layouts)
 export type ArbiterCommand = ValueOf<typeof commands>[number]
 
-/** The feature levels of the commands that version 3.0.0 does not know. */
+/** The feature level required by each command added after version 3.0.0. */
 export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
   logRevocations: featureLevels.revocationLog,
   copyRevocations: featureLevels.revocationLog,

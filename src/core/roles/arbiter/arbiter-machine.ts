@@ -60,7 +60,7 @@ import { withZoneChange } from './zones/zone-drains.ts'
 
 /**
  * `done`: the table is as the command requires (with or without a change). `replaced`: a newer
- * start of that process is known.
+ * incarnation of that process is known.
  */
 export type ArbiterResult =
   | 'done'
@@ -93,13 +93,13 @@ const bootsFormat = { name: 'boots', version: 1, codec: list(id48()) } as const
 const bootsKept = 8
 
 /**
- * Row with the highest replica number that a group has ever had; missing while its replicas are
- * those of the beginning.
+ * Row with the highest replica number that a group has ever had; absent while the group still has
+ * its initial replicas.
  */
 const highestRow = (setId: string): string => `${highestFormat.name}/${setId}`
 const highestFormat = { name: 'replicas', version: 1, codec: u8() } as const
 
-/** The commands that follow from reports of processes, which repeat them in every history. */
+/** Commands triggered by process reports, which the processes resend in every history. */
 const housekeeping: readonly ArbiterCommand['type'][] = [
   'announce',
   'down',
@@ -109,8 +109,9 @@ const housekeeping: readonly ArbiterCommand['type'][] = [
 ]
 
 /**
- * A snapshot of a sole arbiter can elect itself at any later time, and issue tables. So the group
- * skips this many epochs when it grows, and no node prefers those tables to its current one.
+ * A lone arbiter restored from a snapshot can elect itself at any later time, and issue tables. So
+ * the group skips this many epochs when it grows, and no node prefers those tables to its current
+ * one.
  */
 const epochsSkippedAtGrowth = 100_000
 

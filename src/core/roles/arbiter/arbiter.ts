@@ -17,7 +17,7 @@
  * - Only committed tables are published, and the leader has at most one proposal in flight.
  * - A timeout can mark a process down, but never changes the owner of a slot.
  * - A leader proposes no change while its process knows a newer table than its log has, because one
- *   epoch would get two contents. If that lasts (`LostState`), an operator must `recover`,
+ *   epoch would name two different tables. If that lasts (`LostState`), an operator must `recover`,
  *   unless the two tables differ only in the state of processes.
  */
 
@@ -90,29 +90,31 @@ export type ReplicaFactory = (
 export interface ArbiterOptions {
   readonly replica: ReplicaFactory
   readonly replicaId: number
-  /** The node of this arbiter, and the present address of its peer port. */
+  /** This arbiter's node and the current address of its peer port. */
   readonly identity: Pick<ReplicaEntry, 'nodeId' | 'address'>
   /** The arbiters of a new cluster. Later the table lists the arbiters. */
   readonly founders: readonly ReplicaEntry[]
   /**
    * The plan for the first table. Pass it only for a cluster that has never run: starting again at
-   * epoch 1 under an old cluster id would give its epochs a second content.
+   * epoch 1 under an old cluster id would reuse epochs for different tables.
    */
   readonly bootstrap?: BootstrapPlan | undefined
-  /** Interval of the announcements of each process. */
+  /** How often each process announces itself. */
   readonly announceMs: number
   /**
-   * A process without messages for this time is marked down, unless other nodes can reach it. At
+   * A process that is silent for this long is marked down, unless other nodes can reach it. At
    * least 2 × `announceMs`.
    */
   readonly downAfterMs: number
   /** The process's table keeper; it gets each applied table. */
   readonly keeper: TableKeeper
-  /** The highest feature level that the node knows. Default: that of this program. */
+  /** The highest feature level the node supports. Defaults to this release's level. */
   readonly knownLevel?: number | undefined
-  /** Whether the level rises only after `permitLevel`. Default: as soon as all nodes know it. */
+  /**
+   * Whether the level increases only after `permitLevel`. Default: as soon as all nodes know it.
+   */
   readonly holdsLevel?: boolean | undefined
-  /** Nodes that must know a level before the cluster gets it, besides those of the table. */
+  /** Nodes outside the table that must also support a level before the cluster adopts it. */
   readonly nodes?: readonly string[] | undefined
 }
 
@@ -339,13 +341,13 @@ export class Arbiter implements Role {
     return this.#lists(this.#options.replicaId)
   }
 
-  /** This arbiter leads, but nodes have a newer table than its log. It makes no changes. */
+  /** Whether this arbiter leads but its log is behind the nodes' table, which blocks changes. */
   get stateLost(): boolean {
     return this.#lostState.lost
   }
 
   /**
-   * Continues the group with this replica as its only voter, after the permanent loss of its
+   * Recovers the group with this replica as its only voter, after the permanent loss of its
    * majority or its state. `done` is called when that is durable. The caller must then flush the
    * arbiter. Throws ARBITERS_ALIVE, CHANGE_PENDING, and the errors of `judgeRecovery`.
    */
@@ -389,7 +391,7 @@ export class Arbiter implements Role {
     return table?.arbiters.some(entry => entry.replicaId === replicaId) ?? true
   }
 
-  /** Whether the table has another node or address for this arbiter. */
+  /** Whether the table lists a different node or address for this arbiter. */
   #hasMoved(): boolean {
     const { replicaId, identity } = this.#options
     const entry = this.#env.table().table?.arbiters.find(arbiter => arbiter.replicaId === replicaId)
@@ -552,7 +554,7 @@ export class Arbiter implements Role {
     for (const change of batch) this.#callers.refuse(change.caller, code, soonMs)
   }
 
-  /** The command of a change, and the one that logs its revocations in the same entry. */
+  /** Returns a change's command, plus one that logs its revocations in the same entry. */
   #commandsOf({ command, accessChanges }: Change): Change['command'][] {
     const table = this.#table()!
     const changes = accessChanges?.(table) ?? []
@@ -596,7 +598,7 @@ export class Arbiter implements Role {
     }
   }
 
-  /** Continues above the tables that the log lacks, if they differ only in process states. */
+  /** Skips the epochs missing from the log if their tables differ only in process states. */
   #skipIdleTables(): void {
     const own = this.#table()
     const { table, encoded } = this.#options.keeper.view()

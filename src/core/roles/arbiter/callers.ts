@@ -8,10 +8,7 @@ import type { ReplicaApi } from '#raft/replica/replica-api.ts'
 import type { ArbiterCommand } from './arbiter-commands.ts'
 import type { ArbiterResult } from './arbiter-machine.ts'
 
-/**
- * The origin of a change of the table: a process that announced itself, or a callback in this
- * process.
- */
+/** The origin of a table change: a process that announced itself, or a callback in this process. */
 export type Caller =
   | {
       readonly from: EndpointId
@@ -20,9 +17,9 @@ export type Caller =
     }
   | ((refusal: ErrorCode | undefined) => void)
 
-/** A change that waits for its entry, and its origin. */
+/** A change waiting to be logged, and its origin. */
 export interface Change {
-  /** What is changed, such as a process or a slot. Only the newest change of a subject waits. */
+  /** What is changed, such as a process or a slot. Only the latest change per subject is queued. */
   readonly subject: string
   readonly command: ArbiterCommand
   /** The permissions that the command changes if it is applied to this table. */

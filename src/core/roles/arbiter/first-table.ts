@@ -17,7 +17,7 @@ export interface SetPlan {
   readonly routers: readonly ReplicaEntry[]
 }
 
-/** Keys that get slots of their own. */
+/** A tenant of a new cluster, whose keys get dedicated slots. */
 export interface TenantPlan {
   readonly id: string
   readonly prefix: string
@@ -28,7 +28,7 @@ export interface TenantPlan {
 export interface BootstrapPlan {
   /**
    * 12 lowercase hex digits. By default each arbiter proposes a random one, and the first logged
-   * one counts.
+   * one wins.
    */
   readonly clusterId?: string
   readonly slotCount: number

@@ -1,13 +1,13 @@
 import type { GreyRule, RoutingTable } from '#protocol/table/table.ts'
 import { tableLimits, validGreyRule } from '#protocol/table/table-rules.ts'
 
-/** In an order to remove canary rules, this version selects all of them. */
+/** Wildcard version that makes a removal command match all canary rules. */
 const allVersions = ''
 
-/** Why a rule cannot be in the table. */
+/** Why a canary rule was rejected. */
 export type RuleRefusal = 'malformed' | 'full'
 
-/** The table with a rule, which replaces an earlier one for the same version. */
+/** Adds a canary rule to the table, replacing any earlier rule for the same version. */
 export function withRule(table: RoutingTable, rule: GreyRule): RoutingTable | RuleRefusal {
   if (!validGreyRule(rule)) return 'malformed'
   const others = table.grey.filter(({ version }) => version !== rule.version)
@@ -16,7 +16,7 @@ export function withRule(table: RoutingTable, rule: GreyRule): RoutingTable | Ru
   return { ...table, grey }
 }
 
-/** Removes the rule for a version, or for `allVersions`; the same object if there is none. */
+/** Removes the rule for a version, or for `allVersions`. Returns the same table if none matches. */
 export function withoutRules(table: RoutingTable, version: string): RoutingTable {
   const grey = table.grey.filter(rule => version !== allVersions && rule.version !== version)
   return grey.length === table.grey.length ? table : { ...table, grey }

@@ -8,8 +8,8 @@
  *
  * The suspect may be marked down if at least one observer cannot reach it, and such observers
  * together with the leader outnumber those that can or that may still answer. If there are no
- * observers, or none answers for long, the leader decides alone. An answer expires after a few
- * rounds, and applies to only one boot id, so it never counts against a restarted node.
+ * observers, or none answers for a long time, the leader decides alone. An answer expires after a
+ * few rounds, and applies to only one boot id, so it never counts against a restarted node.
  */
 
 import { getOrInsert } from '#base/collections/lookup.ts'
@@ -23,7 +23,7 @@ import { type KnownProcess, knownProcesses } from './processes.ts'
 
 /** Number of other nodes that are asked about one suspected node. */
 const observersAsked = 3
-/** Rounds of questions within `downAfterMs`. */
+/** Number of probe rounds per `downAfterMs`. */
 const roundsPerDownAfter = 6
 const shortestRoundMs = 50
 /** Number of rounds for which an answer is valid, unless the observer gives a newer one. */
@@ -36,7 +36,7 @@ const noAnswerFactor = 2
 
 /**
  * What the observers say about a suspect.
- * - `alone`: there are none, or none has answered for long.
+ * - `alone`: there are none, or none has answered for a long time.
  * - `open`: answers are pending.
  * - `heard`: another node can reach it.
  * - `silent`: other nodes cannot reach it either.
@@ -50,7 +50,7 @@ interface ObserverAnswer {
   waitUntilMs: number
 }
 
-/** One start of a node from which the leader gets no messages. */
+/** A node incarnation that the leader has stopped hearing from. */
 interface Suspect {
   readonly nodeId: string
   readonly bootId: number
@@ -60,7 +60,7 @@ interface Suspect {
   /** Number of other nodes that can be asked. */
   observers: number
   readonly answers: Map<string, ObserverAnswer>
-  /** It has been logged that another node can reach it. */
+  /** Whether the leader has already logged that another node can reach the suspect. */
   logged: boolean
 }
 
@@ -70,16 +70,16 @@ interface Question {
   readonly askedMs: number
 }
 
-/** The leader's current suspects, and the questions and answers about them. */
+/** Tracks the nodes that the leader suspects, and asks other nodes to probe them. */
 export class IndirectProbes {
   readonly #env: RoleEnv
   readonly #ownNode: string
   readonly #downAfterMs: number
   readonly #roundMs: number
   readonly #suspects = new Map<string, Suspect>()
-  /** The unanswered questions, by sequence number. They are dropped after a round. */
+  /** Outstanding probe requests by sequence number. They expire after one round. */
   readonly #questions = new Map<number, Question>()
-  /** Observers with an unanswered question: they are asked only if there are no others. */
+  /** Observers that left a request unanswered. They are used only as a last resort. */
   readonly #unresponsive = new Set<string>()
   #sequence = 0
 
@@ -97,7 +97,7 @@ export class IndirectProbes {
   }
 
   /**
-   * Updates the suspects, and sends the questions that are due.
+   * Updates the suspects, and sends the probe requests that are due.
    * @param suspected all processes that are suspected now.
    */
   attend(table: RoutingTable, suspected: readonly KnownProcess[], nowMs: number): void {

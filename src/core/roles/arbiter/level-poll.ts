@@ -6,9 +6,9 @@ import { nodesInUse, type RoutingTable } from '#protocol/table/table.ts'
 interface LevelPollOptions {
   /** The highest feature level that this process knows. */
   readonly knownLevel: number
-  /** Whether the level rises only as far as `permit` allows. */
+  /** Whether the level increases only as far as `permit` allows. */
   readonly holdsLevel: boolean
-  /** Nodes of the configuration. */
+  /** The nodes listed in the configuration. */
   readonly nodes: readonly string[]
   readonly roundMs: number
 }
@@ -19,9 +19,9 @@ const firstSequence = 2 ** 46
 const permittedRounds = 10
 
 /**
- * Finds the feature level that all nodes know. While the leader knows and may raise a higher level
- * than the cluster has, it asks every node in each round. Otherwise it sends nothing. Only the
- * answers of one round count, because a node may have been downgraded since an earlier one.
+ * Finds the feature level that all nodes support. While the leader supports a level above the
+ * cluster's and may raise it, it asks every node in each round. Otherwise it sends nothing. Only
+ * the answers of one round count, because a node may have been downgraded since an earlier one.
  */
 export class LevelPoll {
   readonly #env: RoleEnv
@@ -39,7 +39,7 @@ export class LevelPoll {
     this.#options = options
   }
 
-  /** Leadership has changed. */
+  /** Resets the poll after a leadership change. */
   reset(): void {
     this.#levels.clear()
     this.#sequence++
@@ -49,8 +49,8 @@ export class LevelPoll {
   }
 
   /**
-   * An operator finalizes the upgrade. The permission expires, so that a command which has failed
-   * does not take effect days later, when a missing node returns.
+   * Called when an operator finalizes the upgrade. The permission expires, so that a command which
+   * has failed does not take effect days later, when a missing node returns.
    */
   permit(level: number): void {
     this.#permittedLevel = level

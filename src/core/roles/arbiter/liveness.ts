@@ -1,19 +1,14 @@
 import { getOrInsert } from '#base/collections/lookup.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 
-/**
- * Other nodes are asked after this part of `downAfterMs`, so that they have answered when it is
- * over.
- */
+/** Indirect probes start after this fraction of `downAfterMs`, so they finish before it expires. */
 const suspectShare = 2 / 3
-/**
- * Number of changes of one process that may follow each other immediately before they are delayed.
- */
+/** Number of back-to-back table changes allowed for one process before it is throttled. */
 const changeBurst = 4
 
 interface Heard {
   lastMs: number
-  /** The process's node has refused a connection since: it has certainly stopped. */
+  /** Its node has since refused a connection, so the process is known to be down. */
   gone: boolean
   /**
    * A leaky bucket that damps a flapping process. Each table change for the process moves this time
@@ -29,7 +24,7 @@ interface Heard {
  * a new leader gives every process the full timeout.
  */
 export class Liveness {
-  /** The silence after which a process is overdue, and the spacing of a flapping one's changes. */
+  /** The failure timeout, and the interval between table changes for a flapping process. */
   readonly #downAfterMs: number
   readonly #heard = new Map<EndpointId, Heard>()
   #graceFromMs = 0
@@ -38,7 +33,7 @@ export class Liveness {
     this.#downAfterMs = downAfterMs
   }
 
-  /** Leadership begins: each process gets a full `downAfterMs`. */
+  /** Called on becoming leader. Gives each process a full `downAfterMs`. */
   begin(nowMs: number): void {
     this.#heard.clear()
     this.grace(nowMs)
@@ -78,16 +73,13 @@ export class Liveness {
     return entry?.gone === true || nowMs - lastMs >= leastMs
   }
 
-  /** The table changed because of this process. */
+  /** Records a table change caused by this process. */
   changed(endpoint: EndpointId, nowMs: number): void {
     const entry = this.#entry(endpoint)
     entry.changesPaidMs = Math.max(entry.changesPaidMs, nowMs) + this.#downAfterMs
   }
 
-  /**
-   * 0 when a change of this process may be proposed now, otherwise the delay for an unstable
-   * process.
-   */
+  /** How long a change for this process must wait because it is flapping; 0 if it need not. */
   changeWaitMs(endpoint: EndpointId, nowMs: number): number {
     const entry = this.#heard.get(endpoint)
     if (entry === undefined) return 0

@@ -21,7 +21,7 @@ export class LostState {
     return this.#lost
   }
 
-  /** The process has a newer table at present. */
+  /** Whether the process currently knows a newer table than this replica has applied. */
   get behind(): boolean {
     return this.#behindSinceMs !== undefined
   }

@@ -31,8 +31,8 @@ export type MoveRefusal =
   | 'full'
 
 /**
- * The table with a slot in a move to another set. Returns the same object when the slot is already
- * moving there, or already belongs to that set.
+ * Starts moving a slot to another set. Returns the same object when the slot is already moving
+ * there, or already belongs to that set.
  * @param epoch of the new table; it identifies the move.
  */
 export function withMove(
@@ -44,7 +44,7 @@ export function withMove(
   return withMoves(table, [slot], to, epoch)
 }
 
-/** Like `withMove`, for several slots: all of them, or none. */
+/** Like `withMove`, but for several slots atomically. */
 export function withMoves(
   table: RoutingTable,
   slots: readonly number[],
@@ -77,9 +77,9 @@ export function withMoves(
 export type MoveId = Pick<SlotMove, 'slot' | 'epoch'>
 
 /**
- * The table after the end of some moves. With `done` their slots belong to the target sets from
- * `nextEpoch` on; otherwise they keep their owners. Moves that are over already are skipped, and
- * the result is the same object if all are.
+ * Completes or cancels moves. With `done` their slots belong to the target sets from `nextEpoch`
+ * on; otherwise they keep their owners. Moves that have already finished are skipped, and the
+ * result is the same object if all have.
  */
 export function withMovesEnded(
   table: RoutingTable,

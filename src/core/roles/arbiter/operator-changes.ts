@@ -57,7 +57,7 @@ interface ChangePorts {
   /** The group has lost its state: no changes are allowed. */
   frozen(): boolean
   table(): RoutingTable | undefined
-  /** Replaces an earlier change of the same subject that still waits. */
+  /** Queues a change, replacing any queued change with the same subject. */
   enqueue(change: Change): Refused | undefined
 }
 
@@ -89,7 +89,7 @@ export class OperatorChanges {
   /** Takes, renews or releases the maintenance lease; `leaseHolder` then shows the result. */
   changeLease(change: LeaseChange, done: Done): void {
     const { id } = change.holder
-    // Restarting the time now keeps an expiry from following this renewal in the log.
+    // Restarting the timer now keeps an expiry from following this renewal in the log.
     if (!change.isRelease) this.#leaseExpiry.renew(id)
     const caller: Done = refusal => {
       if (refusal === undefined) this.#leaseExpiry.renew(id)
@@ -117,10 +117,7 @@ export class OperatorChanges {
     this.#submit(change, table => judgePlace(table, router, this.#ports.getRow))
   }
 
-  /**
-   * Starts the moves of all these slots to another set, or of none; the table shows when they are
-   * complete.
-   */
+  /** Atomically starts moving these slots to another set. The table shows when they finish. */
   move(slots: readonly number[], to: string, done: Done): void {
     const command: Change['command'] =
       slots.length === 1
@@ -147,7 +144,7 @@ export class OperatorChanges {
     this.#submit(change, table => withStableChanges(table, changes))
   }
 
-  /** Ends the canary release of a version of handlers, and stores that it is rejected. */
+  /** Ends the canary release of a handler version and marks the version as rejected. */
   reject({ version, services }: Rejection, done: Done): void {
     const command = { type: 'reject' as const, version, services: [...services] }
     const change = { subject: `order/grey/${version}`, command, caller: done }
@@ -168,7 +165,7 @@ export class OperatorChanges {
     this.#submit(change, table => withSettings(table, revision))
   }
 
-  /** Adds a key of the server API. */
+  /** Adds a server API key. */
   addKey(key: ApiKey, done: Done): void {
     const command: Change['command'] = { type: 'addKey', key: { ...key, scopes: [...key.scopes] } }
     const change = { subject: `add-key/${key.hash}`, command, caller: done }
@@ -190,7 +187,7 @@ export class OperatorChanges {
     this.#submit(change, table => withoutKey(table, hash))
   }
 
-  /** Stores revocation records of another history. */
+  /** Stores revocation records from another history. */
   copyRevocations(copies: readonly RevocationRecord[], done: Done): void {
     const records = copies.map(record => JSON.stringify(record))
     const logged = { atMs: Math.floor(this.#ports.wallMs()), records }
@@ -208,7 +205,7 @@ export class OperatorChanges {
 
   /**
    * Closes or opens slots, or signs many users out.
-   * @param beforeMs the original time of a sign-out that is repeated.
+   * @param beforeMs the original time of a replayed sign-out.
    */
   changeAccess(order: AccessOrder, done: Done, beforeMs = Number.POSITIVE_INFINITY): void {
     const command = {
@@ -286,7 +283,7 @@ export class OperatorChanges {
     })
   }
 
-  /** Continues sets with the histories that an operator has chosen. */
+  /** Resumes sets with the histories that an operator has chosen. */
   resume(order: ResumeOrder, done: Done): void {
     const change = { subject: 'resume', command: { type: 'resume', order }, caller: done } as const
     this.#submit(change, table => withResumed(table, order, table.epoch + 1))
@@ -304,8 +301,8 @@ export class OperatorChanges {
   }
 
   /**
-   * A router's report about moving slots. Only the new set may report that the data has arrived,
-   * only the old one that the move is stuck.
+   * Handles a router's report about moving slots. Only the new set may report that the data has
+   * arrived, only the old one that the move is stuck.
    */
   onReport(from: EndpointId, request: Packet<'MOVE_REPORT'>): void {
     const caller: Caller = { from, request, ok: 'MOVE_REPORT_OK' }
@@ -331,7 +328,7 @@ export class OperatorChanges {
 
   /**
    * Queues a change, unless a dry run shows that it is invalid or has no effect.
-   * @param next returns the table with the change, or the same object if it has it already.
+   * @param next returns the table with the change, or the same object if nothing changes.
    */
   #submit(
     change: Change & { readonly caller: Caller },

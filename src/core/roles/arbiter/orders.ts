@@ -22,14 +22,14 @@ import {
 } from './tenants/tenants.ts'
 
 /**
- * Orders of operators about users: which tenants exist, which sets serve a user or a tenant, and
- * which users get logics of a version.
+ * Operator commands that affect user routing: which tenants exist, which sets serve a user or a
+ * tenant, and which users are routed to a canary version.
  */
 export type Order =
   | ({ readonly type: 'pin'; readonly setId: string } & Pinned)
   | ({ readonly type: 'unpin' } & Pinned)
   | { readonly type: 'grey'; readonly rule: GreyRule }
-  /** With an empty `version`: all rules. */
+  /** An empty `version` matches all rules. */
   | { readonly type: 'ungrey'; readonly version: string }
   | TenantOrder
 
@@ -63,7 +63,7 @@ export const orderField = variant(
 ) as Field<Order>
 
 /**
- * The table after an order. Returns the same object when there is no change.
+ * Applies an operator command to the table. Returns the same object if nothing changes.
  * @param epoch of the new table.
  */
 export function withOrder(
@@ -91,7 +91,7 @@ export function withOrder(
   }
 }
 
-/** What an order is about. A later order replaces a waiting one with the same subject. */
+/** The key under which a command is queued. It replaces a queued command with the same key. */
 export function subjectOf(order: Order): string {
   switch (order.type) {
     case 'pin':

@@ -6,12 +6,12 @@ import { type MoveRefusal, withMoves } from './moves.ts'
 /** Why a uid or a tenant cannot be pinned. `pinned`: one of its slots is pinned to another set. */
 export type PinRefusal = MoveRefusal | 'malformed' | 'unknownTenant'
 
-/** The subject of a pin. */
+/** The user or tenant that a pin applies to. */
 export type Pinned = Pick<Pin, 'value'> & { readonly match: 'uid' | 'tenant' }
 
 /**
- * The table with the slot of a uid, or all slots of a tenant, pinned to a set. Slots of other sets
- * start to move there. Returns the same object when there is no change.
+ * Pins the slot of a uid, or all slots of a tenant, to a set. Slots of other sets start to move
+ * there. Returns the same object if nothing changes.
  * @param epoch of the new table.
  */
 export function withPin(
@@ -34,7 +34,7 @@ export function withPin(
   return { ...moved, pins: [...table.pins, pin].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)) }
 }
 
-/** The table without a pin; the same object when there is none. Slots stay, and moves continue. */
+/** Removes a pin without affecting slots or moves. Returns the same table if there is no pin. */
 export function withoutPin(table: RoutingTable, pinned: Pinned): RoutingTable {
   const pin = pinOf(table, pinned)
   return pin === undefined ? table : { ...table, pins: table.pins.filter(other => other !== pin) }

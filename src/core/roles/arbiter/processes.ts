@@ -15,17 +15,17 @@ import {
 } from '#protocol/table/table-rules.ts'
 import type { AnnouncedProcess } from './arbiter-commands.ts'
 
-/** Why an announced process cannot be in the table. */
+/** Why a process announcement was rejected. */
 export type AnnounceRefusal = 'malformed' | 'unknownSet' | 'unknownReplica' | 'full'
 
 const weightOfProcess = 1
 
-/** The endpoint of a process of the table. */
+/** The endpoint of a process listed in the table. */
 export function endpointOf(process: Pick<AnnouncedProcess, 'role' | 'id'>): EndpointId {
   return `${process.role}/${process.id}`
 }
 
-/** A process of the table, whatever its role. */
+/** A process of any role listed in the table. */
 export interface KnownProcess {
   readonly endpoint: EndpointId
   readonly setId: string
@@ -69,8 +69,8 @@ export function bootIdOf(table: RoutingTable, process: AnnouncedProcess): number
 }
 
 /**
- * The table with `process` as announced. Returns the same object when there is no change. The epoch
- * stays the same.
+ * Applies a process announcement to the table. Returns the same object if nothing changes. The
+ * epoch stays the same.
  */
 export function withAnnounced(
   table: RoutingTable,
@@ -98,7 +98,7 @@ export function withAnnounced(
 }
 
 /**
- * The table with the process marked down. Returns the same object if the process is missing, has
+ * Marks the process down in the table. Returns the same object if the process is missing, has
  * another boot id, or is down already.
  */
 export function withDown(table: RoutingTable, endpoint: EndpointId, bootId: number): RoutingTable {
@@ -174,7 +174,7 @@ function withEntry<K extends 'transfers' | 'logics'>(
   const entries = [...list, announced].sort((a, b) => (a.id < b.id ? -1 : 1))
   const sets = table.sets.map(other => {
     if (other === set) return { ...set, [listName]: entries }
-    // An id is unique in the cluster: a process that returns for another set leaves its old one.
+    // Ids are cluster-wide, so a process that rejoins in another set leaves its old one.
     const others: readonly ProcessEntry[] = other[listName]
     if (others.every(entry => entry.id !== announced.id)) return other
     return { ...other, [listName]: others.filter(entry => entry.id !== announced.id) }

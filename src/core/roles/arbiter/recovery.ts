@@ -3,10 +3,10 @@
  *
  * Raft cannot continue by itself then, but every node has a copy of the routing table. An operator
  * gives the newest copy to one arbiter, which restarts the group as its only voter
- * (`Arbiter.recover`). This file validates that order, and builds the first table after it.
+ * (`Arbiter.recover`). This file validates that command, and builds the first table after it.
  *
- * Nodes adopt only higher epochs, and one epoch must never have two contents. So the recovered
- * table continues far above every known epoch.
+ * Nodes adopt only higher epochs, and one epoch must never name two different tables. So the
+ * recovered table continues far above every known epoch.
  */
 
 import { RingsetError } from '#base/errors.ts'
@@ -18,11 +18,11 @@ import type { RaftStatus } from '#raft/raft-api.ts'
 
 /**
  * The lost arbiters may have issued tables that no reachable node has. A recovery skips their
- * epochs, so that no epoch gets a second content (E-3).
+ * epochs, so that no epoch is reused for a different table (E-3).
  */
 export const skippedEpochs = 1_000_000
 
-/** An operator's order to continue the arbiter group from one replica. */
+/** An operator command to recover the arbiter group from one replica. */
 export interface Recovery {
   /** The newest table of any node. */
   readonly table: RoutingTable
@@ -51,7 +51,7 @@ export function chosenTable(own: RoutingTable, newest: RoutingTable): RoutingTab
   }
 }
 
-/** A hash of what operators have decided in a table. The start of a process does not change it. */
+/** Hashes the operator-controlled parts of a table. Process restarts do not affect the hash. */
 export function decisionsHash(table: RoutingTable): number {
   const sets = table.sets.map(set => {
     const routers = set.routers.map(router => ({ ...router, bootId: 0, state: 'down' as const }))
@@ -69,7 +69,7 @@ export function recoveredTable(
 }
 
 /**
- * The content of the command for a recovery at the replica `own`. Throws WRONG_CLUSTER,
+ * Validates a recovery and builds its command for replica `own`. Throws WRONG_CLUSTER,
  * REPLICA_USED, REPLICA_UNKNOWN, USAGE.
  * @param known the table of the process, if it has one.
  */

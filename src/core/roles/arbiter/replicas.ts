@@ -12,10 +12,10 @@ export type PlaceRefusal =
   | 'lastReplica'
   | 'lostSet'
 
-/** Used instead of the id of a set for the group of the arbiters. */
+/** Pseudo set id that denotes the arbiter group. */
 export const arbiterGroupId = ''
 
-/** The highest number that the table lists for a group; 0 if there is none. */
+/** The highest replica number that the table lists for a group; 0 if there is none. */
 export function highestReplica(table: RoutingTable, setId: string): number {
   const listed: readonly ReplicaEntry[] | undefined =
     setId === arbiterGroupId ? table.arbiters : table.sets.find(({ id }) => id === setId)?.routers
@@ -23,8 +23,8 @@ export function highestReplica(table: RoutingTable, setId: string): number {
 }
 
 /**
- * The table with a replica placed as requested. Returns the same object when there is no change.
- * A new replica enters as a learner, with a number above all earlier ones.
+ * Adds, updates or removes a replica in the table. Returns the same object if nothing changes. A
+ * new replica enters as a learner, with a number above all earlier ones.
  *
  * @param highestEver the highest number that has ever left the table, 0 if unknown.
  */

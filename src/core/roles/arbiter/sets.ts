@@ -47,7 +47,7 @@ type SetNote =
   | { readonly state: 'leaving'; readonly epoch: number; readonly clean: boolean }
   | { readonly state: 'gone' }
 
-/** The effect of a change of sets. The table is the same object when it does not change. */
+/** The effect of a set change. The table is the same object when it does not change. */
 export interface JudgedSet {
   readonly table: RoutingTable
   /** The set's new note. Undefined keeps the stored one, and null deletes it. */
@@ -99,7 +99,7 @@ export function applySet(
 }
 
 /**
- * Makes the notes agree with a table that the log did not produce.
+ * Reconciles the stored set notes with a table that did not come from the log.
  * @param former the last table of the log, if any.
  */
 export function restoreNotes(
@@ -161,7 +161,9 @@ function added(
   return { table: { ...withIncarnation(table, setId, epoch), sets }, note: undefined }
 }
 
-/** Separates a new set from a predecessor whose note a recovery of the arbiters may have lost. */
+/**
+ * Distinguishes a new set from a predecessor whose note a recovery of the arbiters may have lost.
+ */
 function withIncarnation(table: RoutingTable, setId: string, epoch: number): RoutingTable {
   if (epoch <= skippedEpochs || !hasLevel(table, featureLevels.setIncarnations)) return table
   const exists = (one: { setId: string }) => table.sets.some(({ id }) => id === one.setId)

@@ -22,14 +22,14 @@ export const settingsRevision = struct({
 })
 export type SettingsRevision = ValueOf<typeof settingsRevision>
 
-/** `staleSettings`: the revision was derived from another version than the present one. */
+/** `staleSettings`: the revision was derived from a version other than the current one. */
 export type SettingsRefusal = 'malformed' | 'staleSettings'
 
 const revisionFormat = { name: 'settings', version: 1, codec: settingsRevision } as const
 /** The key of a version's row. The rows form a ring, so a new version overwrites the oldest. */
 const revisionRow = (version: number): string => `${revisionFormat.name}/${version % versionsKept}`
 
-/** The table with the next version of the settings. */
+/** Returns the table updated to the next settings version. */
 export function withSettings(
   table: RoutingTable,
   { version, values }: SettingsRevision

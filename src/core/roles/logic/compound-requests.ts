@@ -6,7 +6,7 @@ import { checkUid, p2pSession, parseSession, peerOf } from '#protocol/session.ts
 import type { RouteClient } from '../route/route-client.ts'
 import type { RequestOptions, RouteEnv, RouteResult } from '../route/route-types.ts'
 
-/** Names in the text of an error. */
+/** Maximum names listed in an error message. */
 const namedRefusals = 2
 
 /**
@@ -14,7 +14,7 @@ const namedRefusals = 2
  * idempotent, so a retry begins with the first one again.
  */
 export class CompoundRequest<K extends RequestKind> {
-  /** For how long a message has waited for the hook. Its answer states it. */
+  /** How long the message waited for the hook. Reported in the response. */
   hookMs = 0
   readonly #env: RouteEnv
   readonly #route: RouteClient
@@ -40,7 +40,7 @@ export class CompoundRequest<K extends RequestKind> {
     else this.#onDone({ ...result, payload: { ...result.payload, hookMs } })
   }
 
-  /** Asks the set of a routing key. */
+  /** Sends a request to the set that owns a routing key. */
   send<S extends RequestKind>(
     key: string,
     kind: S,
@@ -64,7 +64,7 @@ export class CompoundRequest<K extends RequestKind> {
     })
   }
 
-  /** The users, divided by their sets. */
+  /** Groups the users by set. */
   bySet(uids: readonly string[]): string[][] {
     const table = this.#env.table()
     const sets = new Map<string | undefined, string[]>()
@@ -77,7 +77,7 @@ export class CompoundRequest<K extends RequestKind> {
 }
 
 /**
- * The home has answered QUOTA_NEEDED: the set of the sender counts the new conversation.
+ * Handles QUOTA_NEEDED from the home set: the set of the sender counts the new conversation.
  * @param needsProfile the set of the recipient must first confirm that it knows this user.
  */
 export function beginConversation(
@@ -102,8 +102,8 @@ export function beginConversation(
 }
 
 /**
- * Stores the settings in the set of the user. A block and a clear are then copied to the slot that
- * needs them too, and cleared messages are marked as read. Throws BAD_SESSION.
+ * Stores the settings in the user's set. A block and a clear are then copied to the slot that needs
+ * them too, and cleared messages are marked as read. Throws BAD_SESSION.
  */
 export function changeSettings(
   request: CompoundRequest<'SETTINGS'>,
@@ -134,7 +134,7 @@ export function changeSettings(
   })
 }
 
-/** What the sets of some users say about adding them to a group; see MAY_ADD. */
+/** The reasons why users cannot be added to a group, as reported by their sets; see MAY_ADD. */
 type Objections = Record<keyof PayloadOf<'MAY_ADD_OK'>, string[]>
 
 /**
@@ -216,7 +216,7 @@ function addDespiteObjections(
   })
 }
 
-/** Those of the users who are members of the group. */
+/** Finds which of the users are group members. */
 function findMembers(
   request: CompoundRequest<'GROUP_CHANGE'>,
   session: string,
@@ -245,7 +245,7 @@ function findMembers(
     )
   if (open === 0) next(members)
   for (const uids of parts) {
-    // Only the membership of a present member includes every future message.
+    // Only the membership of a current member includes every future message.
     const query = { session, msgid: Number.MAX_SAFE_INTEGER, uids }
     request.step(uids[0]!, 'GROUP_READERS', query, ({ unread }) => {
       open += unread.length - 1

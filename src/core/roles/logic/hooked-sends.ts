@@ -35,9 +35,9 @@ const hookedKinds = new Map<number, HookedMessage['kind']>([
 const groupFields = ['title', 'description'] as const
 
 /**
- * Passes the messages of users through a hook. The home of a message first says whether it would
- * accept it, and whether it has it already. So the hook sees neither forbidden messages nor retries
- * of stored ones.
+ * Passes the messages of users through a hook. The message's home set first reports whether it
+ * would accept it, and whether it has it already. So the hook sees neither forbidden messages nor
+ * retries of stored ones.
  */
 export class HookedSends {
   readonly #hook: Hook
@@ -45,7 +45,7 @@ export class HookedSends {
   readonly #nowMs: () => number
   /**
    * The open messages of one device to one session. The hook examines them concurrently, but they
-   * continue in their order: the router would refuse one that overtakes another.
+   * are forwarded in order: the router would refuse one that overtakes another.
    */
   readonly #lanes = new Map<string, Turn[]>()
   readonly #calls = new HookCalls()
@@ -65,7 +65,7 @@ export class HookedSends {
     const inTurn = this.#enter(`${uid}\n${session}\n${deviceId}`)
     const kind = hookedKinds.get(header.kind)
     if (kind === undefined || !this.#hook.wants(kind, uid)) {
-      // An earlier message of the lane may be at the hook.
+      // An earlier message in the lane may still be waiting for the hook.
       const waited = this.#timeWait(request)
       inTurn(waited(() => store(message, request.finish)))
       return
@@ -185,7 +185,7 @@ export class HookedSends {
     })
   }
 
-  /** Counts the time from now until the wrapped function runs as time at the hook. */
+  /** Counts the time from now until the wrapped function runs as hook latency. */
   #timeWait(request: { hookMs: number }): (proceed: () => void) => () => void {
     const startMs = this.#nowMs()
     return proceed => () => {

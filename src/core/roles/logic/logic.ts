@@ -226,8 +226,8 @@ export class Logic implements Role {
     checkMessage(message)
     const { notice, rewritten, previewOf, onBehalfOf, permit } = message.header ?? plainHeader
     if (notice || rewritten) throw new RingsetError('UNSUPPORTED_MESSAGE')
-    // Only the server's own services may set these fields. With them, a device could change a text
-    // without the mark of an edit, or use the quota of another user.
+    // Only the server's own services may set these fields. With them, a device could change text
+    // without marking it as edited, or use the quota of another user.
     if ((previewOf ?? onBehalfOf ?? permit) && !isFrom(from, 'control'))
       throw new RingsetError('FORBIDDEN')
     return routingKey

@@ -15,9 +15,9 @@ interface Read {
   readonly keys: Readonly<Record<HistorySource, string>>
 }
 
-/** The wait for one source of history: longer than most elections, but tolerable for a user. */
+/** Timeout per history source: longer than most elections, but tolerable for a user. */
 const timeoutMs = 1_000
-/** A home set that does not answer is probed for this time after the last read. */
+/** A home set that does not answer is probed for this long after the last read. */
 const silenceMs = 5_000
 
 /**
@@ -62,7 +62,7 @@ export class HistoryReads {
     this.#askBriefly(read, 'copy', () => this.#askBoth(read))
   }
 
-  /** Gives one source a part of the time. Calls `onSilence` if the read is still open then. */
+  /** Queries one source with a short timeout. Calls `onSilence` if the read is still pending. */
   #askBriefly(read: Read, source: HistorySource, onSilence: () => void): void {
     const { options, deadlineAtMs } = read
     this.#ask(read, source, {

@@ -42,9 +42,9 @@ interface SessionQueue {
 }
 
 /**
- * The appends of a back end. Those to one session are stored in the order of the calls, whichever
- * user they are from. The route client does the retries, except after OUT_OF_ORDER. There is no
- * timer: a call waits only for earlier ones, and ends late if they have a later deadline.
+ * Orders a back end's appends. Appends to one session are stored in the order of the calls,
+ * whichever user they are from. The route client does the retries, except after OUT_OF_ORDER. There
+ * is no timer: a call waits only for earlier ones, and ends late if they have a later deadline.
  */
 export class OrderedAppends {
   readonly #env: RouteEnv
@@ -71,7 +71,7 @@ export class OrderedAppends {
     this.#pump(queue)
   }
 
-  /** Changes the stream. A session with open calls keeps the old one, and so its order. */
+  /** Starts a new stream. Sessions with pending calls keep the old one to preserve ordering. */
   renew(stream: number): void {
     this.#stream = stream
   }

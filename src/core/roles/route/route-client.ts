@@ -106,7 +106,7 @@ export class RouteClient {
     })
   }
 
-  /** Number of requests without a result. */
+  /** Number of pending requests. */
   get pending(): number {
     return this.#pending.size - this.#outages.probes.size
   }
@@ -244,14 +244,14 @@ export class RouteClient {
     for (const flow of this.#flows.all()) this.#pump(flow)
   }
 
-  /** Ends all requests with CANCELLED (outcome unknown). */
+  /** Fails all requests with CANCELLED (outcome unknown). */
   cancelAll(): void {
     for (const pending of this.#pending.values()) {
       this.#finish(pending, new RingsetError('CANCELLED'))
     }
   }
 
-  /** Ends all requests with this error, or with CANCELLED if they may have taken effect. */
+  /** Fails all requests with this error, or with CANCELLED if they may have taken effect. */
   refuseAll(error: RingsetError): void {
     for (const pending of this.#pending.values()) {
       this.#finish(pending, refusal(error, pending.maybeDone || pending.phase === 'sent'))
@@ -336,7 +336,7 @@ export class RouteClient {
     pending.flow = flow
     if (!view.set(setId)?.routers.length) this.#backOff(pending, 'SET_UNAVAILABLE', 0)
     else if (this.#mustFailFast(pending)) {
-      // Fail in the next tick, not now: a caller that retries from `onDone` would loop for ever.
+      // Fail in the next tick, not now: a caller that retries from `onDone` would loop forever.
       pending.code = 'SET_UNAVAILABLE'
       this.#wakeAt(pending, this.#env.nowMs())
     } else if (flow.tryAdmit(pending, this.#flows.probeLimit(flow))) this.#dispatch(pending, flow)
@@ -544,7 +544,7 @@ export class RouteClient {
     this.#pending.wake(pending, Math.min(atMs, pending.deadlineAtMs))
   }
 
-  /** Takes a request out of the window or the queue of its set, and leaves it `waiting`. */
+  /** Handles a request out of the window or the queue of its set, and leaves it `waiting`. */
   #releasePlace(pending: Pending): void {
     if (pending.phase === 'sent') pending.flow!.inFlight--
     else if (pending.phase === 'queued') pending.flow!.unqueue(pending)

@@ -46,8 +46,8 @@ export interface RequestOptions<K extends RequestKind> {
   /** Once it is aborted, the request is not sent again, and ends with CANCELLED instead. */
   readonly signal?: { readonly aborted: boolean } | undefined
   /**
-   * The request has keys of several slots of one set. It ends after one of `slotRefusals`, because
-   * only the caller can divide it.
+   * The request has keys of several slots of one set. It fails after one of `slotRefusals`, because
+   * only the caller can split it.
    */
   readonly spansSlots?: boolean | undefined
   /**
@@ -62,7 +62,7 @@ export interface RouteOptions extends RetryBudgetOptions {
   readonly maxPending: number
   /** The same per set: a set that does not answer must leave room for the others. */
   readonly maxPendingPerSet: number
-  /** Limits of the timeout of an attempt, which follows the round trip and doubles on failure. */
+  /** Bounds of the per-attempt timeout, which tracks the round trip and doubles on failure. */
   readonly firstAttemptMs: number
   readonly maxAttemptMs: number
   readonly minBackoffMs: number
@@ -91,7 +91,7 @@ export const defaultRouteOptions: RouteOptions = {
   retryBurst: 1_000
 }
 
-/** Counted since the start. */
+/** Cumulative counters since startup. */
 export interface RouteCounters {
   readonly requests: number
   /** Packets sent. */

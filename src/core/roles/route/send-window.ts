@@ -115,7 +115,7 @@ export class SendWindow<T extends OrderedMessage> {
     return undefined
   }
 
-  /** The message has its result, or is given up. Later ones no longer wait for it. */
+  /** Removes a completed or abandoned message, so later ones no longer wait for it. */
   remove(message: T, isStored: boolean): void {
     const at = this.#messages.indexOf(message)
     if (at === 0) this.#messages.shift()

@@ -39,7 +39,7 @@ export class Pending implements PendingEntry {
   slot: number
   /** Set for a request to a set's group instead of a slot's owner. */
   readonly setId: string | undefined
-  /** Limits of the set that the request was for when it was created. */
+  /** Limits on the set that the request was for when it was created. */
   readonly quota: SetQuota
   readonly kind: RequestKind
   readonly payload: Packet['payload']
@@ -120,7 +120,7 @@ export class Pending implements PendingEntry {
 /** Above this mean round trip the window stops growing: more requests would only queue up. */
 const roundTripMaxMs = 200
 
-/** Limit of sets that are known only from leader hints; further hints are dropped. */
+/** Limit on sets that are known only from leader hints; further hints are dropped. */
 const maxHintedSets = 1_000
 
 /** The flows of all sets, and the available routers according to the table and the links. */
@@ -185,8 +185,8 @@ export class SetFlows {
   }
 
   /**
-   * The voters in the order in which a probe tries them: each probe begins with another one. The
-   * replica to avoid comes late, and those without a link last.
+   * The voters in the order in which a probe tries them: each probe starts at a different voter.
+   * The replica to avoid comes late, and those without a link last.
    */
   rotateVoters(flow: SetFlow, avoid: number): number[] {
     const voters = this.voters(flow.setId)
@@ -258,7 +258,7 @@ export class SetFlow {
   }
 
   /**
-   * The error of a request that had certainly no effect before its deadline.
+   * The error of a request that timed out and is known to have had no effect.
    * @param probes as in `tryAdmit`. A leader whose link is lost counts as unknown.
    */
   reason(pending: Pending, probes: number | undefined): ErrorCode {
@@ -271,7 +271,7 @@ export class SetFlow {
     return this.#probes.size > 0
   }
 
-  /** Whether requests wait for a place in flight. */
+  /** Whether requests are waiting for room in the window. */
   get waiting(): boolean {
     return this.#retries.size > 0 || this.#firstAttempts.size > 0
   }

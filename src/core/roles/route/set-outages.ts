@@ -20,7 +20,7 @@ const silences: readonly ErrorCode[] = ['TIMEOUT', 'UNREACHABLE', 'NO_LEADER', '
 interface Suspect {
   isDown: boolean
   probeAtMs: number
-  /** What the set itself has said about its outage. */
+  /** The reason that the set itself reported for its outage. */
   reason?: string
 }
 

@@ -1,7 +1,9 @@
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { TokenBucket } from '#base/token-bucket.ts'
 
-/** With two, the retries of a backlog double in each round trip while they succeed. */
+/**
+ * With two tokens per success, a backlog's retry rate doubles each round trip while they succeed.
+ */
 const tokensPerSuccess = 2
 
 /**
@@ -37,7 +39,7 @@ class RetryBudget {
   }
 }
 
-/** Limits of the requests to one set. */
+/** Limits on the requests to one set. */
 export interface SetQuota {
   /** Requests in flight or waiting. */
   pending: number

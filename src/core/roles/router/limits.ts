@@ -2,7 +2,7 @@ import type { DeviceClass } from '#protocol/device-class.ts'
 import { groupLimits } from '#protocol/packets/group-layouts.ts'
 import type { Policies } from '#protocol/stricter-limits.ts'
 
-/** The section `retention` of the configuration. */
+/** The `retention` section of the configuration. */
 export interface RetentionSettings extends Policies {
   readonly archiveRemoved?: boolean
   readonly quotas?: readonly { readonly tenant: string; readonly storedBytes: number }[]
@@ -11,7 +11,7 @@ export interface RetentionSettings extends Policies {
   readonly deduplicationMs: number
 }
 
-/** Limits of a router; see docs/reference/limits.md. */
+/** Limits on a router; see docs/reference/limits.md. */
 export interface RouterLimits {
   /** Maximum length of a message body, in bytes. */
   readonly bodyBytes: number
@@ -22,7 +22,7 @@ export interface RouterLimits {
   /** How long `KeptKeys` keeps a key, and how many one sender may have in one session. */
   readonly idempotencyWindowMs: number
   readonly idempotencyKeys: number
-  /** What one user may begin within an hour; 0 = no limit. */
+  /** How many conversations or groups one user may start per hour; 0 = no limit. */
   readonly newConversationsPerHour: number
   readonly newGroupsPerHour: number
   /** How often one user may join one group within an hour; 0 = no limit. */
@@ -36,7 +36,7 @@ export interface RouterLimits {
   /** Size of the stored messages of one user; 0 = no limit. */
   readonly storedBytesPerUser: number
   readonly retention: RetentionSettings
-  /** Limits of one log entry. An entry that has reached `entryBytes` takes no more commands. */
+  /** Limits on one log entry. An entry that has reached `entryBytes` takes no more commands. */
   readonly entryCommands: number
   readonly entryBytes: number
   /**
@@ -44,10 +44,7 @@ export interface RouterLimits {
    * collects more commands.
    */
   readonly gatherMs: number
-  /**
-   * Limits of the commands without an outcome, and of their bytes. Above them requests get
-   * OVERLOADED.
-   */
+  /** Maximum count and total size of pending commands. Beyond them, requests get OVERLOADED. */
   readonly pendingCommands: number
   readonly pendingBytes: number
   /** Maximum number of reads that wait for their confirmation. */
@@ -64,16 +61,16 @@ export interface RouterLimits {
    * For a user with up to this many conversations, the list and a new device examine all of them.
    */
   readonly scannedSessions: number
-  /** A user with more conversations than this gets a stored order. The value is at least 1. */
+  /**
+   * A user with more conversations than this gets a persistent sort index. The value is at least 1.
+   */
   readonly unorderedSessions: number
   /**
    * A group with more members becomes *large*: its roster is spread over more rows, so that a join
    * stays cheap (docs/internals/large-groups.md). Only tests choose another number.
    */
   readonly largeGroupAbove: number
-  /**
-   * The limit of the groups and their online members in the cache of a leader: see `AudienceCache`.
-   */
+  /** Maximum groups plus online members in a leader's cache: see `AudienceCache`. */
   readonly cachedListeners: number
   /** Items and bytes of one channel batch, and batches in flight per target set. */
   readonly channelItems: number

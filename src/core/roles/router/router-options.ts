@@ -35,7 +35,7 @@ export interface RouterOptions {
   /** Arbiters to contact while no table is known. */
   readonly arbiters: readonly EndpointId[]
   readonly announceMs: number
-  /** A gateway that has not renewed its lease for this time is declared dead. */
+  /** A gateway that has not renewed its lease for this long is declared dead. */
   readonly transferLeaseMs: number
   /** How leaders are spread over the nodes. By default they are not moved. */
   readonly balance?: BalanceOptions

@@ -44,7 +44,7 @@ import type { MachineListener } from './state/router-state.ts'
 const hopsMax = 3
 /** With this many waiting messages, a leader drops signals. */
 const busyRequests = 256
-/** Timeout of the hand-over of leadership when the process leaves. */
+/** Timeout for handing over leadership during shutdown. */
 const handOverMs = 3_000
 
 /** A replica of a set's router group: see docs/architecture.md. */
@@ -363,7 +363,7 @@ export class Router implements Role {
     return this.#leader.leases.list()
   }
 
-  /** The input of the daily statistics. Its methods return the present values. */
+  /** The input of the daily statistics. Its methods return the current values. */
   figures(): SetFigures {
     const { machine, rows } = this.#parts
     return {
@@ -385,7 +385,7 @@ export class Router implements Role {
     measureDeletion(this.#parts, limits, done)
   }
 
-  /** Reads some of those of these slots that are in this set; none if there is no such slot. */
+  /** Measures some of the given slots that this set holds; none if it holds none of them. */
   measureSlots(slots: readonly number[], done: (found: readonly SlotContents[]) => void): void {
     const { machine, rows } = this.#parts
     const isHere = (slot: number): boolean =>
@@ -533,13 +533,13 @@ export class Router implements Role {
     const leading = ledTerm !== 0
     this.#env.log.info('router_leadership', { leading, term: replica.term() })
     for (const part of this.#leaderParts) part.onLeadership(leading)
-    // A new leader has work, also in an idle process.
+    // A new leader has work, even in an idle process.
     if (leading) this.#env.flushIn(0)
     this.#steps.ticks.wake()
   }
 
   /**
-   * Whether Raft regards this replica as the leader. That is also so before it serves, while
+   * Whether Raft regards this replica as the leader. This is true even before it serves, while
    * entries of earlier terms are being applied.
    */
   #isLeader(): boolean {
@@ -548,8 +548,8 @@ export class Router implements Role {
 }
 
 /**
- * An outdated set still tells what it knows of other sets, because that is true, if incomplete.
- * Gateways renew their leases, so that these do not expire while the leader waits.
+ * Whether a request needs an open set. A stale set still acts as a witness, since its knowledge is
+ * correct if incomplete. Lease renewals pass too, so leases do not expire while the leader waits.
  */
 function needsOpenSet(received: Packet): boolean {
   if (received.kind === 'SLOT_READ') return received.payload.ofCopies !== true

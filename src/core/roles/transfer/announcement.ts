@@ -4,7 +4,7 @@ import type { RoleEnv } from '#protocol/role.ts'
 import { reconnectWindowMs } from './connections/drain.ts'
 import type { TransferOptions } from './transfer-options.ts'
 
-/** The announcement of a gateway to the arbiters. */
+/** Builds the gateway's announcement to the arbiters. */
 export function announcementOf(
   options: TransferOptions,
   bootId: number,

@@ -3,7 +3,7 @@ import { gatewayRank, gatewayRanks } from '#limits/gateway-rank.ts'
 import type { TransferEntry } from '#protocol/table/table.ts'
 import type { TableView } from '#protocol/table/table-view.ts'
 
-/** Limit of the packet's field. */
+/** Limit on the packet's field. */
 const maxAddresses = 64
 
 /**

@@ -63,7 +63,7 @@ export class GatewayList {
   }
 }
 
-/** Whether a time differs enough to be sent. Each change costs a packet to each client. */
+/** Whether a duration changed enough to resend. Each change costs one packet per client. */
 function differs(nowMs: number, toldMs: number): boolean {
   return Math.abs(nowMs - toldMs) >= 500 && (nowMs >= 1.2 * toldMs || 2 * nowMs <= toldMs)
 }

@@ -49,7 +49,7 @@ export class Instance {
     return this.#bootId
   }
 
-  /** Notes the log entry in which a route of this instance was registered. */
+  /** Records the log entry in which a route of this instance was registered. */
   registered({ branch, index }: Position): void {
     if (branch === undefined) return
     const known = this.#registrations.find(mark => mark.branch === branch)

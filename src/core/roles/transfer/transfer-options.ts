@@ -13,7 +13,7 @@ export interface TokenClaim extends UserCredential {
 export type VerifyToken = (token: string) => TokenClaim | ErrorCode
 
 export interface TransferLimits {
-  /** Client connections. The listener enforces it. */
+  /** Maximum client connections, enforced by the listener. */
   readonly connections: number
   readonly handshakeTimeoutMs: number
   /** An estimate of the capacity of this gateway, until it has measured a higher one. */
@@ -59,7 +59,7 @@ export interface TransferTimes {
 
 /** See the section `handlers` of the configuration. */
 export interface HandlerSettings {
-  /** An instance that is silent for this time is lost. */
+  /** An instance that is silent for this long is lost. */
   readonly silenceMs: number
   /** How often a request with a key may run again after the loss of its instance. */
   readonly retries: number
@@ -94,13 +94,13 @@ export interface TransferOptions {
   readonly times: TransferTimes
   /** The settings for handlers, which may change in place. Default: `defaultHandlerSettings`. */
   readonly handlers?: HandlerSettings
-  /** Returns the hash that the routing table has of an API key. */
+  /** Hashes an API key as the routing table stores it. */
   readonly hashApiKey: (key: string) => string
-  /** This function gets each finished request to a handler. */
+  /** Called for each finished handler request. */
   readonly recordRequest?: RecordRequest
 }
 
-/** Sign-ins per second that a slow core takes beside its other work, with all roles on it. */
+/** Sign-ins per second that a slow core running all roles sustains alongside its other work. */
 export const signInsPerCore = 350
 
 export const defaultTransferLimits: TransferLimits = {

@@ -74,9 +74,9 @@ function admitted(received: Packet, verifyToken: VerifyToken): Admission | Error
   return { ...connect, ...claim }
 }
 
-/** A set whose leader has not renewed the lease for this time is unavailable. */
+/** A set whose leader has not renewed the lease for this long is unavailable. */
 const setSilentMs = 10_000
-/** A registration of a client that can wait is retried for this time. It keeps its turn. */
+/** How long REGISTER is retried for a client that can wait. It keeps its place in the queue. */
 const patientRegisterMs = 30_000
 
 /** How long a sign-in can queue. MQTT clients cannot wait: QUEUED does not extend their timeout. */
@@ -234,7 +234,7 @@ export class Transfer implements TransferRole {
     this.#wheel.advance(nowMs, this.#due)
   }
 
-  /** Work that needs no exact time. */
+  /** Periodic maintenance that needs no precise timing. */
   #maintain(): number {
     this.#cutOff.tick()
     this.traces.tick()
@@ -396,7 +396,7 @@ export class Transfer implements TransferRole {
     })
     this.traces.received(connection, received)
     // Only the set knows whether the token is revoked. Until it has answered, the connection must
-    // neither use the budget of the user nor affect the user's other connections.
+    // neither use the user's budget nor affect the user's other connections.
     this.#links.authenticated(connection.connId, `${uid}\n${issuedAtMs}`)
     const owner = view.owner(connection.slot)
     const elsewhere = this.departure.elsewhere(connection.scheme)
@@ -442,7 +442,7 @@ export class Transfer implements TransferRole {
     const newerConnSeq = Math.max(result.payload.newerConnSeq, current?.route?.connSeq ?? 0)
     if (result.payload.newerConnSeq > 0 || newerConnSeq > connSeq) {
       this.#refuseOlder(connection, newerConnSeq)
-      // The answers for two connections have overtaken each other.
+      // The responses for two connections arrived out of order.
       if (result.payload.newerConnSeq === 0) this.#closer.close(connection)
       return
     }

@@ -1,6 +1,6 @@
 import { type ErrorCodeEntry, entry, refusal } from '../error-code-entry.ts'
 
-/** Errors of the server API and its keys. */
+/** Server API and API key errors. */
 export const apiErrors = {
   API_KEY_INVALID: refusal(
     455,

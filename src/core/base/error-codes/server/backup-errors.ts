@@ -1,6 +1,6 @@
 import { type ErrorCodeEntry, refusal, temporaryRefusal } from '../error-code-entry.ts'
 
-/** Errors of backups, restores and copied data folders. */
+/** Errors related to backups, restores and copied data directories. */
 export const backupErrors = {
   NODE_DUPLICATE: refusal(
     375,

@@ -1,6 +1,6 @@
 import { entry, refusal } from '../error-code-entry.ts'
 
-/** Errors of the journal and its sinks. */
+/** Journal and sink errors. */
 export const eventErrors = {
   JOURNAL_OFF: refusal(
     430,

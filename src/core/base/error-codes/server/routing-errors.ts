@@ -1,8 +1,8 @@
 import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from '../error-code-entry.ts'
 
 /**
- * Errors of links, routing and replication. Gateways never send them to clients. The numbers 83, 86
- * and 87 are retired.
+ * Link, routing and replication errors. Gateways never send them to clients. The numbers 83, 86 and
+ * 87 are retired.
  */
 export const routingErrors = {
   UNAUTHENTICATED: refusal(

@@ -1,6 +1,6 @@
 import { type ErrorCodeEntry, refusal, temporaryRefusal } from '../error-code-entry.ts'
 
-/** Errors of cluster-wide settings. */
+/** Errors related to cluster-wide settings. */
 export const settingsErrors = {
   SETTING_INVALID: refusal(
     405,

@@ -3,7 +3,7 @@
  *
  * A user's own bans and sign-outs are rows in the user's set. Writing a row for each user of a
  * tenant would take long, and rows go back in time with their set. So the table holds what every
- * port can check without a request: the closure, which admits nobody, the cutoffs, which end all
+ * port can check without a request: the closure, which admits nobody, the cutoffs, which revoke all
  * sign-ins before a time, and the suspended tenants. `credentialRefusal` applies them.
  */
 
@@ -66,7 +66,7 @@ export function isSuspended(rules: AccessRules | undefined, name: string): boole
   return rules?.suspended?.some(({ prefix }) => name.startsWith(prefix)) === true
 }
 
-/** The cutoffs that end a credential of this user with this time of issue. */
+/** The cutoffs that revoke a credential issued to this user at this time. */
 export function cutoffsOf(
   rules: AccessRules | undefined,
   uid: string,

@@ -1,17 +1,17 @@
 /*
  * Decides whether a user's credential is still accepted.
  *
- * A signature proves that the cluster or a back end once issued a token. Whether it still counts
+ * A signature proves that the cluster or a back end once issued a token. Whether it is still valid
  * depends on what has happened since, and the answer must be the same at every port. So gateways,
  * routers, entry points and the server API all call `credentialRefusal`, each with what it knows.
  *
  * The facts come from two places. The user's set stores bans, sign-outs and the account id
  * (`UserAccess`). The routing table has the rules for many users at once (access-rules.ts): a
- * *closure* keeps users out after a restore, a *cutoff* ends all sign-ins before some time, and a
- * *suspension* keeps a tenant out until the operator resumes it.
+ * *closure* keeps users out after a restore, a *cutoff* revokes all sign-ins before some time, and
+ * a *suspension* keeps a tenant out until the operator resumes it.
  *
  * Invariants:
- * - A credential that ringset has issued for an account counts only for that account, never for
+ * - A credential that ringset has issued for an account is valid only for that account, never for
  *   another one with the same name.
  * - A revocation is reported before an expiry. A device deletes its data after the former, and
  *   keeps it after the latter, because it may have the only copy of lost messages.
@@ -23,7 +23,7 @@ import type { ApiKey } from '../api-keys.ts'
 import type { RoutingTable } from '../table.ts'
 import { type AccessRules, cutoffsOf, isClosed, isClosedTo, isSuspended } from './access-rules.ts'
 
-/** What a token, a renewal secret or a stored sign-in states. */
+/** The claims of a token, a renewal secret or a stored sign-in. */
 export interface UserCredential {
   readonly uid: string
   /** Wall clock: when the user was authenticated. It also identifies the sign-in. */
@@ -116,7 +116,7 @@ export function keyRefusal(
   return isSuspended(table, prefix) ? 'TENANT_SUSPENDED' : undefined
 }
 
-/** Whether the user, or the one sign-in with this time of issue, was signed out. */
+/** Whether the user, or the one sign-in with this issue time, was signed out. */
 export function isSignedOut(
   access: Pick<UserAccess, 'notBeforeMs' | 'endedSignIns'>,
   issuedAtMs: number

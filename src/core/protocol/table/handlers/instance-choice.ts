@@ -3,7 +3,7 @@ import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
 import { type GreyMatch, GreyRules } from '../grey-rules.ts'
 import type { GreyRule } from '../table.ts'
 
-/** What the choice depends on. All gateways know the same values of an instance. */
+/** The instance properties that the choice depends on. They are the same at all gateways. */
 export interface Candidate {
   readonly instanceId: number
   readonly startedAtMs: number

@@ -3,7 +3,7 @@ import { tableLimits, validRejectedVersion } from '../table-rules.ts'
 
 type HandlerVersion = Pick<StableVersion, 'name' | 'version'>
 
-/** The rollback of a canary release. An empty name in `services` stands for all services. */
+/** A canary rollback. An empty name in `services` stands for all services. */
 export interface Rejection {
   readonly version: string
   readonly services: readonly string[]

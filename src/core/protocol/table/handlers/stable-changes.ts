@@ -1,6 +1,6 @@
 import { list, optional, record, text, type ValueOf } from '#base/fields.ts'
 
-/** The changes of one packet or command. */
+/** Maximum changes per packet or command. */
 export const stableChangesMax = 256
 /** As the `from` or `to` of a change: the handler has no stable version. */
 export const noStableVersion = ''
@@ -11,8 +11,8 @@ const id = text(64)
 const version = text(32)
 
 /**
- * A change of a stable version. It applies only while the table has the version `from`, or none for
- * an empty text. An operator omits `from`. An empty `to` removes the entry.
+ * A change of a stable version. It applies only while the table has the version `from`, where an
+ * empty string means none. An operator omits `from`. An empty `to` removes the entry.
  */
 const stableChange = record({ tenant: id, name: id, from: optional(version), to: version })
 export type StableChange = ValueOf<typeof stableChange>

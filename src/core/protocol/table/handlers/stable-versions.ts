@@ -3,7 +3,7 @@ import { poolIdOf, tableLimits, validStableVersion } from '../table-rules.ts'
 import { isRejected, withoutRejections } from './rejected-versions.ts'
 import { noStableVersion, type StableChange } from './stable-changes.ts'
 
-/** The table after these changes; the same object if none has an effect. */
+/** Applies these changes to the table. Returns the same object if nothing changes. */
 export function withStableChanges(
   table: RoutingTable,
   changes: readonly StableChange[]

@@ -3,8 +3,8 @@ import { declaredTenants } from '../slot-of.ts'
 import type { Pin, RoutingTable } from '../table.ts'
 
 /**
- * All that a table has about splits and placements. It is encoded after the rest, which is a valid
- * table by itself. So a logic client of an earlier version goes on routing by the original slots.
+ * The splits and placements of a table. They are encoded after the rest, which is a valid table by
+ * itself. So a logic client of an earlier version keeps routing by the original slots.
  */
 export type Additions = {
   [K in 'splits' | 'runs' | 'moves' | 'tenants' | 'pins' | 'placements']-?: NonNullable<
@@ -12,7 +12,7 @@ export type Additions = {
   >
 }
 
-/** Divides a table for its encoding. `additions` is undefined without splits and placements. */
+/** Splits a table for encoding. `additions` is undefined without splits and placements. */
 export function separateAdditions(table: RoutingTable): {
   original: RoutingTable
   additions?: Additions

@@ -2,7 +2,7 @@ import type { Placement, RoutingTable, SetEntry, Tenant } from '../table.ts'
 
 type Placed = Pick<RoutingTable, 'tenants' | 'placements'>
 
-/** The tenant that has a slot; undefined for the slots of the users without one. */
+/** The tenant that owns a slot; undefined for slots of users without a tenant. */
 export function tenantOfSlot({ tenants }: Placed, slot: number): Tenant | undefined {
   return tenants.find(({ first, count }) => first <= slot && slot < first + count)
 }
@@ -23,7 +23,7 @@ export function placementAgainst(
   )
 }
 
-/** The active sets that no tenant has for itself. */
+/** The active sets that are not dedicated to a tenant. */
 export function sharedSets({ sets, placements = [] }: RoutingTable): SetEntry[] {
   const exclusive = placements.flatMap(placement => (placement.isExclusive ? placement.sets : []))
   return sets.filter(({ id, state }) => state === 'active' && !exclusive.includes(id))

@@ -9,11 +9,11 @@ import { modeOf } from '#protocol/table/lineage.ts'
 import { ownersOf } from '#protocol/table/runs.ts'
 import type { Cutoff, RoutingTable } from '#protocol/table/table.ts'
 
-/** An operator's change of the closure or of the cutoffs. */
+/** An operator command that closes or reopens slots, or adds a sign-out cutoff. */
 export const accessOrder = variant({
-  /** Closes the present slots of these sets; without sets, the whole cluster. */
+  /** Closes the current slots of these sets; without sets, the whole cluster. */
   close: struct({ sets: list(text(64)), sinceMs: optional(uint()) }),
-  /** Ends the closure with this epoch, which is the one that the operator has reviewed. */
+  /** Lifts the closure with this epoch, which is the one the operator reviewed. */
   open: struct({ epoch: uint(), voidsSignIns: bool() }),
   /** Signs out all users of a tenant; without one, those of the cluster. */
   signOut: struct({ tenant: optional(text(64)) })
@@ -24,11 +24,11 @@ export type AccessOrder = ValueOf<typeof accessOrder>
 export const suspension = struct({ tenant: suspendedTenant, isSuspended: bool() })
 export type Suspension = ValueOf<typeof suspension>
 
-/** The table keeps this many cutoffs of recoveries. Above it, the two oldest are merged. */
+/** Maximum number of recovery cutoffs in the table. Beyond it, the two oldest are merged. */
 const recoveryCutoffsMax = 4
 
 /**
- * The table with an order; the same object if the order has no effect.
+ * Applies an access command to the table. Returns the same object if nothing changes.
  * @param atMs the wall clock of the leader.
  * @param epoch of the new table.
  */
@@ -49,7 +49,7 @@ export function withAccessOrder(
   return withCutoff(table, { prefix: tenant?.prefix ?? '', beforeMs: atMs, isVoid: false })
 }
 
-/** The table with a tenant suspended or resumed; the same object if it already is. */
+/** Suspends or resumes a tenant. Returns the same table object if nothing changes. */
 export function withSuspension(
   table: RoutingTable,
   { tenant, isSuspended }: Suspension
@@ -91,7 +91,7 @@ function withClosure(
   return { ...table, closure: { slots, sinceMs, epoch } }
 }
 
-/** Adds a cutoff, and drops those that it covers. No credential that was ended counts again. */
+/** Adds a cutoff, and drops those that it covers. Revoked credentials stay revoked. */
 function withCutoff(table: RoutingTable, added: Cutoff): RoutingTable {
   const { cutoffs: before = [] } = table
   const isCovered = ({ prefix, isVoid }: Cutoff): boolean =>

@@ -15,7 +15,7 @@ import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { AccessOrder, Suspension } from './access-orders.ts'
 
-/** Records as JSON, and the leader's wall clock when it proposed them. */
+/** JSON-encoded revocation records, and the leader's wall clock when it proposed them. */
 export const loggedRevocations = struct({
   atMs: uint(),
   records: list(text(recordLimits.valueBytes))

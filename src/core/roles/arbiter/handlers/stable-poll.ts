@@ -4,12 +4,12 @@ import type { RoleEnv } from '#protocol/role.ts'
 import { noStableVersion, type StableChange } from '#protocol/table/handlers/stable-changes.ts'
 import type { OperatorChanges } from '../operator-changes.ts'
 
-/** After this time, the next report replaces a poll that lacks answers. */
+/** Poll timeout. After it, the next report replaces an incomplete poll. */
 const pollMs = 3_000
 
 interface Poll {
   readonly atMs: number
-  /** The changes that no gateway has contradicted, by their index in the question. */
+  /** The changes that no gateway has contradicted, by their index in the request. */
   readonly changes: Map<number, StableChange>
   readonly waitsFor: Set<EndpointId>
 }
@@ -17,7 +17,7 @@ interface Poll {
 /**
  * Decides when another version of a handler becomes the stable one, which serves all users outside
  * a canary release. A handler's first version is stored as soon as a gateway reports it. Before
- * replacing a version, the leader asks all running gateways whether it has ended, because the
+ * replacing a version, the leader asks all running gateways whether it is gone, because the
  * reporting gateway may merely be cut off from its instances.
  */
 export class StablePoll {
@@ -31,7 +31,7 @@ export class StablePoll {
     this.#changes = changes
   }
 
-  /** Only the leader calls it. A gateway repeats its report until the table has the result. */
+  /** Leader only. A gateway resends its report until the table reflects the result. */
   onPacket(from: EndpointId, received: Packet<'STABLE_REPORT' | 'STABLE_CHECK_OK'>): void {
     if (!isFrom(from, 'transfer')) return
     if (received.kind === 'STABLE_CHECK_OK') {

@@ -3,8 +3,8 @@
  * 473).
  *
  * The holder is a row beside the routing table, so the lease creates no epochs. As in etcd, only
- * the leader measures the expiry, on its monotonic clock, and a new leader starts the full time
- * again. Renewals go through the log, so a deposed leader cannot grant one.
+ * the leader measures the expiry, on its monotonic clock, and a new leader restarts the timer.
+ * Renewals go through the log, so a deposed leader cannot grant one.
  */
 
 import { bool, struct, text, type ValueOf } from '#base/fields.ts'
@@ -51,17 +51,17 @@ export class LeaseExpiry {
     this.#ports = ports
   }
 
-  /** Starts the full time again. */
+  /** Restarts the lease timer. */
   restart(): void {
     this.#dueAtMs = this.#ports.nowMs() + maintenanceLeaseMs
   }
 
-  /** Restarts the time if `id` holds the lease. */
+  /** Restarts the timer if `id` holds the lease. */
   renew(id: string): void {
     if (leaseHolder(this.#ports.getRow)?.id === id) this.restart()
   }
 
-  /** The holder whose time has run out, if any. */
+  /** Returns the holder if its lease has expired. */
   expired(): LeaseHolder | undefined {
     if (this.#ports.nowMs() < this.#dueAtMs) return undefined
     const found = leaseHolder(this.#ports.getRow)

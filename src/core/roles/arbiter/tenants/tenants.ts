@@ -66,8 +66,8 @@ function withSplit(table: RoutingTable, split: TenantSplit): RoutingTable | Tena
 }
 
 /**
- * The table without an added tenant, its placement and its pin. Its slots remain, as slots of
- * users without a tenant. Returns the same object if there is no such tenant.
+ * Removes an added tenant, its placement and its pin. Its slots remain, as slots of users without a
+ * tenant. Returns the same object if there is no such tenant.
  * @param epoch of the new table.
  */
 export function withoutTenant(
@@ -88,8 +88,8 @@ export function withoutTenant(
 }
 
 /**
- * Notes that the handles of the users with a prefix are stored as the change of `changedEpoch`
- * requires. It has no effect after a later change.
+ * Records that the user handles under a prefix have been migrated for the change at `changedEpoch`.
+ * Has no effect if there has been a later change.
  */
 export function withSettledSplit(
   table: RoutingTable,
@@ -112,8 +112,8 @@ function withChangedSplit(
 }
 
 /**
- * The table with the sets of a tenant replaced; without sets, it has no placement. No move begins:
- * the operator paces them. Returns the same object when there is no change.
+ * Replaces the sets on which a tenant is placed; an empty list removes the placement. No moves are
+ * started: the operator paces them. Returns the same object if nothing changes.
  */
 export function withPlacement(
   table: RoutingTable,

@@ -11,8 +11,8 @@ export const resumeOrder = list(struct({ ...chosenHistory, slots: list(uint()) }
 export type ResumeOrder = ValueOf<typeof resumeOrder>
 
 /**
- * The table in which these sets continue with the chosen histories. All their slots get a new
- * ownership epoch and a new era, and their moves are cancelled. A retry returns the same table.
+ * Resumes these sets from the chosen histories. All their slots get a new ownership epoch and a new
+ * era, and their moves are cancelled. A retry returns the same table.
  * @param epoch of the new table.
  */
 export function withResumed(

@@ -10,7 +10,7 @@ import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 
 /*
- * A set whose disks all go back in time cannot notice that by itself. So it reports *marks*, which
+ * A set whose disks all are rolled back cannot notice that by itself. So it reports *marks*, which
  * identify committed entries of its log, and the arbiters keep them as an outside *witness*. A set
  * that lacks a witnessed entry stops serving: see docs/internals/lineage.md.
  *
@@ -27,7 +27,7 @@ function storedMarks(setId: string, getRow: GetRow) {
   return row && decodeRow(format, row)
 }
 
-/** The marks that a set has reported. */
+/** The commit positions (marks) that a set has reported. */
 export function marksOfSet(table: RoutingTable, setId: string, getRow: GetRow): readonly SetMark[] {
   return marksIn(storedMarks(setId, getRow), markScope(table, setId))
 }

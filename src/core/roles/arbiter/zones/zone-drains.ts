@@ -4,7 +4,7 @@ import { drainedZoneField } from '#protocol/table/table-codec.ts'
 import { drainedZonesFault } from '#protocol/table/table-rules.ts'
 
 /**
- * The change of a zone.
+ * A change to a zone's drain state.
  * - `drain`: the zone is drained, with exactly these nodes.
  * - `join`: these nodes belong to the zone too. It has no effect unless the zone is drained, so a
  *   late report cannot undo an `undrain`.
@@ -16,7 +16,7 @@ export const zoneChange = struct({
 })
 export type ZoneChange = ValueOf<typeof zoneChange>
 
-/** The table after the change; the same object if there is none. The epoch stays the same. */
+/** Applies a zone change without advancing the epoch. Returns the same table if nothing changes. */
 export function withZoneChange(
   table: RoutingTable,
   { step, drained: { zone, nodes: named } }: ZoneChange

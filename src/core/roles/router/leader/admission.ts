@@ -29,7 +29,7 @@ import type { Archive } from './retention/archive.ts'
 import type { BaseReaders } from './retention/base-readers.ts'
 import type { SetCalls } from './set-calls.ts'
 
-/** The section `push` of the configuration. The values may change while the router runs. */
+/** The `push` section of the configuration. The values may change while the router runs. */
 export interface NotificationOptions {
   readonly enabled: boolean
   readonly showsText: boolean
@@ -66,7 +66,7 @@ export interface RouterParts {
   lacksArchive(): boolean
   readonly notifications?: NotificationOptions | undefined
   diskLow(): boolean
-  /** The present value of `cluster.isolateTenants`. */
+  /** The current value of `cluster.isolateTenants`. */
   isolatesTenants(): boolean
 }
 
@@ -122,7 +122,7 @@ export class Admission {
     return actorOf(from) === 'user' && this.hasBan(uid)
   }
 
-  /** Whether this set owns the slot of the user, and has a ban of that user. */
+  /** Whether this set owns the user's slot, and has banned that user. */
   hasBan(uid: string): boolean {
     const { env, machine, rows } = this.#parts
     const slot = env.table().slotOf(uid)
@@ -130,7 +130,7 @@ export class Admission {
     return machine.access.isLockedOut(rows, slot, uid, env.wallMs())
   }
 
-  /** Why no command that needs much disk space may be accepted now. */
+  /** Why commands that need significant disk space must currently be rejected, if they must. */
   room(): ErrorCode | undefined {
     return this.#parts.diskLow() ? 'DISK_NEARLY_FULL' : undefined
   }
@@ -171,8 +171,8 @@ export class Admission {
   }
 
   /**
-   * Handles a request that names another slot than this router has computed, which is legitimate if
-   * the two know different splits.
+   * Handles a request that names a different slot from the one this router has computed, which is
+   * legitimate if the two know different splits.
    */
   #misrouted(request: PacketHeader, slot: number): ErrorCode {
     const view = this.#parts.env.table()

@@ -12,7 +12,7 @@ interface Eviction {
 
 /** Maximum number of evictions that are retried; the oldest are dropped first. */
 const evictionsMax = 4_096
-/** Retries are counted, and not timed: a lease lasts for as long as its set has no leader. */
+/** Retries are limited by count, not time: a lease lasts as long as its set has no leader. */
 const retriesMax = 3
 
 /**

@@ -9,7 +9,7 @@ import type { Proposals } from './proposals.ts'
  */
 const firstEpoch = 1
 
-/** Logs the group's ownership of the slots that it has since the start of the cluster. */
+/** Logs the group's ownership of the slots that it was assigned when the cluster was created. */
 export class InitialOwnership {
   readonly #parts: RouterParts
   readonly #proposals: Proposals

@@ -6,7 +6,7 @@ import type { RouterParts } from './admission.ts'
 import { planLeaders } from './leader-plan.ts'
 
 export interface BalanceOptions {
-  /** An imbalance must last for this time before a leader moves. With 0, leaders are not moved. */
+  /** An imbalance must last for this long before a leader moves. With 0, leaders are not moved. */
   readonly afterMs: number
   /** The leaders of the sets that have a replica on this node, as far as they are known. */
   leaders(): readonly { readonly setId: string; readonly replicaId: number }[]
@@ -22,8 +22,8 @@ const forgetAfter = 4 * backoffMax
 
 /**
  * Spreads the leaders of sets that share nodes. A node hands one set over to another node that
- * leads at least two sets fewer. Each such step reduces the imbalance, so the steps end. Sets that
- * share only machines follow `planLeaders`. The home site of a set has priority.
+ * leads at least two sets fewer. Each such step reduces the imbalance, so balancing terminates.
+ * Sets that share only machines follow `planLeaders`. The home site of a set has priority.
  */
 export class LeaderBalancer {
   readonly #parts: RouterParts
@@ -113,7 +113,7 @@ export class LeaderBalancer {
   }
 }
 
-/** The sets, in which the routers of drained zones count as down. */
+/** Returns the sets, with routers in drained zones marked as down. */
 function setsInService(table: RoutingTable | undefined): Parameters<typeof planLeaders>[0] {
   return (table?.sets ?? []).map(({ id, routers }) => ({
     id,

@@ -59,8 +59,8 @@ import { ChangeIndex } from './sync/change-index.ts'
 import { StartTimes } from './sync/start-times.ts'
 
 /**
- * A part of the leader's work. It exists on every replica, and its state is only in memory. A turn
- * of the router calls `submit`, flushes the replica, and then calls `resume` and `flush`.
+ * A component of the leader. It exists on every replica, and its state is only in memory. A turn of
+ * the router calls `submit`, flushes the replica, and then calls `resume` and `flush`.
  */
 export interface LeaderPart {
   /**
@@ -232,7 +232,7 @@ function createMoves(ports: MoverPorts, puller: GapPuller, arbiters: LeaderPorts
   }
 }
 
-/** For each step of a turn or tick, the parts that have it. */
+/** Lists the parts that implement each step of a turn or tick. */
 export function turnStepsOf(parts: readonly LeaderPart[]) {
   const having = <K extends keyof LeaderPart>(step: K) =>
     parts.filter((part): part is LeaderPart & Required<Pick<LeaderPart, K>> => step in part)
@@ -246,7 +246,7 @@ export function turnStepsOf(parts: readonly LeaderPart[]) {
 
 export type TurnSteps = ReturnType<typeof turnStepsOf>
 
-/** The parts that spare a read the visit of all conversations of its user. */
+/** Creates the indexes that let a read avoid scanning all of its user's conversations. */
 function createIndexes(shared: SharedPorts) {
   const { parts, limits, clock } = shared
   const leftGroups = new LeftGroups(shared)

@@ -1,6 +1,6 @@
 /*
  * Detects dead gateways. A crashed gateway cannot unregister its connections, so its users would
- * stay online for ever. Each gateway *instance* (its id and a random boot id) therefore holds a
+ * stay online forever. Each gateway *instance* (its id and a random boot id) therefore holds a
  * lease, which it extends with RENEW. When the lease runs out, the leader logs `expireTransfer`,
  * and `Presence` ignores all connections of that instance. "Transfer" is the gateway's role name.
  *

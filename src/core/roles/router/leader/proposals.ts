@@ -88,7 +88,7 @@ export class Proposals {
   #lastBatch = 0
   #proposedAtMs = Number.NEGATIVE_INFINITY
   #wakesAtMs = Number.NEGATIVE_INFINITY
-  /** Highest number of pending commands in the present period, and in the one before it. */
+  /** Highest number of pending commands in the current period, and in the one before it. */
   #peak = 0
   #earlierPeak = 0
   #peakPeriod = 0
@@ -263,8 +263,8 @@ export class Proposals {
   }
 
   /**
-   * Takes back a command above the feature level of the cluster. A replica of an older version
-   * would stop at it.
+   * Withdraws a command above the feature level of the cluster. A replica of an older version would
+   * stop at it.
    */
   #disable(open: OpenEntry, waiting: Waiting): void {
     this.#writer.truncate(this.#commandAt)

@@ -19,7 +19,7 @@ export interface SessionRoute extends AppendRouting {
 
 /**
  * Routes session ids by the current table. A message needs the route of its session at admission,
- * for its delivery and for its receipts, so the route of a session of two users is cached.
+ * for its delivery and for its receipts, so the route of a direct session is cached.
  */
 export class SessionRoutes {
   readonly #parts: RouterParts
@@ -36,7 +36,7 @@ export class SessionRoutes {
 
   /**
    * The route of a session. Throws BAD_SESSION, or NO_TABLE while no table is known.
-   * @param row spares a look-up.
+   * @param row avoids a look-up.
    */
   route(session: string, row?: SessionRow): SessionRoute {
     const known = this.#ofPair(session, row)
@@ -65,7 +65,7 @@ export class SessionRoutes {
   }
 
   /**
-   * The route of a session of two; undefined if the id is malformed, or the user is not one of its
+   * The route of a direct session; undefined if the id is malformed, or the user is not one of its
    * members. Throws NO_TABLE.
    */
   ofMember(session: string, uid: string, row?: SessionRow): SessionRoute | undefined {
@@ -73,7 +73,7 @@ export class SessionRoutes {
     return route?.members.includes(uid) ? route : undefined
   }
 
-  /** The route of a session of two; undefined for a group, and for a malformed id. */
+  /** The route of a direct session; undefined for a group, and for a malformed id. */
   #ofPair(session: string, given: SessionRow | undefined): SessionRoute | undefined {
     const { env, machine } = this.#parts
     const row = given ?? machine.sessions.ifCached(session)

@@ -48,7 +48,7 @@ interface PendingCall extends SetCall {
   readonly done: (result: unknown, call: SetCall) => void
 }
 
-/** A question to a replica about the leader of its set. */
+/** A request asking a replica who leads its set. */
 interface Inquiry extends SetCall {
   readonly sentAtMs: number
 }
@@ -59,12 +59,12 @@ const overdueMs = 1_000
 const firstPatienceMs = 10_000
 const patienceMaxMs = 60_000
 /**
- * An inquiry is this read. No move has the epoch 0, so each version refuses it, and a follower does
- * so with the name of its leader.
+ * The dummy read used for an inquiry. No move has the epoch 0, so each version refuses it, and a
+ * follower does so with the name of its leader.
  */
 const noRead: PayloadOf<'SLOT_READ'> = { slot: 0, epoch: 0, part: 'rows', after: '', ranges: [] }
 
-/** Errors that are no reason to try another replica. */
+/** Errors that do not warrant trying another replica. */
 const errorsOfLeaders = new Set<ErrorCode>([
   'OVERLOADED',
   'DISK_NEARLY_FULL',
@@ -92,7 +92,7 @@ export class SetCalls {
   readonly #pending = new Map<number, PendingCall>()
   /** The routers to which there is a link. */
   readonly #linked = new Set<EndpointId>()
-  /** The last inquiry to each set, and the patience with that set if it has grown. */
+  /** The last inquiry to each set, and that set's timeout if it has been increased. */
   readonly #inquiries = new Map<string, Inquiry>()
   readonly #patiencesMs = new Map<string, number>()
   #sequence = 0
@@ -103,7 +103,7 @@ export class SetCalls {
     this.#nodeId = nodeId
   }
 
-  /** The number of the next request of this router, also of one to the arbiters. */
+  /** The next request sequence number of this router, shared with requests to the arbiters. */
   nextSequence(): number {
     return ++this.#sequence
   }
@@ -235,7 +235,7 @@ export class SetCalls {
     env.send(to, packet('SLOT_READ', noRead, { bootId: env.bootId, sequence }))
   }
 
-  /** Takes the answer to an inquiry. @returns false if the error answers none. */
+  /** Handles the answer to an inquiry. @returns false if the error answers none. */
   #endInquiry(from: EndpointId, { sequence, term, payload }: Packet<'ERROR'>): boolean {
     const [setId] = [...this.#inquiries].find(([, it]) => it.sequence === sequence) ?? []
     if (setId === undefined) return false

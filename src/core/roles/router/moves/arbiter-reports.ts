@@ -4,7 +4,7 @@ import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 
-/** Interval at which a report is repeated, until the table shows that it arrived. */
+/** Interval at which a report is resent, until the table shows that it arrived. */
 const reportMs = 200
 /**
  * Timeout after which the next arbiter is tried. A hung process still accepts packets, so only its
@@ -12,7 +12,7 @@ const reportMs = 200
  */
 const silenceMs = 400
 const tablePullMs = 100
-/** Limit of unanswered reports. Above it all are dropped and retried. */
+/** Limit on unanswered reports. Above it all are dropped and retried. */
 const unansweredMax = 1_024
 
 /**
@@ -28,7 +28,7 @@ export class ArbiterReports {
   readonly #open = new Map<number, readonly number[]>()
   /** Index of the next arbiter. */
   #next = 0
-  /** Since when no arbiter has answered. */
+  /** When the arbiters stopped responding. */
   #silentSinceMs = Number.POSITIVE_INFINITY
   #pulledMs = Number.NEGATIVE_INFINITY
 

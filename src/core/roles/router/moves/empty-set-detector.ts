@@ -16,7 +16,7 @@ export class EmptySetDetector {
   #restUntilMs = 0
 
   /**
-   * Begins to watch the set.
+   * Starts watching the set.
    * @param report tells the arbiters that the set is empty according to the table of an epoch.
    */
   constructor(parts: RouterParts, report: (epoch: number) => void) {

@@ -21,7 +21,7 @@ interface Step {
   readonly epoch: number
 }
 
-/** The step with which a set begins to take in a slot that the table moves to it. */
+/** The first step of importing a slot that the table moves to this set. */
 export function firstStep(
   view: TableView,
   slot: number,

@@ -144,12 +144,12 @@ export class SlotArrival {
     return this.#sealed ? 'complete' : 'copied'
   }
 
-  /** The number of messages that the present pass has copied. */
+  /** The number of messages copied by the current pass. */
   get copied(): number {
     return this.#copied
   }
 
-  /** Begins a further pass before the seal. */
+  /** Starts another pre-copy pass before the seal. */
   copyAgain(): void {
     this.#plan()
     this.tick()

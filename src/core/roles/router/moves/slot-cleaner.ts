@@ -57,7 +57,7 @@ export class SlotCleaner {
   #busy = false
   #restUntilMs = 0
 
-  /** Begins the cleaning of a slot. @param outboxes is shared by all cleaners. */
+  /** Starts cleaning a slot. @param outboxes is shared by all cleaners. */
   constructor(slot: number, epoch: number, ports: ArrivalPorts, outboxes: OutboxScanner) {
     this.slot = slot
     this.#epoch = epoch

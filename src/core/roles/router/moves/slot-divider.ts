@@ -170,8 +170,8 @@ export class SlotDivider {
         if (isNeeded !== sessions.has(session)) needs.push({ slot, session, isNeeded })
       }
     }
-    // If the table has got another split meanwhile, the listings lack its users. The command then
-    // follows that split in the log, and has no effect.
+    // If the table has received another split meanwhile, the listings lack its users. The command
+    // then follows that split in the log, and has no effect.
     return needs.sort((a, b) => Number(b.isNeeded) - Number(a.isNeeded))
   }
 

@@ -46,7 +46,7 @@ import { proposeStep } from './step-proposal.ts'
 
 /**
  * The old set of a sealed slot asks the arbiters to cancel the move if the new set has been silent
- * for the first of these two times, or has requested no data for the second. A move that is only
+ * for the first of these two timeouts, or has requested no data for the second. A move that is only
  * slow continues.
  */
 const silenceMaxMs = 5_000
@@ -153,7 +153,7 @@ export class SlotMover {
     return view.table.moves.length > 0 || this.#hasUnsettled ? 0 : restMs
   }
 
-  /** Takes an answer of the arbiters. */
+  /** Handles an answer of the arbiters. */
   onAnswer(answer: Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>): void {
     if (this.#reports.onAnswer(answer) === true) this.#replan()
   }
@@ -206,7 +206,7 @@ export class SlotMover {
     }
   }
 
-  /** Divides moving slots into lists that share their move and their old set. */
+  /** Groups moving slots by move and source set. */
   #byOrigin(view: TableView, slots: readonly number[]): number[][] {
     const groups = new Map<string, number[]>()
     for (const slot of slots) {

@@ -65,7 +65,7 @@ export interface SourcePorts extends SharedPorts {
  * share one object, because most of them need no request of their own.
  */
 export interface SealActivity {
-  /** The time of its last request of any kind, also of a repeated request for the seal. */
+  /** The time of its last request of any kind, including a repeated seal request. */
   askedAtMs: number
   /** The time of its last request for data. */
   readAtMs: number
@@ -151,7 +151,7 @@ export class SlotSource {
     if (payload.slots !== undefined || isOfBatch) {
       const isValid = (isOfBatch || payload.part === 'seal') && payload.slots?.length !== 0
       if (!isValid || payload.ofCopies) return 'BAD_PACKET'
-      // The slots of a lost set arrive one by one. The answer brings the table that says so.
+      // The slots of a lost set arrive one by one. The response carries the table that says so.
       if (survives) return request.epoch > view.epoch ? 'ROUTER_BEHIND' : 'MOVED'
     }
     for (const slot of slotsOf(request)) {

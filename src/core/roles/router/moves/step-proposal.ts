@@ -8,7 +8,7 @@ interface StepPorts {
   readonly proposals: Proposals
 }
 
-/** Whether a command of a move has had its whole effect. */
+/** Whether a move command was applied in full. */
 export function isDone(result: unknown): boolean {
   return !isCommandError(result) && (result as { readonly done: boolean }).done
 }

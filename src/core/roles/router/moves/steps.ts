@@ -53,7 +53,9 @@ export function* propose<K extends CommandName>(
   return isDone
 }
 
-/** Those of these slots that may have rows of these kinds. One read covers many small slots. */
+/**
+ * Filters the slots to those that may have rows of these kinds. One read covers many small slots.
+ */
 export function* slotsWithRows(
   { parts }: SharedPorts,
   slots: readonly number[],

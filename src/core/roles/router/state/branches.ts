@@ -132,7 +132,10 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
     this.touch(row)
   }
 
-  /** Voids all marks from before this epoch of the slot. A log without branches stands for that. */
+  /**
+   * Invalidates all marks from before this epoch of the slot. A log without branches stands for
+   * that.
+   */
   resumed(rows: RowReader, slot: number, slotEpoch: number): void {
     const row = this.ofSlot(rows, slot, `${slot}`)
     row.logs = [{ slotEpoch: slotEpoch - 1, sealIndex: 0, branches: [] }]
@@ -145,7 +148,7 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
     return logs.some(log => log.branches.length === 0 && slotEpoch <= log.slotEpoch)
   }
 
-  /** Whether a former set of the slot has other entries at the place of the mark. */
+  /** Whether a former set of the slot has different entries at the mark's position. */
   refutes(rows: RowReader, slot: number, { slotEpoch, branch, index }: Position): boolean {
     const { logs } = this.ofSlot(rows, slot, `${slot}`)
     const log = logs.find(one => one.slotEpoch === slotEpoch)

@@ -11,10 +11,10 @@ import { GroupTable, noRows, type RowReader } from './rows/row-table.ts'
 export const changesPerBlock = 64
 export const changesKept = 8_192 * changesPerBlock
 
-/** Begins the id of a change that only one user sees: `own/UID/SESSION`, with an escaped uid. */
+/** Prefix of the id of a change that only one user sees: `own/UID/SESSION`, with an escaped uid. */
 export const ownPrefix = 'own/'
 
-/** A log entry has changed what members of a session see. */
+/** Records that a log entry changed what a session's members see. */
 export interface SessionChange {
   /** The index of the entry in the Raft log. */
   readonly index: number

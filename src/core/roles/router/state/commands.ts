@@ -52,7 +52,7 @@ export const commands = {
   ...recoveryCommands
 } satisfies Record<string, Handler>
 
-/** Only versions before 1.1.0 have written these numbers. */
+/** Command numbers used only by versions before 1.1.0. */
 const retiredNumbers = [2, 32, 36, 102]
 
 const handlers: (Handler | undefined)[] = []
@@ -79,7 +79,7 @@ export type CommandName = {
   [K in keyof Commands]: Commands[K] extends { layout: unknown } ? K : never
 }[keyof Commands]
 
-/** A value whose lists are not changed. */
+/** A value whose lists are read-only. */
 type Constant<T> = T extends Buffer
   ? T
   : T extends readonly (infer Item)[]

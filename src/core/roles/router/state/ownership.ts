@@ -102,8 +102,8 @@ export class Ownership implements RowCache {
   }
 
   /**
-   * Tells the space of this process's table. Until the log has a split of that table, the slots of
-   * the split show the state that they will inherit, so that their users are served meanwhile.
+   * Sets the slot space of this process's table. Until the log has a split of that table, the slots
+   * of the split show the state that they will inherit, so that their users are served meanwhile.
    */
   expect(space: SlotSpace): void {
     this.#expected = space
@@ -327,8 +327,8 @@ export class Ownership implements RowCache {
   }
 
   /**
-   * The slots of these runs whose last arrival is not in the log, ascending. The group has no data
-   * of them, or only a part, or that of an earlier stay.
+   * The slots of these runs whose last arrival is not in the log, ascending. The group's data for
+   * them is absent, partial or left over from earlier ownership.
    */
   missing(rows: RowReader, runs: readonly SlotRun[]): number[] {
     const found: number[] = []

@@ -64,17 +64,17 @@ export interface MachineListener extends RecordListener {
   unregistered(route: Route): void
   /** A user has a new connection, or has lost one. */
   connectionsChanged?(slot: number, uid: string): void
-  /** A connection of this user has begun or ended at this time of the wall clock. */
+  /** This user connected or disconnected at this wall-clock time. */
   wasConnected?(uid: string, wallMs: number): void
   /** A conversation was added to the index of a user. */
   indexed?(slot: number, uid: string): void
   /** These users have joined or left a group, or were introduced. Undefined: any user. */
   membersChanged?(row: SessionRow, uids: readonly string[] | undefined): void
-  /** A large group has got a message. */
+  /** A large group has received a message. */
   largeGroupChanged?(): void
   /** Only this user sees a change: of settings, or of the read state in a group. */
   ownChanged?(row: SessionRow, uid: string): void
-  /** Messages of a session are to be deleted at this time of the wall clock. */
+  /** Messages of a session are to be deleted at this wall-clock time. */
   scheduled?(dueMs: number): void
 }
 

@@ -1,8 +1,8 @@
 /*
  * A request is authorised when it is served, but a connection also receives data without asking:
- * presence, room messages and pushes. The set announces only some ends of a permission, and an
- * announcement can be lost. So the gateway asks the set again, on a timer of the connection that no
- * packet of the client can postpone.
+ * presence, room messages and pushes. The set announces only some revocations, and an announcement
+ * can be lost. So the gateway asks the set again, on a per-connection timer that no client packet
+ * can postpone.
  */
 
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
@@ -18,11 +18,11 @@ import type { Connection } from './connection.ts'
 
 /** No packet announces that a guest has lost a common group, so guests are checked often. */
 const guestIntervalMs = 10_000
-/** For other users, a check only finds a lost EVICT or UNWATCH, or a changed setting. */
+/** For other users, a check only detects a lost EVICT or UNWATCH, or a changed setting. */
 const userIntervalMs = 300_000
 /** A check that has not succeeded after this time is retried, and presence is hidden meanwhile. */
 const retryMs = 10_000
-/** Further checks fail, so that they cannot fill the retry queue while the set is down. */
+/** Maximum pending checks. Further ones fail, so they cannot fill the retry queue in an outage. */
 const pendingMax = 1_000
 
 interface AccessCheckPorts {
@@ -101,7 +101,7 @@ export class AccessChecks {
   ): void {
     const { caller, links, close } = this.#ports
     this.#pending++
-    // Both questions of a check end before its retry begins.
+    // Both requests of a check time out before it is retried.
     caller.request(kind, question, retryMs / 2, (result, workBytes) => {
       this.#pending--
       links.charge(connection.uid, Math.max(workBytes, prices.request))

@@ -23,7 +23,7 @@ export class ConnectionTable {
     return this.#ofUser.get(uid) ?? 0
   }
 
-  /** The open connections; undefined if there are none. Only a split makes it count them again. */
+  /** Open connection counts by partition; undefined if none. Recounted only after a split. */
   byPartition(space: SlotSpace | undefined): PartitionConnections[] | undefined {
     if (space && (!this.#space || space.splits?.length !== this.#space.splits?.length)) {
       this.#space = space

@@ -34,7 +34,7 @@ export interface JoinedRoom {
   leave(connection: Connection): void
 }
 
-/** A PUSH that may be repeated. `push` is undefined after it has expired. */
+/** A PUSH that may be retransmitted. `push` is undefined after it has expired. */
 export interface KeptPush {
   push: Packet<'PUSH'> | undefined
   readonly sizeBytes: number
@@ -46,11 +46,11 @@ export interface Unacked {
   readonly session: string
   from: number
   upTo: number
-  /** The user has sent all of them. */
+  /** Whether the user sent all of these messages. */
   isOwn: boolean
   repeats: number
   dueAtMs: number
-  /** A repeat is being read, or waits for its turn. */
+  /** Whether a retransmission is being read or is queued. */
   isRepeating: boolean
   /** In a group: the message `upTo`, as this connection got it. */
   newest: KeptPush | undefined
@@ -121,14 +121,14 @@ export class Connection implements WheelEntry {
     this.idleMs = idleMs
   }
 
-  /** A client sends no heartbeat while it waits for the answer, so its silence begins now. */
+  /** A client sends no heartbeat while it waits for the answer, so its idle timer starts now. */
   endPing(nowMs: number): void {
     this.heardAtMs = nowMs
     this.pinging = false
     this.recentPushes = undefined
   }
 
-  /** Watches the session. For sessions above `limit` only the heartbeat repairs a loss. */
+  /** Tracks an unacknowledged push. Beyond `limit` sessions, only the heartbeat repairs a loss. */
   pushed({ session, messages }: Page, dueAtMs: number, limit: number): Unacked | undefined {
     const from = messages[0]?.msgid
     const upTo = messages.at(-1)?.msgid

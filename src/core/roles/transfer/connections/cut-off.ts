@@ -7,7 +7,7 @@ import type { TableView } from '#protocol/table/table-view.ts'
 import type { Instance } from '../instance.ts'
 import type { Departure } from './departure.ts'
 
-/** After this many renewal intervals without a renewal, a gateway counts as without a lease. */
+/** A gateway is considered to have lost its lease after this many missed renewals. */
 const silentRenewals = 1.5
 /**
  * Another gateway must report its lease for this many renewal intervals. After an election, the
@@ -19,7 +19,7 @@ export interface CutOffOptions {
   readonly id: string
   readonly setId: string
   readonly nodeId: string
-  /** Of the peer port of the node. */
+  /** The address of the node's peer port. */
   readonly address: string
   /** Interval at which the gateway renews its lease. */
   readonly renewMs: number
@@ -58,7 +58,7 @@ export class CutOff {
   }
 
   /**
-   * The last table from while the lease was renewed. Arbiters that are cut off together with this
+   * The last table seen while the lease was valid. Arbiters that are cut off together with this
    * gateway mark the working side as down in later ones.
    */
   get leasedTable(): TableView {

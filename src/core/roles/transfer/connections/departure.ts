@@ -12,7 +12,7 @@ import { Drain, reconnectWindowMs } from './drain.ts'
 
 /** A client leaves within this time after it was asked to. */
 const withinMs = 200
-/** A client that was asked to leave and stays gets this time for its last packets. */
+/** Grace period for the last packets of a client that ignores a request to leave. */
 const graceMs = 3_000
 /** A process that stops waits this long for `openRequests`. Its roles have 8 s to leave. */
 const openRequestsMs = 7_000
@@ -47,7 +47,7 @@ export interface DepartureOptions {
 /**
  * Sends the clients of a gateway to others: because an operator drains it or its zone, because it
  * has lost contact with its set, or because its process stops. A drain lasts until it is cancelled,
- * or until the process stops unless it is that of the zone. While no other gateway of the set is up
+ * or until the process stops (except for a zone drain). While no other gateway of the set is up
  * that they can connect to, an unforced drain keeps its clients and accepts new ones.
  */
 export class Departure {
@@ -85,8 +85,8 @@ export class Departure {
   }
 
   /**
-   * Whether clients should use other gateways; the routing table calls this draining. The drain of
-   * the zone does not count: the gateway stays `up` in the table, as the last resort of its set.
+   * Whether clients should use other gateways; the routing table calls this draining. A zone drain
+   * does not count: the gateway stays `up` in the table, as the last resort of its set.
    */
   get leaving(): boolean {
     return this.#cause !== undefined || this.stopping
@@ -149,7 +149,7 @@ export class Departure {
   }
 
   /**
-   * Cancels the drain, except that of the zone. Clients that were asked to leave still go; the
+   * Cancels the drain, unless it is a zone drain. Clients that were asked to leave still go; the
    * others stay.
    * @returns false when there was no such drain.
    */
@@ -182,7 +182,7 @@ export class Departure {
     }
   }
 
-  /** Follows the drain of the zone in the routing table. */
+  /** Tracks the zone's drain state in the routing table. */
   #followZone(): void {
     const isZoneDrained = isDrained(this.#env.table().table, this.#options.nodeId)
     if (isZoneDrained === this.#isZoneDrained) return
@@ -250,7 +250,7 @@ export class Departure {
   }
 
   /**
-   * The process stops; the first call asks all clients to leave. `asked`: they have time · `over`:
+   * Drives shutdown. The first call asks all clients to leave. `asked`: they have time · `over`:
    * close the remaining connections · `late`: stop waiting.
    */
   stop(): 'asked' | 'over' | 'late' {
@@ -269,7 +269,7 @@ export class Departure {
     return now < this.#stopAtMs + graceMs ? 'over' : 'late'
   }
 
-  /** Asks clients to reconnect within a time, each at a moment of its choice. */
+  /** Asks clients to reconnect at a time of their choice within a window. */
   reconnect(connections: readonly Connection[], within: number): void {
     const packets = clientSchemes.map(scheme =>
       packet('RECONNECT', { withinMs: within, addresses: this.#otherGateways(scheme) })

@@ -1,9 +1,9 @@
 import type { Page } from '#protocol/packets/layouts.ts'
 
-/** The messages of further sessions are sent twice. */
+/** Maximum sessions tracked. Messages of other sessions are sent twice. */
 const sessionsMax = 64
 
-/** What a connection was sent after its heartbeat, whose cursors therefore lack it. */
+/** Tracks the messages pushed since a heartbeat, which its cursors do not reflect. */
 export class RecentPushes {
   /** The first consecutive messages of each session. */
   #ranges: Map<string, { readonly from: number; upTo: number }> | undefined

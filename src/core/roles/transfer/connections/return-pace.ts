@@ -2,13 +2,13 @@
 const periodMs = 20_000
 /** Returning devices use this share of a measured rate. The rest is for connected users. */
 const usedShare = 0.7
-/** The queue of sign-ins absorbs a crowd that it admits within this time. */
+/** The sign-in queue absorbs any burst that it can admit within this time. */
 const absorbedMs = 1_000
 
 /**
- * Over what time the idle devices of a gateway spread their return after its failure (ADR 248).
- * The queue of sign-ins cannot protect the work before it: accepting a connection, its handshake
- * and the check of its token. So devices arrive at the rate at which they can be admitted.
+ * Computes the window over which idle devices reconnect after their gateway fails (ADR 248). The
+ * sign-in queue cannot protect the work before it: accepting a connection, its handshake and token
+ * validation. So devices arrive at the rate at which they can be admitted.
  */
 export class ReturnPace {
   #perSecond: number

@@ -12,9 +12,9 @@ const recentMax = 10_000
 const waitingMax = 100_000
 /** Maximum number of simultaneous retries. */
 const retriesMax = 16
-/** If REGISTER took this long, it was perhaps retried, and a copy may still be on its way. */
+/** A REGISTER this slow may have been retried, so a duplicate may still be in flight. */
 const doubtMs = 300
-/** The copy has arrived after this time. */
+/** Any duplicate is assumed to have arrived after this time. */
 const copyMs = 10_000
 
 /** What UNREGISTER needs. A whole `Connection` would also keep its queues in memory. */
@@ -32,9 +32,9 @@ export class RouteCloser {
   readonly #recent = new Map<number, Registration>()
   /** Oldest first. */
   readonly #waiting = new Set<Registration>()
-  /** Until when a copy of the REGISTER of a connection may arrive. */
+  /** Per connection, the time until which a duplicate REGISTER may arrive. */
   readonly #copies = new WeakMap<Registration, number>()
-  /** Closed connections with such a copy, oldest first: they are unregistered once more. */
+  /** Closed connections with a possible duplicate, oldest first. They are unregistered again. */
   readonly #doubtful = new Set<Registration>()
   #retries = 0
 
@@ -70,7 +70,7 @@ export class RouteCloser {
   }
 
   /**
-   * The router still has an unregistered route: UNREGISTER was overtaken by a late copy of
+   * The router still has an unregistered route: UNREGISTER was overtaken by a delayed duplicate of
    * REGISTER.
    */
   closeAgain(connId: number): void {

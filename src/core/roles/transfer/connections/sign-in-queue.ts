@@ -5,12 +5,12 @@ import { packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import type { Connection } from './connection.ts'
 
-/** A client gives up after 8 s, and a registration may take some of them. */
+/** A client gives up after 8 s, and a registration may participate of that time. */
 export const signInWaitMs = 3_000
-/** QUEUED promises the next packet within this time. It is repeated well before. */
+/** QUEUED promises the next packet within this time. It is resent well before then. */
 export const queuedMs = 60_000
 const repeatMs = 40_000
-/** Behind this many windows of sign-ins, a client gets QUEUED at once. */
+/** A client gets QUEUED immediately if this many windows of sign-ins are ahead of it. */
 const longQueueWindows = 4
 /** Connections that one tick notifies or refuses. */
 const duePerTick = 256
@@ -26,7 +26,7 @@ const queued = packet('QUEUED', { withinMs: queuedMs, mayHurry: true })
 export type Urgency = 'urgent' | 'impatient' | 'idle'
 
 /**
- * The class of sign-ins that is first in each turn. No class waits for ever, because any client can
+ * The class of sign-ins served first in each turn. No class is starved, because any client can
  * claim any class.
  */
 const turns: readonly Urgency[] = ['urgent', 'impatient', 'urgent', 'impatient', 'urgent', 'idle']
@@ -139,8 +139,8 @@ export class SignInQueue {
   }
 
   #start(): void {
-    // A registration may fail at once. It keeps its room until the next call, so that one refusal
-    // does not empty the queue.
+    // A registration may fail at once. It keeps its capacity until the next call, so that one
+    // refusal does not empty the queue.
     if (this.#isStarting) return
     this.#isStarting = true
     const startedMs = this.#env.nowMs()

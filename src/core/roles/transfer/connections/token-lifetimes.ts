@@ -14,7 +14,7 @@ const noticeMs = 30_000
 const renewalIntervalMs = 1_000
 
 /**
- * Ends connections whose token has expired. Expiry is wall-clock time, so it is compared at each
+ * Closes connections whose token has expired. Expiry is wall-clock time, so it is compared at each
  * wake-up of a connection, which also supports tokens that are valid for years.
  */
 export class TokenLifetimes {

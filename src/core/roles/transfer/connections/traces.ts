@@ -27,14 +27,14 @@ export interface TraceEvent {
 }
 
 export interface Trace {
-  /** Wall clock of its end. */
+  /** The wall-clock time at which the trace ends. */
   untilMs: number
   /** The newest events, oldest first. */
   readonly events: TraceEvent[]
 }
 
 interface OpenTrace extends Trace {
-  /** Connection and sequence → arrival of a request without an answer. */
+  /** Connection and sequence → arrival time of a pending request. */
   readonly requests: Map<string, number>
 }
 

@@ -2,8 +2,8 @@ import { TokenBucket } from '#base/token-bucket.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 
 /**
- * Packets that all rooms and large groups of a gateway may write, in a second and in one turn. The
- * remaining time of the process belongs to other conversations.
+ * Maximum packets per second and per turn for all rooms and large groups of a gateway. The
+ * remaining CPU time is reserved for other conversations.
  */
 const writesPerSecond = 40_000
 const writesPerTurn = 128
@@ -14,7 +14,7 @@ const pauseMs = 1
 const writesPerSlice = 32
 /** This many bytes cost as much as one more write. */
 const bytesPerWrite = 16 * 1024
-/** Time between the beginnings of two rounds of a source, in which its messages are collected. */
+/** Interval between the starts of a source's rounds, during which its messages are batched. */
 const roundIntervalMs = 50
 
 /** Calls `writeOne` for packets of this size until it returns false or the slice ends. */
@@ -30,7 +30,7 @@ export interface FanOutSource {
 /**
  * Spreads the writes of rooms and large groups over the turns of a gateway, at a limited rate. A
  * round takes longer when there are more listeners, and the next round then has more messages in
- * each packet. So the cost of a delivery falls as the load rises.
+ * each packet. So the cost of a delivery falls as the load increases.
  */
 export class FanOut {
   readonly #env: RoleEnv

@@ -5,14 +5,14 @@ import type { Connection, KeptPush, Unacked } from '../connections/connection.ts
 import type { FanOut, FanOutSource, Write } from './fan-out.ts'
 import { type Pushes, pushSizeBytes } from './pushes.ts'
 
-/** Long enough for both repeats. A message that is recalled is not pushed after this time. */
+/** Long enough for both retransmissions. A recalled message is never pushed after this time. */
 const keptMs = 5_000
 const keptBytesMax = 16 * 1024 * 1024
 const entryBytes = 512
 
 /**
- * Repeats the pushes of groups without a read: a connection gets the last message of its newest
- * page again. A client that lacks earlier messages too sees the gap, and sends PING.
+ * Retransmits group pushes without a read: a connection gets the last message of its newest page
+ * again. A client that lacks earlier messages too sees the gap, and sends PING.
  */
 export class GroupRepeats implements FanOutSource {
   readonly #env: RoleEnv
@@ -30,7 +30,7 @@ export class GroupRepeats implements FanOutSource {
     this.#fanOut = fanOut
   }
 
-  /** The repeat of a page that has messages. All connections that got the page share it. */
+  /** Retains a non-empty page for retransmission, shared by all connections that received it. */
   keep(page: Page): KeptPush {
     const known = this.#ofPage.get(page)
     if (known !== undefined) return known
@@ -49,7 +49,7 @@ export class GroupRepeats implements FanOutSource {
     return kept
   }
 
-  /** Forgets the pushes that are too old, and the oldest ones above the limit. */
+  /** Evicts the pushes that are too old, and the oldest ones above the limit. */
   expire(): void {
     const nowMs = this.#env.nowMs()
     for (const kept of this.#kept) {

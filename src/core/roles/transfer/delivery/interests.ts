@@ -7,7 +7,7 @@ import { packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import type { Connection } from '../connections/connection.ts'
 
-/** Further reports of a turn are dropped. The next page causes them again. */
+/** Maximum reports per turn. Excess reports are dropped; the next page triggers them again. */
 const reportsMax = 65_536
 
 /**

@@ -7,7 +7,7 @@ import { type Pushes, pageBytes, pushSizeBytes } from './pushes.ts'
 
 /** A page for more connections than this is written in rounds. */
 const directConnectionsMax = 32
-/** Size of the pages in all rounds and before them, including their lists of connections. */
+/** Maximum size of all active and queued pages, including their connection lists. */
 const roundsBytesMax = 32 * 1024 * 1024
 const bytesPerReceiver = 8
 
@@ -132,7 +132,7 @@ interface PageChain {
   readonly before: PageChain | undefined
 }
 
-/** Sorts connections by the pages that they get, so that equal lists share their packets. */
+/** Groups connections by the pages that they get, so that equal lists share their packets. */
 function audiencesOf(waiting: readonly WaitingPage[]): [Page[], readonly Connection[]][] {
   if (waiting.length === 1) return waiting.map(({ page, receivers }) => [[page], receivers])
   const chains = new Map<Connection, PageChain>()

@@ -12,14 +12,15 @@ import type { Pushes } from './pushes.ts'
 import type { Receipts } from './receipts.ts'
 
 /**
- * Unacknowledged pushes are repeated after these times. After that the heartbeat repairs the loss.
+ * Unacknowledged pushes are retransmitted after these delays. After that the heartbeat repairs the
+ * loss.
  */
 export const repeatAfterMs = [1_000, 3_000] as const
 const repeatMessages = 100
 
 /**
- * Repeats pushes that have waited too long for their PUSH_ACK. The messages of two users are read
- * again; those of a group are not, because each member would cause a read.
+ * Retransmits pushes that have waited too long for their PUSH_ACK. Direct messages are read again;
+ * group messages are not, because each member would cause a read.
  */
 export class PushRepeats {
   readonly #env: RoleEnv
@@ -66,7 +67,7 @@ export class PushRepeats {
     return dueAtMs
   }
 
-  /** Repeats what is due for a connection. Returns the time of the next check. */
+  /** Retransmits a connection's overdue pushes. Returns the time of the next check. */
   check(connection: Connection): number {
     const now = this.#env.nowMs()
     let nextAtMs = Number.POSITIVE_INFINITY

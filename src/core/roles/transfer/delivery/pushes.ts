@@ -72,7 +72,7 @@ export class Pushes {
     }
   }
 
-  /** The pages in their order, in packets of bounded size. */
+  /** Packs the pages, in order, into packets of bounded size. */
   pack(pages: Page[]): Packet<'PUSH'>[] {
     const { mark } = this
     if (pages.length === 1 && pageBytes(pages[0]!) <= this.#maxBytes)

@@ -35,13 +35,13 @@ const receiptsPerSecond = 1_000
 /** While messages wait longer than this in queues, the rate of receipts falls in proportion. */
 const toleratedDelayMs = 25
 /**
- * Limit of one packet. Each receipt causes a write to the connection of a sender, and messages
- * wait for these writes.
+ * Maximum receipts per packet. Each receipt causes a write to the connection of a sender, and
+ * messages wait for these writes.
  */
 const itemsMax = 50
 /** How long receipts are kept for a new leader: longer than a router usually delays them. */
 const keptMs = 40_000
-/** Further receipts are dropped. The PINGs of the devices repeat them. */
+/** Receipts beyond this limit are dropped. The devices' PINGs report them again. */
 const receiptsMax = 10_000
 
 /** Batches the receipts of all connections of a gateway. */
@@ -49,7 +49,7 @@ export class Receipts {
   readonly #env: RoleEnv
   readonly #route: RouteClient
   readonly #setId: string
-  /** By user and session: the receipts of the present period of `keptMs`, and of the one before. */
+  /** By user and session: the receipts of the current period of `keptMs`, and of the one before. */
   #recent = new Map<string, Receipt>()
   #older = new Map<string, Receipt>()
   #periodAtMs = 0

@@ -10,21 +10,21 @@ import type { Connection, Watch, Watched } from '../connections/connection.ts'
 import type { ConnectionTable } from '../connections/connection-table.ts'
 import type { LogicCaller } from '../requests/logic-caller.ts'
 
-/** The set of each watched user is asked once in this time, or less often above the limit below. */
+/** How often each watched user's set is polled; less often above the limit below. */
 const intervalMs = 2_500
 const turnMs = 250
 const askedPerTurn = 2_000
 const rechecksPerTurn = 50
 /** Shorter than the interval, so that no older answer replaces a newer one. */
 const deadlineMs = 2_000
-/** A user counts as offline when the user's set has not answered for this time. */
+/** A user counts as offline when the user's set has not answered for this long. */
 const staleMs = 10_000
 
 type Subscription = (answer: PayloadOf<'CONTACTS_OK'> | undefined) => void
 
 /** A subscription that waits for its answer. */
 interface Subscribing {
-  /** Its users from whom no message has arrived since. */
+  /** The subscribed users from whom no message has arrived since the request. */
   readonly others: Set<string>
   /** Users who have blocked the subscriber since. */
   readonly excluded: Set<string>
@@ -41,7 +41,7 @@ export class Watches {
   readonly #caller: LogicCaller
   /** In the order of their last request. */
   readonly #users = new Map<string, Watched>()
-  /** They do not have the current list. */
+  /** Connections that have not received the current list. */
   readonly #outdated = new Set<Watch>()
   readonly #subscribing = new Map<Connection, Set<Subscribing>>()
   /** Users who may have become contacts by a message that expired before it was pushed. */
@@ -81,7 +81,7 @@ export class Watches {
     }
   }
 
-  /** A user has blocked the user of these connections, and is no contact any more. */
+  /** A user has blocked the user of these connections, and is no longer a contact. */
   remove({ connIds, uid }: PayloadOf<'UNWATCH'>, connections: ConnectionTable): void {
     for (const connId of connIds) {
       const connection = connections.get(connId)
@@ -89,7 +89,7 @@ export class Watches {
     }
   }
 
-  /** The connection does not get the presence of this user any more. */
+  /** Stops sending this user's presence to the connection. */
   drop(connection: Connection, uid: string): void {
     for (const { excluded } of this.#subscribing.get(connection) ?? []) excluded.add(uid)
     const { watch } = connection
@@ -98,11 +98,11 @@ export class Watches {
     if (watch === undefined || at < 0) return
     const user = watch.contacts.splice(at, 1)[0]!
     this.#release(watch, user)
-    // A list without a change would reveal a block.
+    // Sending an unchanged list would reveal the block.
     if (user.online === true) this.#outdated.add(watch)
   }
 
-  /** Shows all contacts of the connection as offline, or ends that. */
+  /** Sets whether all of the connection's contacts are shown as offline. */
   setHidden({ watch }: Connection, isHidden: boolean): void {
     if (watch === undefined || (watch.isHidden ?? false) === isHidden) return
     watch.isHidden = isHidden
@@ -236,7 +236,7 @@ export class Watches {
     })
   }
 
-  /** Also repeats lists that a slow connection did not take. */
+  /** Sends the presence lists, including those that a slow connection dropped earlier. */
   #sendLists(): void {
     for (const watch of this.#outdated) {
       if (watch.contacts.some(({ online }) => online === undefined)) continue

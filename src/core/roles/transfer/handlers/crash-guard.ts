@@ -5,13 +5,13 @@ import type { RoleEnv } from '#protocol/role.ts'
 import type { HandlerSettings } from '../transfer-options.ts'
 import { type HandlerInstance, lateCrash, type SentRequest } from './handler-instance.ts'
 
-/** The loss of an instance counts against the users whose requests it ran for this time. */
+/** How long an instance crash counts against the users whose requests it was running. */
 const suspicionMs = 60_000
-/** The requests, the users and the instances that a gateway remembers, of each kind. */
+/** Maximum number of requests, of users and of instances that a gateway tracks. */
 const entriesMax = 10_000
-/** The paused users that the status of a gateway lists. */
+/** Maximum paused users listed in a gateway's status. */
 const listedPausesMax = 100
-/** The weight of a loss that may have another cause than the user. */
+/** The weight of a loss that the user may not have caused. */
 const doubtfulWeight = 0.5
 
 type Release = Pick<HandlerInstance, 'tenant' | 'version'>
@@ -40,8 +40,8 @@ const userIdOf = ({ uid, name }: Suspect): string => `${name} ${uid}`
 const requestIdOf = ({ uid, name, key }: Suspect): string => JSON.stringify([name, uid, key])
 
 /**
- * Keeps one request or one user from ending all instances of a service. The gateway must do this,
- * because old SDKs and HTTP clients retry too.
+ * Prevents one request or one user from crashing all instances of a service. The gateway must do
+ * this, because old SDKs and HTTP clients retry too.
  */
 export class CrashGuard {
   readonly #env: RoleEnv
@@ -90,7 +90,7 @@ export class CrashGuard {
     return new RingsetError('RATE_LIMITED', text, { retryAfterMs })
   }
 
-  /** The users who are paused now, the latest last. */
+  /** The currently paused users, most recent last. */
   pauses(): { name: string; uid: string; remainingMs: number }[] {
     return [...this.#pausedUntilMs.keys()].slice(-listedPausesMax).flatMap(id => {
       const name = id.split(' ', 1)[0]!
@@ -154,9 +154,9 @@ export class CrashGuard {
   }
 
   /**
-   * Adds a loss to those of a user, if the crashes follow that user: to another instance, or from
-   * one request to the next. An instance that crashes by itself keeps hitting its busiest users,
-   * but their requests succeed in between, and the other instances survive them.
+   * Blames a user for a loss, if the crashes follow that user: to another instance, or from one
+   * request to the next. An instance that crashes by itself keeps hitting its busiest users, but
+   * their requests succeed in between, and the other instances survive them.
    */
   #blame(request: SentRequest, loss: Loss): void {
     const id = userIdOf(request)
@@ -170,8 +170,8 @@ export class CrashGuard {
   }
 
   /**
-   * The same start of an instance has connected again, or the outage of an endpoint has ended. A
-   * request may still have been the cause.
+   * The same instance process has reconnected, or the outage of an endpoint has ended. A request
+   * may still have been the cause.
    */
   returned(instanceId: number): void {
     const loss = this.#ofInstances.get(instanceId)
@@ -217,9 +217,7 @@ export class CrashGuard {
   }
 }
 
-/**
- * Stores an entry in a bounded map. At the limit, the entry that was changed first is forgotten.
- */
+/** Stores an entry in a bounded map. At the limit, evicts the least recently updated entry. */
 function remember<K, V>(all: Map<K, V>, key: K, value: V): void {
   all.delete(key)
   if (all.size >= entriesMax) all.delete(all.keys().next().value!)

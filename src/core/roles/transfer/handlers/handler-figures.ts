@@ -4,17 +4,17 @@ import { type HandlerOutcome, handlerOutcomes } from '#protocol/handlers/handler
 import type { StableVersion } from '#protocol/table/table.ts'
 import { poolIdOf } from '#protocol/table/table-rules.ts'
 
-/** The recent figures are those of the present period, and of the ones before it. */
+/** Recent statistics cover the current period and the preceding ones. */
 const recent = { periodMs: 10_000, periods: 3 } as const
 /**
- * The limit of the series, one for each tenant, handler and version. Above it, the least recently
+ * Maximum number of series, one for each tenant, handler and version. Above it, the least recently
  * used one is dropped.
  */
 const seriesMax = 2_000
-/** The same for one tenant, so that it cannot displace the series of the others. */
+/** Maximum series per tenant, so that one tenant cannot evict those of others. */
 const seriesPerTenant = 768
 
-/** Requests by their outcomes, and the latency of those that a handler has got. */
+/** Request counts by outcome, and the latency of requests that reached a handler. */
 export class Counts {
   readonly outcomes = Object.fromEntries(handlerOutcomes.map(name => [name, 0])) as Record<
     HandlerOutcome,
@@ -23,7 +23,7 @@ export class Counts {
   readonly latencyMs = new Buckets()
 }
 
-/** The requests to one version of one handler. Those that no instance has got have no version. */
+/** Statistics for one handler version. Requests that reached no instance have no version. */
 export class Series {
   readonly labels: StableVersion
   /** The counts since the start of the gateway. */
@@ -62,7 +62,7 @@ export class Series {
   }
 }
 
-/** The figures of a gateway. They do not depend on the connections of instances. */
+/** A gateway's handler statistics. They outlive instance connections. */
 export class HandlerFigures {
   readonly #series = new Map<string, Series>()
   readonly #ofTenants = new Tally()

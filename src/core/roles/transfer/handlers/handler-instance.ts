@@ -7,7 +7,7 @@ import type { ApiKey } from '#protocol/table/api-keys.ts'
 /** After this time without a packet, new requests avoid an instance. */
 const quietMs = 2_000
 /**
- * An instance is ejected after this many failures in a row, if they are of this many users. Each
+ * An instance is ejected after this many failures in a row, if they come from this many users. Each
  * further ejection without a success in between lasts twice as long (Envoy's outlier detection).
  */
 const ejection = { failures: 5, users: 3, firstMs: 10_000, longestMs: 80_000 } as const
@@ -16,7 +16,7 @@ const ejection = { failures: 5, users: 3, firstMs: 10_000, longestMs: 80_000 } a
  * again. This is the half-open state of a circuit breaker.
  */
 const probationMs = 60_000
-/** The limit of the requests of one instance that are remembered after their deadlines. */
+/** Maximum overdue requests tracked per instance. */
 const overdueMax = 64
 /** A handler can crash its instance soon after its answer, for example by a forgotten `await`. */
 export const lateCrash = { withinMs: 250, requestsMax: 32 } as const
@@ -27,7 +27,7 @@ export const lateCrash = { withinMs: 250, requestsMax: 32 } as const
  */
 export const instanceStates = ['up', 'full', 'ejected', 'silent', 'down'] as const
 
-/** A request that an instance has got. */
+/** A request that was sent to an instance. */
 export interface SentRequest {
   readonly uid: string
   readonly name: string
@@ -63,9 +63,7 @@ export class HandlerInstance {
   readonly version: string
   readonly names: readonly string[]
   readonly admittedAtMs: number
-  /**
-   * The number of instances of the service, as this instance knew it when it came to this gateway.
-   */
+  /** The service's instance count, as known to this instance when it connected to this gateway. */
   readonly peers: number
   isStopping: boolean
   /**
@@ -80,12 +78,10 @@ export class HandlerInstance {
   restartsAtMs: readonly number[] = []
   /** The report in the last offer of the instance, if it had one. */
   report: InstanceReport | undefined
-  /**
-   * This counter rises when the instance may have got the result of a user whom it did not know.
-   */
+  /** Incremented when the instance may have stored a result for a user it did not know before. */
   guestEpoch = 0
   heardAtMs: number
-  /** The number of requests of this gateway without an answer, and the size of their data. */
+  /** The count and total data size of this gateway's pending requests. */
   pending = 0
   pendingBytes = 0
   readonly pendingOfUsers = new Tally()
@@ -101,7 +97,7 @@ export class HandlerInstance {
    */
   requests = 0
   failures = 0
-  /** The next offer may have left before a guest arrived. */
+  /** Offers to wait for: the next one may have been sent before a guest request arrived. */
   #offersUntilGuest = 0
   readonly #answered: { readonly request: SentRequest; readonly atMs: number }[] = []
   #failuresInRow = 0
@@ -136,7 +132,7 @@ export class HandlerInstance {
     return !this.isStopping && this.problem === ''
   }
 
-  /** Whether the instance works. A full one does; one that was ejected must first succeed again. */
+  /** Whether the instance is healthy. A full one is; an ejected one must first succeed again. */
   isHealthyAt(nowMs: number): boolean {
     return ['up', 'full'].includes(this.stateAt(nowMs)) && !this.#isOnProbation(nowMs)
   }
@@ -154,7 +150,7 @@ export class HandlerInstance {
     return this.report !== undefined && this.running >= this.report.concurrency ? 'full' : 'up'
   }
 
-  /** Takes what a repeated offer can change. */
+  /** Updates the fields that a renewed offer can change. */
   renew({ isStopping, report }: PayloadOf<'OFFER'>, nowMs: number): void {
     if (report?.guests !== this.report?.guests) this.guestEpoch++
     if (this.#offersUntilGuest > 0) this.#offersUntilGuest--
@@ -163,7 +159,7 @@ export class HandlerInstance {
     this.heard(nowMs)
   }
 
-  /** This gateway has sent the instance a guest, which its next offer will show. */
+  /** Records a guest request: one whose home is another instance. The next offer will show it. */
   tookGuest(): void {
     this.guestEpoch++
     this.#offersUntilGuest = 2
@@ -197,7 +193,7 @@ export class HandlerInstance {
   }
 
   answered({ uid, name, sentAtMs }: SentRequest, atMs: number): void {
-    // The request has its result, so its key is no suspect.
+    // The request has completed, so its key is not a suspect.
     const request = { uid, name, key: undefined, sentAtMs }
     if (this.#answered.push({ request, atMs }) > lateCrash.requestsMax) this.#answered.shift()
   }

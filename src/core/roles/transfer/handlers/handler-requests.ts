@@ -25,7 +25,7 @@ import type { HandlerInstance, SentRequest } from './handler-instance.ts'
 import { Instances } from './instances.ts'
 import type { Pool } from './pool.ts'
 
-/** Limits of unanswered requests: of one user, at one instance, and of the whole gateway. */
+/** Maximum pending requests per user, per instance and per gateway. */
 const pendingMax = {
   ofUser: 32,
   ofInstance: 2_000,
@@ -40,9 +40,9 @@ const busyRetryMs = 200
 const overflowsMax = 3
 /** A user chooses the deadline, so a shorter one says nothing about the health of an instance. */
 const fairDeadlineMs = 1_000
-/** An instance that has stopped has not begun what was sent this long after its last packet. */
+/** Requests sent this long after a stopped instance's last packet count as never started. */
 const unreadAfterMs = 1_100
-/** A longer time between two ticks is a stall of this process. */
+/** A longer gap between two ticks means that this process stalled. */
 const stallMs = 1_000
 
 /** What the caller gets for the outcomes without a result. */
@@ -67,7 +67,7 @@ const outcomesOfErrors: Partial<Record<ErrorCode, HandlerOutcome>> = {
 interface Asker {
   readonly uid: string
   readonly deviceId: string
-  /** Undefined for a request from a server of the API. */
+  /** Undefined for a request from an API server. */
   readonly connection?: Connection
   reply(sent: Packet): void
 }
@@ -81,7 +81,7 @@ interface Pending extends WheelEntry, SentRequest {
   readonly deadlineAtMs: number
   /** What the request costs without its result. */
   priceBytes: number
-  /** The budget of the user has let the request begin. */
+  /** Whether the request has been admitted by the user's budget. */
   isCharged: boolean
   /** The instances that do not know the request, and those among them that had no room. */
   readonly asked: HandlerInstance[]
@@ -89,7 +89,7 @@ interface Pending extends WheelEntry, SentRequest {
   /** The instance that has the request, and the time at which the request was sent to it. */
   instance: HandlerInstance | undefined
   sentAtMs: number
-  /** The instance that has the request only looks for an earlier attempt. */
+  /** Whether the request was sent only to look up the result of an earlier attempt. */
   isLookUp: boolean
 }
 
@@ -169,7 +169,7 @@ export class HandlerRequests implements Ticking {
     return this.#guard.pauses()
   }
 
-  /** A request of an open connection. */
+  /** Handles a request from an open connection. */
   serve(connection: Connection, request: Packet<'REQUEST'>): void {
     const { uid, connId } = connection
     const reply = (sent: Packet): void => {
@@ -179,8 +179,8 @@ export class HandlerRequests implements Ticking {
   }
 
   /**
-   * Takes a packet of an instance, or of a server of the API.
-   * @param isStopping a server of the API must then choose another gateway.
+   * Handles a packet from an instance or an API server.
+   * @param isStopping an API server must then choose another gateway.
    */
   onPacket(from: EndpointId, received: HandlerPacket, isStopping: boolean): void {
     const reply = (sent: Packet): void => void this.#env.send(from, sent)
@@ -202,7 +202,7 @@ export class HandlerRequests implements Ticking {
   }
 
   /**
-   * Adds or renews an instance. Returns `peers` of OFFER_OK, or the reason of a refusal.
+   * Adds or renews an instance. Returns `peers` of OFFER_OK, or the reason for rejecting it.
    * @param facts of an HTTP endpoint. The tenant of another instance comes from its key.
    */
   offer(from: EndpointId, offer: PayloadOf<'OFFER'>, facts?: EndpointFacts): number | RingsetError {
@@ -225,7 +225,9 @@ export class HandlerRequests implements Ticking {
     return this.#pending.size > 0 ? 0 : restMs
   }
 
-  /** A rate in Prometheus needs a sample before the first request. */
+  /**
+   * Creates the instance's series, since Prometheus rates need a sample before the first request.
+   */
   #admitted({ tenant, names, version }: HandlerInstance): void {
     for (const name of names) {
       for (const one of [version, ''])
@@ -332,7 +334,7 @@ export class HandlerRequests implements Ticking {
     return connection !== undefined && isHttpEndpoint(endpoint) && this.#isLeaving(connection)
   }
 
-  /** No instance reports the requests without a key that it has run, so all are asked for one. */
+  /** Instances do not report requests without a key, so for those every instance is asked. */
   #holdersOf(pending: Pending, pools: Pool[], ranked: HandlerInstance[]): HandlerInstance[] {
     const { mode } = pending.request.payload
     if (mode === 'once') return []
@@ -422,7 +424,7 @@ export class HandlerRequests implements Ticking {
     }
   }
 
-  /** Counts a result for the health of its instance. A look-up finds only an older one. */
+  /** Updates the instance's health from a result. Look-ups only return old results. */
   #judge(pending: Pending, isSuccess: boolean): void {
     const { instance, uid, isLookUp } = pending
     if (instance === undefined || isLookUp) return

@@ -15,18 +15,18 @@ import { Pool, type Routed } from './pool.ts'
 import { Roster, type ServiceState } from './roster.ts'
 import { StableWatch } from './stable-watch.ts'
 
-/** The limit of the instances with the same API key at one gateway. */
+/** Maximum instances per API key at one gateway. */
 const instancesPerKey = 256
-/** The limit of the handlers of these instances together. The status of the node lists them all. */
+/** Maximum total handlers of these instances. The node's status lists them all. */
 const handlersPerKey = 4_096
 /**
- * The limit of the different pairs of a handler and a version in one tenant. Each pair has about 30
- * series of metrics, which a node formats in one turn.
+ * Maximum distinct handler/version pairs per tenant. Each pair has about 30 metric series, which a
+ * node formats in one turn.
  */
 const versionsPerTenant = 512
 /**
- * Each new instance makes the gateway index all pools again. The burst of this limit suffices for
- * the return of all instances of a key.
+ * Rate limit for new instances, each of which makes the gateway reindex all pools. The burst is
+ * large enough for all instances of a key to reconnect.
  */
 const startsPerSecond = 4
 const handlersPerStart = 32
@@ -37,7 +37,7 @@ const checkMs = 1_000
 
 export interface InstancePorts {
   readonly settings: HandlerSettings
-  /** Returns the hash that the routing table has of an API key. */
+  /** Hashes an API key as the routing table stores it. */
   hashKey(key: string): string
   onAdmitted(instance: HandlerInstance): void
   /** An HTTP endpoint has stopped responding. */
@@ -108,12 +108,12 @@ export class Instances {
       if (known.isServing !== wasServing) this.#changed()
       return known
     }
-    // A client whose start has failed can begin again on the same link.
+    // A client that failed to start can retry on the same link.
     this.remove(endpoint)
     const key = this.#admit(offer)
     if (key instanceof RingsetError) return key
     const ofKey = this.all().filter(other => other.key?.hash === key?.hash)
-    // An instance that has connected again has another endpoint.
+    // An instance that has reconnected has a new endpoint.
     const earlier = ofKey.find(({ instanceId }) => instanceId === offer.instanceId)
     const others = ofKey.filter(other => other !== earlier)
     const refusal = this.#overLimit(key, others, offer)
@@ -163,7 +163,7 @@ export class Instances {
     return this.#keyFor(this.#ports.hashKey(secret), names)
   }
 
-  /** The key of the present table, or the reason why it may not offer these handlers. */
+  /** The key of the current table, or the reason why it may not offer these handlers. */
   #keyFor(hash: string, names: readonly string[]): ApiKey | RingsetError {
     const key = this.#env.table().table?.apiKeys?.find(key => key.hash === hash)
     if (key === undefined) return new RingsetError('API_KEY_INVALID')
@@ -216,8 +216,8 @@ export class Instances {
   }
 
   /**
-   * The pool of the tenant and that for all users, as far as they exist. The first one that serves
-   * gets the new requests.
+   * The tenant's pool and the global pool, if they exist. The first one that serves gets the new
+   * requests.
    * @param tenant empty for a user without one.
    */
   poolsOf(name: string, tenant: string): Pool[] {
@@ -260,7 +260,7 @@ export class Instances {
     this.#checkAtMs = 0
   }
 
-  /** A pool without a change stays, with what is known about its users. */
+  /** Rebuilds the pools. Unchanged pools are kept, along with their per-user state. */
   #index(): void {
     const lists = new Map<string, { name: string; all: HandlerInstance[] }>()
     for (const instance of this.#byEndpoint.values()) {

@@ -19,7 +19,7 @@ export interface PoolMembers {
   readonly version: string
 }
 
-/** A request, as far as its instance depends on it. */
+/** The request fields that determine its instance. */
 export interface Routed {
   readonly uid: string
   /** The idempotency key; undefined for a request without one. */
@@ -73,8 +73,8 @@ export class Pool {
   }
 
   /**
-   * Whether all instances of the pool have just come to this gateway, and know of further ones.
-   * That happens after a start, a pause or a partition of the gateway.
+   * Whether all instances of the pool have just connected to this gateway, and know of further
+   * ones. That happens after a start, a pause or a partition of the gateway.
    */
   isLearning(nowMs: number): boolean {
     return nowMs < this.#learnsUntilMs

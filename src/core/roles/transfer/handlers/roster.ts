@@ -16,13 +16,13 @@ import type { StableWatch } from './stable-watch.ts'
  * memory; `handlers.services` states a desired number that outlasts the gateway.
  */
 
-/** A lost instance counts as missing for this time. */
+/** How long a lost instance is reported as missing. */
 const missingMs = 3_600_000
-/** A restart counts for this time. */
+/** The window in which restarts are counted. */
 const restartWindowMs = 300_000
 const restartsMax = 100
 /**
- * In a surge rollout, an instance ends within `overlapMs` after its replacement has started.
+ * In a surge rollout, an instance exits within `overlapMs` after its replacement has started.
  * Instances that start within `togetherMs` of each other are peers instead.
  */
 const surge = { overlapMs: 120_000, togetherMs: 5_000 } as const
@@ -50,7 +50,7 @@ export interface ServiceState {
   healthy: number
   /** The names of the lost instances that have no successor. */
   readonly missing: string[]
-  /** The most recent restarts that one instance has had, and the name of that instance. */
+  /** The highest recent restart count of any instance, and that instance's name. */
   restarts: number
   restarted: string
 }

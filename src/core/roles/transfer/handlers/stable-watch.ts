@@ -9,9 +9,9 @@ import { poolIdOf, validStableVersion } from '#protocol/table/table-rules.ts'
 import type { HandlerInstance } from './handler-instance.ts'
 import type { Pool } from './pool.ts'
 
-/** A stable version has this time to return, so that a restart does not replace it. */
+/** How long a stable version may be absent, so that a restart does not replace it. */
 const returnMs = 60_000
-/** The stored versions of one tenant, so that it cannot take the room of the others. */
+/** Maximum stored versions per tenant, so that one tenant cannot crowd out the others. */
 const storedPerTenant = 512
 
 /**
@@ -21,7 +21,7 @@ const storedPerTenant = 512
 export class StableWatch {
   readonly #env: RoleEnv
   #stored = new Map<string, StableVersion>()
-  /** The stored versions of which no instance serves here, and since when. */
+  /** The stored versions with no serving instance here, and since when. */
   #absences = new Map<string, { readonly version: string; readonly sinceMs: number }>()
 
   constructor(env: RoleEnv) {

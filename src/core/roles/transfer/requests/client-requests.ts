@@ -57,7 +57,7 @@ const watchedCostBytes = 64
 const freeDevices = 4
 const historyMessages = 1_000
 /**
- * Limit of one user's concurrent reads. A request of a few bytes can return about 256 KiB, so
+ * Limit on one user's concurrent reads. A request of a few bytes can return about 256 KiB, so
  * without it one user could keep the set busy.
  */
 const readsAtOnce = 4
@@ -78,7 +78,7 @@ interface Read {
   readonly connection: Connection
   readonly request: Packet<'HISTORY' | 'PING' | 'WATCH' | LogicRequest>
   readonly costBytes: number
-  /** Frees the place of a started read among those of its tenant. */
+  /** Releases the tenant's concurrency permit held by a started read. */
   end?(): void
 }
 
@@ -225,7 +225,7 @@ export class ClientRequests {
       position: own.position,
       after: own.after,
       window: own.window,
-      // Routers take connSeq 0 for a back end.
+      // Routers interpret connSeq 0 as a back end.
       connSeq: connSeq || 1
     }
     const submit = { session, uid, deviceId, clientMsgId, type, header, body, order, hasKey }

@@ -26,8 +26,8 @@ interface Held {
 
 /**
  * Holds each request of a guest until the guest's set has said whether it is within the scope (ADR
- * 370). The gateway remembers no answer, so a removal, an expiry or a promotion counts from the
- * next request on. The requests of a connection keep their order.
+ * 370). The gateway does not cache the answer, so a removal, an expiry or a promotion takes effect
+ * from the next request on. The requests of a connection keep their order.
  */
 export class GuestGate {
   readonly #ports: GuestGatePorts
@@ -41,7 +41,7 @@ export class GuestGate {
     this.#ports = ports
   }
 
-  /** Takes a packet of an open connection. False if it does not have to pass the gate. */
+  /** Handles a packet of an open connection. False if it does not have to pass the gate. */
   take(connection: Connection, request: Packet): boolean {
     const isOpen = !connection.isGuest && !this.#held.has(connection)
     // An acknowledgement has no answer, and its delay would cause a second push.
@@ -70,7 +70,7 @@ export class GuestGate {
     const { requests, serve } = this.#ports
     if (connection.phase !== 'open') return
     if (scope instanceof RingsetError) {
-      // The question has had no effect, and the request has not begun.
+      // The scope query has no side effects, and the request has not started.
       const code: ErrorCode = scope.outcome === 'unknown' ? 'SET_UNAVAILABLE' : scope.code
       requests.fail(connection, request, new RingsetError(code, undefined, scope.facts))
       return

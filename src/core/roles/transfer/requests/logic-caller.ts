@@ -95,9 +95,9 @@ class Call implements PendingEntry {
   /** The logic that has the current attempt; undefined while no attempt is in flight. */
   sentTo: EndpointId | undefined = undefined
   sentAtMs = 0
-  /** It is in its first attempt. */
+  /** Whether this is the first attempt. */
   isFirst = false
-  /** It counts in the load of its set. */
+  /** Whether the request counts toward its set's load. */
   isQueued = false
   avoid: EndpointId = ''
   failures = 0
@@ -236,8 +236,8 @@ export class LogicCaller {
   }
 
   /**
-   * The present attempt has ended. A retry usually waits for the end of a fault, and is no load.
-   * Under overload it still waits for capacity, and must not make room for a new message.
+   * Finishes the current attempt. A retry usually waits for a fault to clear, and does not count as
+   * load. Under overload it still waits for capacity, and must not make room for a new message.
    */
   #settle(call: Call): void {
     const waitsForCapacity = call.code === 'TIMEOUT' || call.code === 'OVERLOADED'

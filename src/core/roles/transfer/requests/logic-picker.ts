@@ -6,7 +6,7 @@ import type { GreyRule } from '#protocol/table/table.ts'
 import type { TableView } from '#protocol/table/table-view.ts'
 import { isDrained } from '#protocol/table/zones.ts'
 
-/** After a failed or unanswered attempt, a logic is avoided for this time. */
+/** After a failed or unanswered attempt, a logic is avoided for this long. */
 const suspectMs = 2_000
 
 type PickerEnv = Pick<Clock, 'nowMs'> & { table(): TableView }

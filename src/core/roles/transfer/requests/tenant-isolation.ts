@@ -9,7 +9,7 @@ import { sameTenant } from '#protocol/table/tenants.ts'
  * What a user may read depends on the data, and the routers decide it (ADR 305).
  */
 
-/** These requests act in a conversation or a room, or ask about its present state. */
+/** These requests act in a conversation or a room, or ask about its current state. */
 const actingKinds = new Set<Packet['kind']>([
   'SEND',
   'APPEND',

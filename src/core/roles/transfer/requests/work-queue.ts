@@ -4,8 +4,8 @@ import type { RoleEnv } from '#protocol/role.ts'
 import { prices } from '#protocol/work/work.ts'
 
 /**
- * The work of one user that starts without a pause, and the time until more may start. A burst
- * would occupy the event loop of each process on its way.
+ * How much work one user may start at once, and the time until more may start. A burst would occupy
+ * the event loop of each process on its way.
  */
 const pacing = { turnCost: 256 * 1024, turnMs: 20 } as const
 
@@ -15,7 +15,7 @@ interface QueuedRequest<T> extends Waiter {
   readonly request: T
 }
 
-/** The requests of a gateway that wait for a limit on work, in the order of their arrival. */
+/** A gateway's FIFO queue of requests throttled by a work limit. */
 export class WorkQueue<T> {
   readonly #env: WorkEnv
   readonly #limiter: Limiter

@@ -11,8 +11,8 @@ import type { FanOut, FanOutSource, Write } from '../delivery/fan-out.ts'
 /** Above this size of messages that wait for the next round, the oldest ones are dropped. */
 const pendingBytes = 256 * 1024
 /**
- * A new number of listeners alone causes a round only after this time per listener of the gateway,
- * so that N joins cost O(N) packets.
+ * A change in the listener count alone causes a round only after this time per listener of the
+ * gateway, so that N joins cost O(N) packets.
  */
 const recountMsPerListener = 1
 
@@ -98,14 +98,16 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
     this.#ports.onCount(this, -1)
   }
 
-  /** The home is out of reach: the following turns tell all members that they have left. */
+  /** Ends the room because its home is unreachable. Later turns notify all members. */
   end(code: ErrorCode): void {
     this.#endCode = code
     this.#round = undefined
     this.#ports.fanOut.add(this)
   }
 
-  /** The answer of the home. @param reported the number of listeners in the request. */
+  /**
+   * Handles the home set's lease response. @param reported the number of listeners in the request.
+   */
   onLease(reported: number, lease: PayloadOf<'ROOM_LEASE_OK'>): void {
     const { settings, messages } = lease
     const { confirmed } = this
@@ -232,7 +234,7 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
       return
     }
     this.#listeners.add(connection)
-    // The listeners now know different numbers.
+    // Listeners have now been told different counts.
     if (this.#count !== this.#shown.listeners) this.#shown.listeners = -1
     // The next round brings the pending messages.
     const pendingId = this.#pending[0]?.id ?? Number.POSITIVE_INFINITY

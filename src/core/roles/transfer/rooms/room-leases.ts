@@ -33,8 +33,8 @@ interface RoomLease {
 
 /**
  * The rooms of a gateway, and their subscriptions at the leaders of their home sets. A room needs a
- * request when it changes. The heartbeat of a set is the request of one room after the other, so
- * its cost does not depend on the number of rooms.
+ * request when it changes. The heartbeat to a set renews one room at a time in rotation, so its
+ * cost does not depend on the number of rooms.
  */
 export class RoomLeases {
   readonly #env: RoleEnv
@@ -82,7 +82,7 @@ export class RoomLeases {
     }
   }
 
-  /** Rooms follow their slots. */
+  /** Reassigns rooms whose slots have moved. */
   onTable(): void {
     const view = this.#env.table()
     for (const entry of this.#entries.values()) {

@@ -22,7 +22,7 @@ const roomsMax = 50_000
 const joinsPerSecond = 8
 const messagesPerSecond = 5
 const sendDeadlineMs = 5_000
-/** Changed numbers of listeners are reported to the home and to the listeners at this interval. */
+/** Listener count changes are reported to the home and to the listeners at this interval. */
 const recountMs = 1_000
 
 type RoomRequest = Packet<'ROOM_JOIN' | 'ROOM_LEAVE' | 'ROOM_SEND'>
@@ -80,7 +80,7 @@ export class Rooms {
 
   onBroadcast(from: EndpointId, { payload }: Packet<'ROOM_BROADCAST'>): void {
     if (!isFrom(from, 'router') || this.#env.table().epoch === 0) return
-    // An unknown room has a subscription that this gateway has given up. A new room ends it.
+    // This is a stale subscription to an unknown room. Opening the room again cancels it.
     const room = this.#leases.get(payload.room) ?? this.#open(payload.room)
     if (room === undefined) return
     room.onBroadcast(payload)

@@ -40,8 +40,8 @@ export function holdExpiry(parts: RouterParts, row: SessionRow): void {
 }
 
 /**
- * The cursor with which a copy asks for the next piece of a base; undefined unless the copy has
- * some pieces. The answering set chooses a size that its link carries in time.
+ * The cursor used to ask for the next piece of a base; undefined unless the copy has some pieces.
+ * The answering set chooses a size that its link carries in time.
  */
 export function cursorOf({ machine, rows }: RouterParts, copy: SessionRef): BaseCursor | undefined {
   if (!isGroup(copy.session)) return undefined

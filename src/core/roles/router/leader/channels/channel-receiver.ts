@@ -41,7 +41,7 @@ interface IncomingChannel {
   waiting: { from: EndpointId; header: PacketHeader }[]
 }
 
-/** Limits of a batch, independent of the frame limit. */
+/** Limits on a batch, independent of the frame limit. */
 const batchItemsMax = 2_048
 const batchBytesMax = 4 * 1024 * 1024
 const channelsMax = 4_096
@@ -71,7 +71,7 @@ export class ChannelReceiver {
     this.#channels.clear()
   }
 
-  /** Takes a batch from another set. Throws RingsetError if it is malformed. */
+  /** Handles a batch from another set. Throws RingsetError if it is malformed. */
   onChannel(from: EndpointId, request: ChannelPacket): void {
     const { env, setId } = this.#ports.parts
     const { sourceSet, targetSet, firstPosition, items } = request.payload
@@ -142,7 +142,7 @@ export class ChannelReceiver {
     return false
   }
 
-  /** Whether the batch has items without a member in this set. */
+  /** Whether the batch has items whose sessions have no member in this set. */
   #hasItemsWithoutMember(request: ChannelPacket): boolean {
     return request.payload.items.some(
       ({ session }) => this.#ports.routes.ofItem(session).localMembers === 0

@@ -52,7 +52,7 @@ interface Pull {
 
 const pullsMax = 32
 /**
- * The limit of the pulls from one home set, so that a set that does not answer leaves room for the
+ * Maximum concurrent pulls per home set, so that a set that does not answer leaves room for the
  * others.
  */
 const pullsPerHomeMax = 16
@@ -87,7 +87,7 @@ export class GapPuller {
     const callers = [...(this.#renewals.get(session)?.callers ?? []), caller]
     this.#renewals.set(session, { callers })
     this.#queue.add(session)
-    // A pull in progress is cancelled, because the home set may answer it by an older table.
+    // A pull in progress is cancelled, because the home set may answer it using an older table.
     const pull = this.#pulls.get(session)
     if (pull?.state !== 'requested') return
     this.#parts.calls.cancel(pull.call)

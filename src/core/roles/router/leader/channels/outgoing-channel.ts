@@ -16,7 +16,7 @@ type ChannelItem = PayloadOf<'CHANNEL'>['items'][number]
 
 interface Flight {
   readonly call: SetCall
-  /** The position of the last item of the batch. */
+  /** The position of the batch's last item. */
   readonly last: number
   readonly sizeBytes: number
 }
@@ -29,8 +29,8 @@ const freshMax = 2_048
 /** Messages below this size are not decoded to weigh them. An event of this size has few users. */
 const smallEventBytes = 256
 /**
- * The window of small batches grows by one step for each such part of the round trip. Otherwise
- * messages to a distant set would wait for the acknowledgements of earlier ones.
+ * The window of small batches grows by one step per this much round-trip time. Otherwise messages
+ * to a distant set would wait for the acknowledgements of earlier ones.
  */
 const windowStepMs = 20
 const windowStepsMax = 8
@@ -158,7 +158,9 @@ export class OutgoingChannel {
     this.rewind(nowMs + this.#nextBackoff())
   }
 
-  /** Clears the flights and continues after the acknowledged position, not before `retryAtMs`. */
+  /**
+   * Discards in-flight batches and resumes after the acknowledged position, not before `retryAtMs`.
+   */
   rewind(retryAtMs: number): void {
     for (const { call } of this.flights) this.#parts.calls.cancel(call)
     this.flights = []

@@ -1,5 +1,5 @@
 /*
- * What a router shows to a user who does not take part in a conversation. Every port and service
+ * What a router shows to a user who does not participate in a conversation. Every port and service
  * reads through a router, so these decisions hold for all of them.
  */
 

@@ -51,7 +51,7 @@ export function keepsKey({ env }: RouterParts, { hasKey, clientMsgId }: Sent): b
   return hasLevel(env.table().table, featureLevels.keptKeys)
 }
 
-/** What the command `append` would decide now about a message of a user, apart from its order. */
+/** Dry-runs the `append` command for a user's message, skipping the ordering check. */
 export function checkAppend(
   parts: RouterParts,
   route: SessionRoute,

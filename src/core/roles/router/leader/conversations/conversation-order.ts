@@ -1,7 +1,7 @@
 import { firstWhere } from '#base/collections/lookup.ts'
 import type { ListPosition } from '../../state/users/stored-orders.ts'
 
-/** A longer chunk is divided, so that a change moves few items. */
+/** Longer chunks are split, so that an update moves few items. */
 const chunkMax = 512
 
 /** The conversations of one user, sorted. */
@@ -22,7 +22,7 @@ export class ConversationOrder {
   }
 
   /**
-   * Moves a conversation to the position of a time.
+   * Repositions a conversation according to a timestamp.
    * @param atMs undefined: the conversation is not shown.
    */
   set(session: string, atMs: number | undefined): void {

@@ -57,7 +57,7 @@ function peerIn(session: string, uid: string): string | undefined {
 }
 
 /**
- * A guest can reach the users who have written to the guest, and the present members of the guest's
+ * A guest can reach the users who have written to the guest, and the current members of the guest's
  * groups. A former member stays visible if the guest can read a part of that membership.
  */
 function* findPeople(

@@ -4,10 +4,10 @@ import { writeCommand } from '../../state/commands.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 
-/** Conversations that one command adds. */
+/** Maximum conversations added per command. */
 const stepSessions = 128
 
-/** Builds the stored orders of users with many conversations, with at most one command per tick. */
+/** Builds the persistent sort index for users with many conversations, one command per tick. */
 export class OrderBuilder {
   readonly #ports: SharedPorts
   /** The users who need a stored order, with their slots. */

@@ -10,14 +10,14 @@ import { ConversationOrder } from './conversation-order.ts'
 import { listedParticipant } from './user-views.ts'
 
 /**
- * The limit of the conversations in all cached orders of a leader. A single larger order is kept
+ * Maximum total conversations in all cached orders of a leader. A single larger order is kept
  * alone.
  */
 const orderedSessionsMax = 250_000
 
 /**
- * The order of one user. The requests of that user share the work on it, and continue the work of a
- * request that has timed out.
+ * One user's sorted conversation list. The requests of that user share the work on it, and continue
+ * the work of a request that has timed out.
  */
 interface CachedOrder {
   readonly order: ConversationOrder
@@ -31,8 +31,8 @@ interface CachedOrder {
 }
 
 /**
- * The order of the conversations of users who have many. A message does not touch it: the next
- * request of the list updates it from the change log.
+ * Caches the sorted conversation lists of users with many conversations. A message does not touch
+ * it: the next list request updates it from the change log.
  */
 export class OrderCache {
   readonly #parts: RouterParts
@@ -58,8 +58,8 @@ export class OrderCache {
   }
 
   /**
-   * The order of a user, with all entries that were applied before the call. Each step examines one
-   * conversation.
+   * A user's sorted conversations, reflecting all entries that were applied before the call. Each
+   * step examines one conversation.
    * @param onlyPresentGroups the other conversations are in a stored order.
    */
   *of(user: UserRef, onlyPresentGroups: boolean): Generator<void, ConversationOrder> {
@@ -88,7 +88,7 @@ export class OrderCache {
   }
 
   /**
-   * The cached order of a user, updated by the change log. It begins anew if the changes since the
+   * The cached order of a user, updated by the change log. It is rebuilt if the changes since the
    * last request are not known.
    */
   *#withChanges(user: UserRef, onlyPresentGroups: boolean): Generator<void, CachedOrder> {

@@ -5,10 +5,7 @@ import { isGroup } from '#protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
 
 const hourMs = 3_600_000
-/**
- * The limit of the counted conversations. Above it, the oldest one is forgotten before its hour is
- * over.
- */
+/** Maximum tracked conversations. Beyond it, the oldest is evicted before its hour is up. */
 export const countedMax = 200_000
 /** Each call forgets at most this many expired conversations, so that its work is bounded. */
 const expiredPerCall = 2_048
@@ -20,8 +17,9 @@ interface Counted {
 }
 
 /**
- * The conversations and groups that the users of this set have begun in the last hour. They are
- * only in memory: a user gets a new allowance from a new leader, but cannot cause that.
+ * The conversations and groups that the users of this set have started in the last hour. They are
+ * only in memory: a user gets a new allowance from a new leader, but cannot trigger a leader
+ * change.
  */
 export class Quotas {
   readonly #env: RoleEnv
@@ -41,7 +39,8 @@ export class Quotas {
   }
 
   /**
-   * Counts one group or some conversations, all or none. A session counts once, also for retries.
+   * Counts one group or some conversations, all or none. A session counts once, even across
+   * retries.
    * @returns the refusal, if the user would exceed the limit.
    */
   take(uid: string, sessions: readonly string[]): ErrorCode | undefined {

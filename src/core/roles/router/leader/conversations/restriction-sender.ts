@@ -29,7 +29,7 @@ const newTerm = () => ({
 })
 type Term = ReturnType<typeof newTerm>
 
-/** Completes the blocks and clears of this set's users, also if their requests have timed out. */
+/** Completes the blocks and clears of this set's users, even if their requests have timed out. */
 export class RestrictionSender {
   readonly #parts: RouterParts
   readonly #proposals: Proposals

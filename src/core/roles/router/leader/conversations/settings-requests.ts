@@ -74,9 +74,7 @@ export function answerOf(
   return {}
 }
 
-/**
- * Shows the user as offline to a blocked user, whose connections may be watching the user already.
- */
+/** Shows the user as offline to a blocked user, who may already be watching their presence. */
 function hidePresence(parts: RouterParts, { uid, session }: PayloadOf<'RESTRICT'>): void {
   const { env, machine, rows } = parts
   const peer = userOf(parts, peerOf(parseSession(session), uid)!)

@@ -45,8 +45,7 @@ export function privacyOf(parts: RouterParts, uid: string): Privacy {
 }
 
 /**
- * A user as a participant of a session. It works in the set of the user, and in the home of the
- * session.
+ * A user as a participant of a session. It works in the user's set, and in the home of the session.
  */
 export function participantOf(
   parts: RouterParts,
@@ -97,7 +96,7 @@ export function listedParticipant(
   return participant?.isListed ? participant : undefined
 }
 
-/** The threads of a user of this set; undefined for a conversation of two that has had no reply. */
+/** The threads of a user of this set; undefined for a direct conversation that has had no reply. */
 export function threadsOf(
   parts: RouterParts,
   { row, member }: Participant,
@@ -212,9 +211,9 @@ function isUnanswered(
 }
 
 /**
- * The messages of a session as a user sees them. It works in the set of the user, and in the home
- * of the session.
- * It does not check that the user may read: a user outside a group gets the view of a visitor.
+ * The messages of a session as a user sees them. It works in the user's set, and in the home of the
+ * session. It does not check that the user may read: a user outside a group gets the view of a
+ * visitor.
  * @param visitor replaces the user's entry in the roster.
  */
 export function messageViewOf(

@@ -36,7 +36,7 @@ import type { SessionRoutes } from '../session-routes.ts'
 import { messageOverheadBytes } from '../sync/message-pages.ts'
 import { UnsentChanges } from './unsent-changes.ts'
 
-/** Limits of one DELIVER, approximately. */
+/** Limits on one DELIVER, approximately. */
 const deliverBytes = 256 * 1024
 const deliverItems = 1_000
 

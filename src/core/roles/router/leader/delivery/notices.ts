@@ -44,11 +44,11 @@ interface Change {
   readonly members: number
   /** The only member who sees it, instead of `members`. */
   readonly uid?: string
-  /** Connections that have begun before this time of the wall clock know the change already. */
+  /** Connections opened before this wall-clock time already know of the change. */
   readonly sinceMs?: number
 }
 
-/** The limit of the signals of one turn. Further ones are dropped. */
+/** Maximum signals per turn. Excess signals are dropped. */
 const signalsMax = 1_000
 
 /**
@@ -72,7 +72,7 @@ export class Notices {
   #hasOnlyReceipts = true
 
   /**
-   * Begins without changes.
+   * Starts with no pending changes.
    * @param deliveredTo returns the receipt of the other member that is not stored yet; 0 = none.
    */
   constructor(
@@ -172,7 +172,7 @@ export class Notices {
     }
   }
 
-  /** Sends the signals of this turn, and a leader also the changes. */
+  /** Sends this turn's signals and, on a leader, its changes. */
   flush(leads: boolean): void {
     const hasSignals = this.#signals > 0
     this.#signals = 0

@@ -9,7 +9,7 @@ const storesPerTick = 12
 const urgentStoresPerTick = 64
 /** With this many commands in progress, requests are queueing, and receipts wait. */
 const busyCommands = 64
-/** A set without a request for this time has no message that a receipt could delay. */
+/** A set without a request for this long has no message that a receipt could delay. */
 const idleMs = 100
 
 /** What the leader's log is doing: see `Proposals`. */

@@ -1,5 +1,5 @@
 /*
- * Delivery receipts in conversations of two. A receipt says that a device of one member has all
+ * Delivery receipts in direct conversations. A receipt says that a device of one member has all
  * messages up to a msgid; the other member, the *viewer*, then sees them as delivered. Logging each
  * receipt would add a command for each message. So this is a write-behind cache: the leader tells
  * the viewer at once (through `Notices`, or the viewer's set), and logs only the newest receipt
@@ -49,7 +49,7 @@ interface Receipt {
 export const storeAfterMs = 30_000
 /** A due receipt yields to messages for at most this time. */
 const yieldMaxMs = 300_000
-/** Limit of the due receipts that one tick examines, including those that need no command. */
+/** Limit on the due receipts that one tick examines, including those that need no command. */
 const visitsPerTick = 64
 /** Receipts are due at multiples of this time, so that they share entries. */
 const gridMs = 500
@@ -61,13 +61,13 @@ const connectMarginMs = 10_000
  */
 const repeatedNoticesMax = 80
 /**
- * The limit of the receipts that are not stored yet. Further ones are dropped, and the heartbeats
- * of the devices repeat them.
+ * Maximum number of unstored receipts. Further ones are dropped, and the heartbeats of the devices
+ * report them again.
  */
 const receiptsMax = 65_536
 /** From this number on, receipts no longer yield to messages. */
 const urgentReceipts = 0.75 * receiptsMax
-/** Limit of one packet to another set. */
+/** Limit on one packet to another set. */
 const itemsMax = 1_000
 
 /** The leader's receipts that are not stored yet. */
@@ -95,7 +95,7 @@ export class Receipts {
     this.#outgoing.clear()
   }
 
-  /** Takes the receipts of devices, from their gateways or from the leader of their set. */
+  /** Accepts device receipts from their gateways or from the leader of their set. */
   take(from: EndpointId, received: Packet<'RECEIPTS'>): void {
     const isFromRouter = isFrom(from, 'router')
     if (!isFromRouter && !isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
@@ -108,15 +108,15 @@ export class Receipts {
     }
   }
 
-  /** Takes a cursor of a heartbeat as a receipt. */
+  /** Treats a heartbeat cursor as a receipt. */
   addFromHeartbeat(item: Item, route: SessionRoute, row: SessionRow): void {
     if (!this.#raise(item, route, row, false)) return
     if (this.#repeatedNotices++ < repeatedNoticesMax) this.#announce(item, route, row, false)
   }
 
   /**
-   * Takes one receipt.
-   * @param checked the set of the user has checked it. The copy here may have fewer messages.
+   * Records one receipt.
+   * @param checked the user's set has checked it. The copy here may have fewer messages.
    */
   #add(item: Item, checked: boolean): void {
     const route = this.#ports.routes.ofMember(item.session, item.uid)
@@ -145,10 +145,7 @@ export class Receipts {
     return this.#keep(viewer, session, member, msgid, checked)
   }
 
-  /**
-   * Whether a receipt is withheld: a user of this set sends none to a user whom this user has
-   * blocked.
-   */
+  /** Whether a receipt is withheld: users of this set send none to users they have blocked. */
   isFrozen(uid: string, { members }: SessionRoute): boolean {
     return blocks(this.#ports.parts, uid, members[1 - members.indexOf(uid)]!)
   }
@@ -269,7 +266,7 @@ export class Receipts {
 
   /**
    * Proposes the command that stores a receipt.
-   * @param done is called exactly once, also if nothing can be stored now.
+   * @param done is called exactly once, even if nothing can be stored now.
    * @returns whether it has proposed a command.
    */
   #store(receipt: Receipt, done: () => void): boolean {

@@ -4,10 +4,7 @@ import type { RouterParts } from '../admission.ts'
 /** A follower keeps this many of the newest changes, for this long. */
 const recentMax = 1_024
 const recentMs = 2_000
-/**
- * The limit of the changes that are kept for sealed slots. Further ones are dropped, and heartbeats
- * find them.
- */
+/** Maximum changes kept for sealed slots. Further ones are dropped, and heartbeats find them. */
 const withheldMax = 4_096
 /**
  * One turn sends at most this many of the kept changes, because a new leader has more urgent work.

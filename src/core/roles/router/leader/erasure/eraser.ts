@@ -36,16 +36,16 @@ interface Run {
   dueAtMs: number
 }
 
-/** Erasures of one set that are in progress at once. */
+/** Maximum concurrent erasures per set. */
 const runsMax = 16
-/** The limit of all erasures in progress, including those that wait for a set that is down. */
+/** Maximum number of erasures in progress, including those that wait for a set that is down. */
 const allRunsMax = 256
 const retryMs = 200
 const slotsPerTick = 64
 const checkedSessions = 500
 /** The work that a tenant pays for one step, which may scan the rooms of many slots. */
 const stepWorkBytes = 64 * 1024
-/** Its erasures may use this share of a tenant's rate of work. */
+/** The fraction of a tenant's work rate limit that its erasures may use. */
 const tenantShare = 0.5
 
 /**
@@ -65,7 +65,7 @@ export class Eraser {
   readonly #quietEpochs = new Map<number, number>()
   /** Tenant → the earliest time for the next step of one of its erasures. */
   readonly #nextStepsMs = new Map<string, number>()
-  /** A text that changes when a slot arrives, so that the slots are examined again. */
+  /** A key that changes when a slot arrives, so that the slots are examined again. */
   #ownershipKey = ''
 
   constructor(parts: RouterParts, proposals: Proposals) {
@@ -122,7 +122,7 @@ export class Eraser {
     }
   }
 
-  /** @returns false if an erasure of the slot must wait for a place. */
+  /** @returns false if an erasure of the slot must wait for capacity. */
   #startRunsOf(slot: number): boolean {
     const { env, machine, rows } = this.#parts
     if (machine.ownership.state(rows, slot) !== 'owned') return true
@@ -152,7 +152,7 @@ export class Eraser {
     return true
   }
 
-  /** Each tenant can have one erasure in progress, even if others have taken all places. */
+  /** Each tenant can have one erasure in progress, even if others have used all capacity. */
   #hasPlaceFor(uid: string): boolean {
     const table = this.#parts.env.table().table!
     const runs = [...this.#runs.values()]
@@ -222,14 +222,14 @@ export class Eraser {
     for (const peer of machine.settings.privacy(rows, user).blocked) {
       yield* this.#eraseSession(user, p2pSession(uid, peer), { beginsAtMs, position })
     }
-    // No index leads from a user to rooms, so all slots of the cluster are asked.
+    // There is no user-to-room index, so every slot in the cluster is queried.
     yield* this.#eraseRooms(user, beginsAtMs, this.#allSlots())
     yield* this.#awaitArchive(user)
     yield this.#command('finishErasure', { ...user, beginsAtMs })
   }
 
   /**
-   * All slots, also those of a split that happens meanwhile.
+   * All slots, including those of a split that happens meanwhile.
    * @param among limits them to the families of these slots, which may have been split since.
    */
   *#allSlots(among?: readonly number[]): Generator<number> {

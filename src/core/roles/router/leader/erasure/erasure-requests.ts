@@ -58,7 +58,7 @@ export class ErasureRequests {
   /** No state outlives a request. */
   onLeadership(): void {}
 
-  /** Takes ERASE or USER_ROOMS. Throws RingsetError for malformed input. */
+  /** Handles ERASE or USER_ROOMS. Throws RingsetError for malformed input. */
   take(from: EndpointId, request: Request): void {
     checkUid(request.payload.uid)
     if (!this.#admit(from, request, this.#slotOf(from, request))) return
@@ -115,7 +115,7 @@ export class ErasureRequests {
 
   /**
    * Makes the user leave a group, which is the first step of the erasure there.
-   * @returns false if the user is no member.
+   * @returns false if the user is not a member.
    */
   #proposeLeaveIfMember(from: EndpointId, request: Packet<'ERASE'>): boolean {
     const { groups, parts, replies } = this.#ports

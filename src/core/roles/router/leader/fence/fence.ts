@@ -43,7 +43,7 @@ const pauseMaxMs = 1_000
 /** How a proof names the arbiters as its witness. Other witnesses are named by their set id. */
 const arbitersWitness = ''
 
-/** The state of the question to another set. */
+/** The state of a WITNESS request to another set. */
 interface Question {
   hasAnswer: boolean
   failures: number
@@ -86,7 +86,7 @@ export class Fence {
   #isUnchecked = false
   /** The current fence has been written to the process log. */
   #isReported = false
-  /** The wait of this leader has ended without the answers of all witnesses. */
+  /** Whether this leader stopped waiting before all witnesses answered. */
   #hasGivenUp = false
   #isProposingCheck = false
   /** The end of the wait for the witnesses; 0 if the leader does not wait. */
@@ -214,7 +214,7 @@ export class Fence {
     return this.#isUnchecked && !this.#ofArbiters.hasAnswered
   }
 
-  /** Takes WITNESS_OK of an arbiter. Each answer is checked, not only the first one of a term. */
+  /** Handles WITNESS_OK of an arbiter. Each answer is checked, not only the first one of a term. */
   onArbiterAnswer(from: EndpointId, answer: Packet<'WITNESS_OK'>): void {
     if (!isFrom(from, 'arbiter') || !this.#branchStart.isWitnessed) return
     this.#ofArbiters.onAnswer(from, answer)
@@ -361,7 +361,7 @@ export class Fence {
   #advanceWait(): boolean {
     if (this.#waitsUntilMs === 0) return false
     const { env, setId } = this.#ports.parts
-    // A replica with an empty folder learns its witnesses from the first table.
+    // A replica with an empty data directory learns its witnesses from the first table.
     if (env.table().table === undefined) {
       this.#waitsUntilMs = env.nowMs() + this.#ports.limits.witnessWaitMs
       return false

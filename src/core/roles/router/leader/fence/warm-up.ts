@@ -18,7 +18,7 @@ export class WarmUp {
     this.#waitMs = waitMs
   }
 
-  /** Notes the term in which the replica follows a leader. @param term 0 if it follows none. */
+  /** Records the term in which the replica follows a leader. @param term 0 if it follows none. */
   follows(term: number, nowMs: number): void {
     if (term !== this.#term) {
       this.#term = term
@@ -27,8 +27,8 @@ export class WarmUp {
   }
 
   /**
-   * Notes that the link to another replica has opened or broken. Losing all links makes the replica
-   * cold: it is the only sign that the process was restored from a memory snapshot.
+   * Records that the link to another replica has opened or broken. Losing all links makes the
+   * replica cold: it is the only sign that the process was restored from a memory snapshot.
    */
   onPeer(peer: EndpointId, up: boolean): void {
     if (up) this.#linked.add(peer)

@@ -7,10 +7,9 @@ import type { SharedPorts } from '../shared-ports.ts'
 import { isAbandoned } from './fence.ts'
 
 /**
- * Remembers how far the logs of other sets have got, so that they can detect their own rollback
- * (see fence.ts). Their channel packets carry *marks*, which name committed log entries. A mark is
- * logged here before the command that relies on it: the import of a batch, or the trim of an
- * outbox.
+ * Tracks the log progress of other sets, so that they can detect their own rollback (see fence.ts).
+ * Their channel packets carry *marks*, which name committed log entries. A mark is logged here
+ * before the command that relies on it: the import of a batch, or the trim of an outbox.
  */
 export class Witness {
   readonly #ports: SharedPorts
@@ -25,7 +24,7 @@ export class Witness {
     this.#newest.clear()
   }
 
-  /** Takes the mark in a packet of another set. */
+  /** Records the mark carried by a packet from another set. */
   note(setId: string, mark: SetMark | undefined): void {
     if (mark === undefined) return
     const known = this.#newestOf(setId)
@@ -33,7 +32,10 @@ export class Witness {
     this.#newest.set(setId, { scope: this.#scopeOf(setId), mark })
   }
 
-  /** Proposes the newest mark of a set, unless it is stored. @returns false without room. */
+  /**
+   * Proposes the newest mark of a set, unless it is stored. @returns false if too many commands are
+   * pending.
+   */
   store(setId: string): boolean {
     const { proposals } = this.#ports
     const mark = this.#newestOf(setId)
@@ -47,7 +49,7 @@ export class Witness {
     return true
   }
 
-  /** Answers WITNESS, also while this set is fenced. Throws FORBIDDEN. */
+  /** Answers WITNESS, even while this set is fenced. Throws FORBIDDEN. */
   onQuestion(from: EndpointId, request: Packet<'WITNESS'>): void {
     if (!isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
     const { parts, admission, replies } = this.#ports

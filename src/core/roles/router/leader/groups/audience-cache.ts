@@ -7,9 +7,9 @@ import type { OnlineUsers } from './online-users.ts'
 const smallAudience = 512
 
 /**
- * The audiences of a leader, within a limit of listeners. Above the limit, idle audiences leave,
- * the least recently used first. Above twice the limit, busy ones leave too, but only after their
- * digests are sent.
+ * A leader's audience cache, bounded by listener count. Above the limit, idle audiences are
+ * evicted, the least recently used first. Above twice the limit, busy ones are evicted too, but
+ * only after their digests are sent.
  */
 export class AudienceCache {
   readonly #parts: RouterParts
@@ -18,7 +18,7 @@ export class AudienceCache {
   /** The audiences by session, in the order of their last use. */
   readonly #audiences = new Map<string, Audience>()
   /**
-   * The audiences that have not got their first page, each with the size that it can reach.
+   * The audiences that have not received their first page, each with the size that it can reach.
    * Together these sizes are `#reserved`.
    */
   readonly #unused = new Map<Audience, number>()

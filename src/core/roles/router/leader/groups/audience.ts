@@ -38,10 +38,7 @@ export class Audience {
   readonly unread = new Set<string>()
   /** Users who may be listeners, and are not in `unread` yet. */
   candidates: Iterator<string> | undefined
-  /**
-   * The page of the roster from which on the members are not in `unread` yet; undefined once all
-   * are.
-   */
+  /** The first roster page not yet added to `unread`; undefined once all have been. */
   next: number | undefined
   /** The page that some of the active listeners have yet to get. */
   round: Round | undefined
@@ -49,7 +46,7 @@ export class Audience {
   readonly #onResize: (change: number) => void
 
   /**
-   * Begins without listeners.
+   * Creates an empty audience.
    * @param candidates all users who may be listeners. Default: the members in the roster.
    */
   constructor(
@@ -65,7 +62,7 @@ export class Audience {
 
   /**
    * Whether the audience has messages that have left the backlog, and that some listeners have not
-   * got yet.
+   * received yet.
    */
   get hasUnsent(): boolean {
     const digests = Object.values(this.passive ?? {})

@@ -47,7 +47,7 @@ export class ChangeBudget {
     const isDemotion = change.action === 'role' && change.role === 'member'
     if (isDemotion || this.#isRetry(payload)) return undefined
     const { slot } = sessionRowOf(this.#parts, session)
-    // Moderation must go on, and the deactivation of an owner gives the group to another member.
+    // Moderation must keep working, and deactivating an owner transfers the group.
     const atQuota = ['role', 'mute', 'update'].includes(change.action) ? 'rationed' : 'refused'
     const isExceeded = this.#tenantQuota.isExceeded(slot, workOfValue(change, 0), atQuota)
     return isExceeded ? 'STORAGE_QUOTA_EXCEEDED' : undefined

@@ -13,12 +13,12 @@ import {
 /** A digest with this many entries is full. With one further page, it still fits a summary. */
 const entriesMax = 4_096
 /**
- * A digest notes the replies of at most this many threads. The next heartbeat of a device finds
+ * A digest tracks the replies of at most this many threads. The next heartbeat of a device finds
  * those in further threads.
  */
 const threadsMax = 256
 
-/** Events that change nothing for the other members, except their number and the owner. */
+/** Events that affect other members only through the member count and the owner. */
 const routineActions: ReadonlySet<GroupEvent['action']> = new Set([
   'add',
   'join',
@@ -58,7 +58,7 @@ export class Digest {
   /** A message with new reactions → the newest of them. That one is sent with the counts of all. */
   readonly #reactions = new Map<number, number>()
 
-  /** Begins an empty digest. @param isShown whether its devices show the group. */
+  /** Creates an empty digest. @param isShown whether its devices show the group. */
   constructor(isShown: boolean, isListener: (uid: string) => boolean) {
     this.#isListener = isListener
     this.isShown = isShown

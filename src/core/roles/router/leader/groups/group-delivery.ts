@@ -27,11 +27,13 @@ export interface GroupOutput {
   withhold(userSlot: number, backlog: Backlog): void
 }
 
-/** The limit of the groups with unsent messages. Heartbeats find the messages of further groups. */
+/** Maximum groups with unsent messages. Heartbeats find the messages of further groups. */
 export const backlogsMax = 65_536
 /** One turn looks up at most this many members for pages, and as many again for digests. */
 const lookUpsPerTurn = 512
-/** A member who is known to be offline, or who gets a page, counts as this part of a look-up. */
+/**
+ * A member who is known to be offline, or who gets a page, counts as this fraction of a look-up.
+ */
 const visitCost = 1 / 8
 /** A group whose audience has no room in the cache is examined again after this time. */
 const roomRetryMs = 10
@@ -76,7 +78,7 @@ export class GroupDelivery {
     if (!leading) this.#backlogs.clear()
   }
 
-  /** Drops all audiences, because their listeners know their former slots. */
+  /** Drops all audiences, because their listeners have stale cached slots. */
   onSplit(): void {
     for (const session of this.#audiences.sessions()) this.membersChanged(session, undefined)
     this.#changedUsers.clear()
@@ -92,15 +94,15 @@ export class GroupDelivery {
   }
 
   /**
-   * Notes that the membership of some users has changed.
-   * @param uids undefined: any member may have changed, and the audience is built anew.
+   * Records that the membership of some users has changed.
+   * @param uids undefined: any member may have changed, and the audience is rebuilt.
    */
   membersChanged(session: string, uids: readonly string[] | undefined): void {
     const audience = this.#audiences.find(session)
     if (audience === undefined) return
     for (const uid of uids ?? []) audience.unread.add(uid)
     if (uids !== undefined) return
-    // The next audience repeats the page that some listeners have not got.
+    // The next audience repeats the page that some listeners have not received.
     if (audience.round) this.add(audience.group, audience.round.page.messages[0]!.msgid)
     this.#audiences.remove(audience)
     for (const passive of Object.values(audience.passive ?? {})) this.#digests.delete(passive)
@@ -139,7 +141,7 @@ export class GroupDelivery {
     if (listener === undefined || !this.#isServed(group, listener.slot, latest)) return
     const { page } = this.#pages.page(group, group.session, latest, 1, pageBytes)
     const [newest] = page.messages
-    // The gateway passes a mention of all members on in any case.
+    // The gateway always forwards a message that mentions all members.
     if (newest === undefined || (interest === 'hidden' && newest.header?.mentionsAll)) return
     const views = new PageViews(page)
     views.add(listener.member, routes)

@@ -86,7 +86,7 @@ export class GroupReads {
       }
       const page = groups.page(rows, group, next, filter)
       const found = shown(page.members)
-      // The answer pays for the members that it lists, but not for former ones or near misses.
+      // The cost of the response covers listed members, but not former ones or near misses.
       this.#parts.work.bytes += prices.value * (page.members.length - found.length)
       members.push(...found)
       next = page.next

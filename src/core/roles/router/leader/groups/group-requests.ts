@@ -85,7 +85,7 @@ export class GroupRequests {
     return [...sets]
   }
 
-  /** The routing of the next message of any session. It is called like `targetSets`. */
+  /** The routing of the next message of any session. Same calling rules as `targetSets`. */
   routing(routes: SessionRoutes, at: GroupRef & { readonly slotEpoch: number }): AppendRouting {
     if (isGroup(at.session))
       return { localMembers: 0, targetSets: this.targetSets(at, at.slotEpoch) }
@@ -255,7 +255,7 @@ export function checkSettingLevels({ env }: RouterParts, settings: SettingsPatch
 
 /**
  * Throws USER_DEACTIVATED if a change names a deactivated user. Only a back end may add such users,
- * and no caller can transfer to one.
+ * and no caller can transfer ownership to one.
  */
 export function checkDeactivated(
   parts: RouterParts,

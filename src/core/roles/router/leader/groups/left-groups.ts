@@ -4,7 +4,7 @@ import { writeCommand } from '../../state/commands.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 
-/** One tick notes at most this many groups. Further ones wait until a read finds them again. */
+/** One tick records at most this many groups. Further ones wait until a read finds them again. */
 const notedMax = 1_024
 
 /** Removes the groups that users have left from their indexes, when a read finds them there. */
@@ -22,7 +22,7 @@ export class LeftGroups {
     this.#clear()
   }
 
-  /** Notes that a user of this set is not a member of a group in the user's index. */
+  /** Records that a user of this set is not a member of a group in the user's index. */
   note(uid: string, session: string): void {
     const { env, machine, rows } = this.#ports.parts
     if (this.#count >= notedMax) return

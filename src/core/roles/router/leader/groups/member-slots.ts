@@ -31,7 +31,7 @@ export class MemberSlots {
     this.#parts = parts
   }
 
-  /** The slots of all present and former members, and perhaps other slots of their families. */
+  /** The slots of all current and former members, and perhaps other slots of their families. */
   of(group: GroupRef): Iterable<number> {
     const { env, machine, rows } = this.#parts
     const table = env.table().table!
@@ -47,7 +47,7 @@ export class MemberSlots {
     return new Set(info.slots.flatMap(slot => slotFamily(slot, table)))
   }
 
-  /** Notes that these users have joined or left. Undefined: any user. */
+  /** Records that these users have joined or left. Undefined: any user. */
   membersChanged(group: GroupRef, uids: readonly string[] | undefined): void {
     const { env, machine, rows } = this.#parts
     const { table } = env.table()
@@ -63,7 +63,7 @@ export class MemberSlots {
     for (let work = 0; count.next !== undefined && (!isLarge || work < membersPerCall); ) {
       const { members, next } = machine.groups.page(rows, group, count.next)
       for (const { uid } of members) count.slots.add(slotOfKey(uid, space))
-      // A member who joins again leaves room in a row that has already forgotten others.
+      // Rejoins lower the former-member count, so a row below the limit may have evicted some.
       count.mayLackMembers ||= 2 * members.filter(one => !isPresent(one)).length >= formerMax
       count.next = next
       work += rowCost + members.length

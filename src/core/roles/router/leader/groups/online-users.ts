@@ -44,8 +44,8 @@ export class OnlineUsers {
   }
 
   /**
-   * Removes a user who was found to be offline. The end of a gateway and the departure of a slot
-   * are not reported for each user.
+   * Removes a user who was found to be offline. Gateway exits and slot moves are not reported for
+   * each user.
    */
   noteOffline(uid: string): void {
     this.#uids?.delete(uid)

@@ -29,7 +29,7 @@ interface PageView {
   readonly gateways: { readonly route: Route; readonly connIds: number[] }[]
 }
 
-/** Sorts members by what they may see of a page. Most of them see all of it. */
+/** Groups members by what they may see of a page. Most of them see all of it. */
 export class PageViews {
   readonly #page: Page
   readonly #whole: PageView

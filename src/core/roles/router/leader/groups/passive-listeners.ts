@@ -31,8 +31,8 @@ interface Round {
 type Batch = Map<string, PageViews | undefined>
 
 /**
- * The passive devices of a large group that show it, or those that do not. They get digests, and at
- * once what concerns their users.
+ * The passive devices of a large group that either display it or do not. They receive digests,
+ * except that messages concerning their own user are sent immediately.
  */
 export class PassiveListeners {
   readonly listeners = new Map<string, Listener>()
@@ -129,7 +129,7 @@ export class PassiveListeners {
 
   /**
    * Adds messages to the digest, and returns those that are due to single users. A digest has no
-   * gap, so it begins anew after one. The devices then request what they lack.
+   * gap, so it restarts after one. The devices then request what they lack.
    */
   #take(messages: readonly Message[]): Map<string, number[]> {
     const { machine, rows } = this.#parts

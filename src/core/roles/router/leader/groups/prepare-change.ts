@@ -118,7 +118,7 @@ function* nameRefusal(parts: RouterParts, name: string): Steps<ErrorCode | undef
 }
 
 /**
- * Puts the first successor who is not banned, and is no bot or guest, into `uids`. It skips sets
+ * Puts the first successor who is not banned, and is not a bot or guest, into `uids`. It skips sets
  * that are down. Without a successor, `untilMs` is the version of the group that has none.
  */
 function* withSuccessor(

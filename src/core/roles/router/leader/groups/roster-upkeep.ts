@@ -10,7 +10,7 @@ import type { GroupRequests } from './group-requests.ts'
  */
 const membersPerTick = 512
 
-/** Proposes the steps of the work on large rosters that is too much for one entry. */
+/** Proposes large roster updates in steps when they do not fit in one entry. */
 export class RosterUpkeep {
   readonly #ports: SharedPorts
   readonly #groups: GroupRequests

@@ -24,8 +24,8 @@ import { type Digest, isReaction } from './digest.ts'
 const previewBytesMax = 16 * 1024
 
 /**
- * A digest is read once for all present members, as this member. `PageViews` then hides what one of
- * them may not see.
+ * The stand-in member as whom a digest is read, once for all current members. `PageViews` then
+ * hides what an individual member may not see.
  */
 const anyMember: Member = {
   uid: '',
@@ -42,7 +42,7 @@ export interface DigestPart extends MsgidRange {
   /** Messages that are sent as they are. */
   readonly kept: readonly number[]
   /**
-   * Whether the readers are present members. A former member learns nothing about the present
+   * Whether the readers are current members. A former member learns nothing about the present
    * state.
    */
   readonly isPresent: boolean

@@ -35,10 +35,10 @@ type Done = (answer: PayloadOf<'THREAD_OK'> | ErrorCode) => void
 
 const pageMessagesMax = 200
 const pageMentions = 30
-/** The list of mentions ends after this number. */
+/** Maximum length of the mention list. */
 const listedMentionsMax = 1_000
 
-/** Throws BAD_PACKET for a reply or a mention of all that cannot be stored. */
+/** Throws BAD_PACKET for a reply or a mention of all members that cannot be stored. */
 export function checkGroupFields(sent: PayloadOf<'APPEND'>): void {
   if (sent.header === undefined) return
   const { thread, mentionsAll } = sent.header

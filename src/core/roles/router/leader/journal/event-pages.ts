@@ -17,7 +17,7 @@ const eventBytes = 64
 /** Collects events, with the messages that they refer to, up to the limits of an answer. */
 export class EventPage {
   readonly events: JournalEvent[] = []
-  /** The positions of those events of the page that were set aside before. */
+  /** The positions of the page's events that were previously dead-lettered. */
   readonly resent: SlotPosition[] = []
   readonly #state: RouterParts
   readonly #limit: number
@@ -42,7 +42,7 @@ export class EventPage {
   }
 
   /**
-   * Adds the events of a slot that a sink gets again, and then those after its position.
+   * Adds the events of a slot that are redelivered to a sink, and then those after its position.
    * @returns the position that the sink reaches; undefined if it gets nothing.
    */
   addFor(sink: string, slot: number, after: number): number | undefined {
@@ -53,8 +53,7 @@ export class EventPage {
     }
     const hasRoom = setAside.length < eventLimits.setAsideEvents
     const reached = hasRoom ? this.#addAfter(slot, after) : after
-    // After a replay, the journal also has the events that are set aside. They count as sent again
-    // too.
+    // After a replay, the journal also yields dead-lettered events. They count as redelivered too.
     const known = new Set(setAside.map(({ position }) => position))
     for (const { position, item } of known.size > 0 ? this.events.slice(length) : []) {
       if (known.has(position) && item.fact.type !== 'gap') this.resent.push({ slot, position })
@@ -129,7 +128,7 @@ function nextItems({ machine, rows }: RouterParts, slot: number, after: number):
 }
 
 /**
- * The events of several slots by time. `more`: later ones follow.
+ * Merges the events of several slots by time. `more`: later ones follow.
  * @param after position 0 stands for the last event before `fromMs`.
  */
 export function mergedEvents(

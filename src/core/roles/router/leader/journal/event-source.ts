@@ -13,14 +13,14 @@ import { scannedKinds } from '../retention/archive-position.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import { EventPage, mergedEvents } from './event-pages.ts'
 
-/** An exporter that has not renewed its lease for this time can be replaced. */
+/** An exporter that has not renewed its lease for this long can be replaced. */
 const leaseMs = 3_000
 /** One batch reads this much of the stored messages of a slot, and of this many slots. */
 const scanBytes = 64 * 1024
 const scansMax = 32
 /** No further slot is read after this time, so that the answer precedes a retry of the request. */
 const scanMs = 100
-/** An answer names this many of the events that are set aside. */
+/** Maximum dead-lettered events listed in a response. */
 const listedMax = 500
 
 const kinds = new Set([
@@ -53,9 +53,9 @@ export interface SinkStatus {
   readonly lagMs: number
   /** Events that were deleted before the sink got them, since the last replay. */
   readonly missed: number
-  /** Events that the receiver has refused for their content. */
+  /** Dead-lettered events, which the receiver rejected because of their content. */
   readonly setAside: number
-  /** What the last check of the receiver has found; empty for nothing. */
+  /** The warning from the last receiver check; empty if none. */
   readonly warning: string
   /** Slots whose stored messages an archive has yet to get. */
   readonly scanning: number
@@ -64,8 +64,8 @@ export interface SinkStatus {
 }
 
 /**
- * Gives the events of this set to exporters and readers. It keeps nothing about a batch: an
- * exporter that fails, or a new leader, continues at the stored cursors.
+ * Serves the events of this set to exporters and readers. It keeps no per-batch state: an exporter
+ * that fails, or a new leader, continues at the stored cursors.
  */
 export class EventSource {
   readonly #ports: SharedPorts
@@ -80,7 +80,7 @@ export class EventSource {
     this.#sinks.clear()
   }
 
-  /** Takes a request of an exporter or a reader. @returns false for a packet of another kind. */
+  /** Handles a request of an exporter or a reader. @returns false for a packet of another kind. */
   take(from: EndpointId, received: Packet): boolean {
     if (!kinds.has(received.kind as EventRequest['kind'])) return false
     const request = received as EventRequest
@@ -209,7 +209,7 @@ export class EventSource {
       if (reached === undefined) due.delete(slot)
       else progress.push({ ...at, position: reached })
     }
-    // Each slot waits at the end for its next turn, so that a busy one cannot delay the others.
+    // Move each served slot to the back of the queue, so that a busy one cannot delay the others.
     for (const { slot } of progress) if (due.delete(slot)) due.add(slot)
     let untilMs = 0
     const scanNext = (): void => {

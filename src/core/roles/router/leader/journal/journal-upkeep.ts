@@ -127,7 +127,7 @@ export class JournalUpkeep {
     })
   }
 
-  /** Searches all slots in a new term and after the end of a gateway, and a slot that arrives. */
+  /** Sweeps all slots in a new term or after a gateway exits, and each slot that moves here. */
   #sweep(): void {
     const { machine, rows } = this.#ports.parts
     const { ownership, transfers } = machine
@@ -191,8 +191,8 @@ export class JournalUpkeep {
   }
 
   /**
-   * Proposes a command of the upkeep.
-   * @returns false, without a call of `done`, if it cannot be proposed now.
+   * Proposes a maintenance command.
+   * @returns false, without calling `done`, if it cannot be proposed now.
    */
   #propose<K extends Upkeep>(
     name: K,

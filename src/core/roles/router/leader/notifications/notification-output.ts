@@ -16,7 +16,7 @@ import { currentNotification } from './notification-view.ts'
 const answerMs = 2_000
 /** After this many attempts without an answer, notifications are dropped. */
 export const handOversMax = 15
-/** Limit of the notifications that wait for the answer of a sender. */
+/** Maximum notifications awaiting a sender's response. */
 export const unansweredMax = 16_384
 const batchBytes = 256 * 1024
 /** A sender with this backlog is busy for about half a second. */
@@ -29,7 +29,7 @@ interface Batch {
   readonly dueAtMs: number
 }
 
-/** Gives notifications to the senders of Web Push, or writes them to the journal for a gateway. */
+/** Hands notifications to Web Push senders, or writes them to the journal for a gateway. */
 export class NotificationOutput {
   readonly #parts: RouterParts
   readonly #proposals: Proposals
@@ -135,8 +135,8 @@ export class NotificationOutput {
   }
 
   /**
-   * Chooses the senders in turn. A silent sender gets another chance when all are silent, and now
-   * and then.
+   * Chooses the senders round-robin. A silent sender gets another chance when all are silent, and
+   * occasionally otherwise.
    */
   #nextSender(): EndpointId | undefined {
     const answering = this.#answering()

@@ -57,7 +57,7 @@ export class NotificationView {
   readonly #readInThreads: ReadonlySet<number> | undefined
 
   /**
-   * The view of a user on a conversation. It is undefined for a request, a blocked user, and a
+   * A user's view of a conversation. It is undefined for a message request, a blocked user, and a
    * group that the user has left.
    */
   static of(parts: RouterParts, uid: string, session: string): NotificationView | undefined {
@@ -123,7 +123,7 @@ export class NotificationView {
     return reply
   }
 
-  /** Whether an unread message was recalled or has disappeared, or a call rings no more. */
+  /** Whether an unread message was recalled or has disappeared, or a call has stopped ringing. */
   isWithdrawn(msgid: number): boolean {
     const { machine, rows } = this.#parts
     // Messages that have expired count as read.
@@ -134,8 +134,8 @@ export class NotificationView {
   }
 
   /**
-   * Builds the notification for a message. The result is undefined if the message is no reason for
-   * one now.
+   * Builds the notification for a message. The result is undefined if the message does not
+   * currently warrant one.
    */
   describe(
     subscription: Subscription,
@@ -183,7 +183,9 @@ export class NotificationView {
     )
   }
 
-  /** Whether a call still rings; undefined unless the message is an invitation to a call of two. */
+  /**
+   * Whether a call still rings; undefined unless the message is an invitation to a one-to-one call.
+   */
   #ringingOf(message: Message | undefined): Notification['call'] {
     if (!message || callStepOf(message) !== 'started' || isGroup(this.#row.session))
       return undefined
@@ -207,7 +209,7 @@ export class NotificationView {
     return following && message.msgid > Math.max(readTo, this.#state.settings?.clearedTo ?? 0)
   }
 
-  /** An unread message of another user, with its content. */
+  /** Returns the message with its content, if it is an unread message from another user. */
   #wanted(msgid: number): Message | undefined {
     if (msgid < this.#row.first || msgid > this.latest) return undefined
     const message = readMessage(this.#parts.rows, this.#row, msgid)
@@ -232,7 +234,7 @@ function contentOf({ type, body }: Message): Notification['content'] {
   return body.length <= payloadBytes ? { type, body } : undefined
 }
 
-/** The present form of an earlier notification. Undefined if it is no longer wanted. */
+/** Refreshes an earlier notification. Undefined if it is no longer wanted. */
 export function currentNotification(
   parts: RouterParts,
   { uid, deviceId, session, msgid }: NotificationRef

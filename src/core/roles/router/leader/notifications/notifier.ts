@@ -21,12 +21,12 @@ import { RecentMessages } from './recent-messages.ts'
 import { GroupRounds, Subscribers, subscriptionsOf } from './subscribers.ts'
 
 /**
- * The leader follows at most this many conversations of users. Above that, it drops the one that
- * has been idle longest.
+ * The leader tracks at most this many conversations of users. Above that, it drops the one that has
+ * been idle longest.
  */
 export const watchesMax = 65_536
 export const examinationsPerTick = 64
-/** Rounds pause while this many examinations wait, so that other notifications stay prompt. */
+/** Rounds pause while this many checks are queued, so that other notifications stay prompt. */
 const roundBacklog = 1_024
 /**
  * While all senders are busy, the rounds still pass on this many members in a tick, so that no
@@ -36,10 +36,7 @@ const busyPassesPerTick = 2
 /** A gateway reports a device that does not acknowledge within this time. */
 const acknowledgementMs = 5_000
 const sealedRetryMs = 1_000
-/**
- * This value stands in place of a msgid if there is no new message, but an earlier one may have
- * been withdrawn.
- */
+/** Sentinel msgid used when there is no new message, but an earlier one may have been withdrawn. */
 const noMessage = Number.POSITIVE_INFINITY
 
 /** What a device was notified of. */
@@ -66,7 +63,7 @@ interface Watch extends WheelEntry {
 
 /**
  * Decides which devices get a push notification: see docs/reference/rules.md. A message only starts
- * a timer. When that ends, the rows say what is still unread, so a notification covers all messages
+ * a timer. When it fires, the rows say what is still unread, so a notification covers all messages
  * until then.
  */
 export class Notifier {
@@ -167,7 +164,7 @@ export class Notifier {
     if (isList) this.groups.subscriptionsChanged(slot, owner)
   }
 
-  /** Takes a packet about notifications. @returns false for a packet of another kind. */
+  /** Handles a packet about notifications. @returns false for a packet of another kind. */
   take(from: EndpointId, received: Packet): boolean {
     if (received.kind === 'NOTIFICATION_READ') this.#read(from, received)
     else if (received.kind !== 'UNACKNOWLEDGED') return false
@@ -230,8 +227,8 @@ export class Notifier {
   }
 
   /**
-   * Schedules the examination of a conversation of a user after a delay. The result is undefined at
-   * the limit `watchesMax`.
+   * Schedules a check of a user's conversation after a delay. The result is undefined at the limit
+   * `watchesMax`.
    */
   #watch(uid: string, session: string, from: number, delayMs: number): Watch | undefined {
     const known = this.#watches.get(keyOf({ uid, session }))

@@ -5,7 +5,7 @@ import { readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { sessionRowOf } from '../conversations/user-views.ts'
 
-/** A new leader examines the messages of this time before its term again. */
+/** A new leader re-examines the messages sent within this time before its term. */
 export const takeOverMs = 30_000
 /**
  * A new leader reads at most this many entries of the change log, and this many messages of each

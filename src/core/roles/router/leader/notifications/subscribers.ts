@@ -20,12 +20,9 @@ export const pausePerSubscriberMs = 20
 export const roundPauseMaxMs = 300_000
 /** The pause after the round for a mention of all members of a crowded group. */
 export const alertPauseMs = 60_000
-/**
- * The limit of the groups and their subscribers in the cache. Above it, the groups without a round
- * leave.
- */
+/** Maximum cached groups plus subscribers. Beyond it, groups without a round are evicted. */
 export const cachedSubscribersMax = 200_000
-/** Users of whom the leader remembers whether they have a subscription. */
+/** Size of the leader's cache of whether each user has a subscription. */
 export const cachedUsersMax = 200_000
 /** Members that one tick looks up, or passes on. */
 const stepsPerTick = 512
@@ -34,7 +31,7 @@ const attentionSteps = 3
 
 const listKey = keyIn(pushRecords.list)
 
-/** The subscriptions of a user that are in force. */
+/** A user's active subscriptions. */
 export function subscriptionsOf(parts: RouterParts, user: UserRef): Subscription[] {
   const { env, machine, rows } = parts
   const { slot, uid } = user
@@ -124,7 +121,7 @@ interface Audience extends GroupRef {
   alertDueAtMs: number
   /** The newest message that mentions all members. */
   lastAlert: number
-  /** Users to look up, and the page of the roster from which on they are not among them yet. */
+  /** Users to look up, and the first roster page not yet added to them. */
   readonly unread: Set<string>
   next: number | undefined
   /** Subscribers who are looked up again after the round for a mention of all has begun. */
@@ -138,8 +135,8 @@ interface Audience extends GroupRef {
 
 /**
  * Passes the new messages of groups on to their subscribers, in rounds. A round covers all messages
- * since the last one, and the pause after it grows with its size. So a group causes about 50
- * examinations in a second, however busy it is.
+ * since the last one, and the pause after it grows with its size. So a group causes about 50 checks
+ * per second, however busy it is.
  */
 export class GroupRounds {
   readonly #parts: RouterParts
@@ -203,7 +200,7 @@ export class GroupRounds {
   }
 
   /**
-   * Notes that the membership of some users has changed.
+   * Records that the membership of some users has changed.
    * @param uids undefined: any member may have changed.
    */
   membersChanged(session: string, uids: readonly string[] | undefined): void {

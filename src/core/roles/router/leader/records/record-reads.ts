@@ -13,10 +13,10 @@ import {
 import type { RouterParts } from '../admission.ts'
 import type { Wait } from '../search/searched-session.ts'
 
-/** A page reads about this much for each record that is asked for. */
+/** Estimated bytes to read per requested record. */
 const typicalRecordBytes = 512
 
-/** Throws BAD_PACKET unless these can be parts of the key of a row. */
+/** Throws BAD_PACKET unless these names are valid row key components. */
 export function checkRecordNames(owner: string, keys: readonly string[]): void {
   const isOwner = owner !== '' && owner.isWellFormed() && !owner.includes(recordSeparator)
   if (isOwner && keys.every(key => /^[ -~]*$/.test(key))) return

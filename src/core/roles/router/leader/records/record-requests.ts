@@ -32,7 +32,7 @@ import type { TenantQuota } from '../retention/tenant-quota.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import { checkRecordNames } from './record-reads.ts'
 
-/** A node in a drained zone gets only the due records that other nodes have left for this time. */
+/** A node in a drained zone gets only the due records that other nodes have ignored this long. */
 const drainedWaitMs = 15_000
 type Write = Packet<'RECORDS_WRITE'>
 type Due = Packet<'RECORDS_DUE'>
@@ -81,12 +81,12 @@ export class RecordRequests {
     this.#searchedTo = ''
   }
 
-  /** Notes that a record with this due time was written. */
+  /** Records that a record with this due time was written. */
   scheduled(dueAtMs: number): void {
     this.#earliestMs = Math.min(this.#earliestMs, dueAtMs)
   }
 
-  /** Takes RECORDS_WRITE or RECORDS_DUE. Throws RingsetError for malformed input. */
+  /** Handles RECORDS_WRITE or RECORDS_DUE. Throws RingsetError for malformed input. */
   take(from: EndpointId, request: Write | Due): void {
     const refusal =
       request.kind === 'RECORDS_WRITE' ? this.#write(from, request) : this.#findDue(from, request)
@@ -199,7 +199,7 @@ export class RecordRequests {
 
   /** Whether a scheduled item may be given to a worker whose wall clock shows `workerMs`. */
   #maySend(dueAtMs: number, workerMs = 0): boolean {
-    // An outdated set has the messages that were sent or cancelled after its state.
+    // An outdated set still lists messages that have since been sent or cancelled.
     if (this.#fence.mayBeOutdated) return false
     return Math.max(dueAtMs, workerMs - workerAheadMs) <= this.#ports.clock.scheduleMs()
   }

@@ -146,7 +146,7 @@ function merged(positions: readonly ListPosition[]): ListPosition[] {
   )
 }
 
-/** The place that `after` names; undefined: the beginning. Throws BAD_PACKET. */
+/** Parses the cursor `after`; undefined means the start. Throws BAD_PACKET. */
 export function placeOf(text: string): ListPosition | undefined {
   if (text === '') return undefined
   const found = /^(\d{1,16})\/(.+)$/s.exec(text)

@@ -10,7 +10,7 @@ const waitMs = 200
 /** After this time without a leader, the replica is probably partitioned, not in an election. */
 const electionMs = 500
 const requestsMax = 1_024
-/** The limit of the messages among the waiting requests, in bytes. */
+/** Maximum total size of the messages in waiting requests. */
 const bytesMax = 8 * 1024 * 1024
 
 const kinds = requestsWith('waits')

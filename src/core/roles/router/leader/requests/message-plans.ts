@@ -28,8 +28,8 @@ export class MessagePlans {
   }
 
   /**
-   * Makes all sessions need a plan again, because a leader needs more rows for a message than a
-   * follower has read.
+   * Invalidates all prefetch plans, because a leader needs more rows for a message than a follower
+   * has read.
    */
   onLeadership(): void {
     this.#ports.parts.machine.sessions.coolDown()
@@ -70,7 +70,7 @@ export class MessagePlans {
     }
   }
 
-  /** The plan for any message, also one that arrives through a channel. */
+  /** The plan for any message, including one that arrives through a channel. */
   ofMessage(message: PlannedMessage, { members, memberSlots }: SessionRoute): ReadPlan {
     const { env, machine: state, rows } = this.#ports.parts
     // The leader keeps the online members of the groups that are in use.

@@ -90,7 +90,7 @@ interface DueRead extends PendingRead {
 }
 
 /**
- * Reads may delay other work for this time. After that, other work has the same time before the
+ * Reads may delay other work for this long. After that, other work has the same time before the
  * next reads.
  */
 const sliceMs = 2
@@ -157,7 +157,7 @@ export class Reads {
   }
 
   /**
-   * Takes a read. Throws RingsetError if it is malformed.
+   * Handles a read. Throws RingsetError if it is malformed.
    * @returns false for a packet of another kind.
    */
   take(from: EndpointId, received: Packet): boolean {
@@ -203,7 +203,8 @@ export class Reads {
 
   /**
    * A router that renews a copy needs all messages that were not sent to it. So messages that were
-   * routed by an older table than its own must be in the log already, and no more may be routed so.
+   * routed by an older table than its own must be in the log already, and no more may be routed
+   * that way.
    */
   #routingRefusal(from: EndpointId, request: ReadPacket): ErrorCode | undefined {
     if (request.kind !== 'HISTORY_READ' || !isFrom(from, 'router')) return undefined
@@ -254,7 +255,7 @@ export class Reads {
 
   /**
    * Whether a read is a retry of one in progress. Callers retry a read that takes long, and the
-   * answer to the first attempt serves all of them. To execute each one would make a busy leader
+   * answer to the first attempt serves all of them. Executing each one would make a busy leader
    * slower still.
    */
   #isRepeated(read: PendingRead): boolean {
@@ -293,7 +294,7 @@ export class Reads {
   #addDue(read: DueRead): void {
     const { payload } = read.request
     // The reads of a tenant that need further time slices share one turn. Otherwise a tenant could
-    // delay each other read by one slice for each of its users.
+    // delay every other read by one slice for each of its users.
     const tenant = read.rest && tenantOfSlot(this.#parts.env.table().table!, read.request.slot)
     const caller = 'uid' in payload ? payload.uid : read.from
     this.#due.add(tenant ? `\n${tenant.id}` : caller, read, 1)
@@ -573,7 +574,7 @@ export class Reads {
     else this.#replies.ok(from, request, answerTo[request.kind], result as PayloadOf<KindName>)
   }
 
-  /** The read stays pending until the result is called. */
+  /** The read stays pending until the returned function is called. */
   #answerLater(from: EndpointId, request: ReadPacket): (result: object | ErrorCode) => void {
     this.#pending++
     return result => {

@@ -133,7 +133,7 @@ export class Requests {
     return this.#appends.size
   }
 
-  /** Takes a request that changes state. @returns false for a packet of another kind. */
+  /** Handles a request that changes state. @returns false for a packet of another kind. */
   take(from: EndpointId, received: Packet): boolean {
     switch (received.kind) {
       case 'APPEND':
@@ -360,7 +360,7 @@ export class Requests {
   }
 
   /**
-   * Charges the first message of a conversation of two to the sender's quota of new conversations.
+   * Charges the first message of a direct conversation to the sender's quota of new conversations.
    * @returns the refusal, if any. QUOTA_NEEDED means that this set cannot decide, because the
    * sender's quota is in another set or the recipient's profile must be checked. The logic then
    * does both, and retries with `counted`.

@@ -29,7 +29,7 @@ interface Allocation {
   waitingNumbers: number
 }
 
-/** Maximum count of numbers per request. */
+/** Maximum sequence numbers per request. */
 export const sequenceCountMax = 1_000_000
 const firstStep = 10_000
 const stepMax = 10_000_000
@@ -64,7 +64,7 @@ export class SequenceAllocator {
     this.#allocations.clear()
   }
 
-  /** Takes a request for numbers that has passed admission. */
+  /** Handles a request for numbers that has passed admission. */
   onRequest(from: EndpointId, request: SequencePacket): void {
     const { name, count } = request.payload
     const allocation = this.#allocation(name, request)
@@ -117,7 +117,7 @@ export class SequenceAllocator {
     return waiting.length === 0 && next + count - 1 <= last
   }
 
-  /** Waits for a raise, which also confirms leadership. */
+  /** Waits for the ceiling to be raised, which also confirms leadership. */
   #await(allocation: Allocation, pending: Pending): void {
     allocation.waiting.push(pending)
     allocation.waitingNumbers += pending.request.payload.count

@@ -15,7 +15,7 @@ import type { Wait } from '../search/searched-session.ts'
 
 const pageBytes = 64 * 1024
 
-/** The steps of NAMES. It reads the rows that exist anyway, so no write keeps a list. */
+/** The steps of NAMES. It reads existing rows, so writes maintain no extra index. */
 export function* slotNames(
   parts: RouterParts,
   request: PayloadOf<'NAMES'>
@@ -45,7 +45,7 @@ function* namesOfSlot(
     const page = yield* readPage(parts, range)
     for (const [key] of page.rows) {
       const row = slotRowName(key)
-      // The base of a group with expired messages has such a row too, and is no session.
+      // The base of a group with expired messages has such a row too, and is not a session.
       const name = groups ? readSession(row.id)?.routingKey : listedUser(parts, row)
       if (name !== undefined && names.push(name) === namesPage) return { names, next: key }
     }

@@ -4,7 +4,7 @@ import type { SessionRange } from './archive.ts'
 import { pauseAfter } from './expiry-plan.ts'
 
 /**
- * After a failure, the archive is not asked for this time, so that it does not delay the timers.
+ * After a failure, the archive is not asked for this long, so that it does not delay the timers.
  */
 const failurePauseMs = 5_000
 

@@ -34,7 +34,7 @@ const newTerm = () => ({ checkAtMs: 0, verifiedAtMs: neverMs, error: '', missing
 export class ArchiveWatch {
   readonly #parts: RouterParts
   readonly #proposals: Proposals
-  /** The state of the present term. Its `checkAtMs` is infinite during a check. */
+  /** The state of the current term. Its `checkAtMs` is infinite during a check. */
   #term = newTerm()
   #isOwner: boolean | undefined
 

@@ -63,7 +63,7 @@ export interface SenderPage {
   readonly next: number
 }
 
-/** What the archive says about itself. */
+/** The archive's self-reported state. */
 export interface Inventory {
   /** The position of the archive in each slot. */
   readonly positions: ReadonlyMap<number, ArchivePosition>
@@ -94,8 +94,8 @@ export interface Archive {
     done: (sessions: ReadonlySet<string> | undefined) => void
   ): void
   /**
-   * Asks the archive for its inventory. A text as the result is the reason of a failure. Outside
-   * production, the empty text is a success.
+   * Asks the archive for its inventory. A string result is a failure reason. Outside production, an
+   * empty string means success.
    */
   inspect(slots: readonly number[], done: (result: Inventory | string) => void): void
 }

@@ -182,7 +182,7 @@ export function lacksErasure({ rows }: RouterParts, row: SessionRow, newest: num
   return false
 }
 
-/** The callback for a query of the archive. The query and its answer count for the request. */
+/** The callback for a query of the archive. The query and its answer are charged to the request. */
 export function archiveAnswer<T>(
   { work }: RouterParts,
   done: (answer: T) => void

@@ -13,7 +13,7 @@ import { type ArchivedMessages, isInArchive, readOneArchived } from './archived-
 type Amendment = Pick<PayloadOf<'APPEND'>, 'session' | 'uid' | 'header' | 'body'>
 type Done = (found: ArchivedTarget | ErrorCode) => void
 
-/** The limits of the amendments that wait for the archive: of all users, and of one. */
+/** Maximum amendments waiting for the archive, in total and per user. */
 const waitingMax = { all: 256, user: 16 } as const
 
 /** The target of an amendment, or the root of a reply; 0 for none. */

@@ -1,7 +1,7 @@
 import type { RoleEnv } from '#protocol/role.ts'
 
 /**
- * The expiry of a group waits for this time after each piece. After its last piece, the reader
+ * The expiry of a group waits for this long after each piece. After its last piece, the reader
  * needs time to get ahead of the expiry.
  */
 const holdMs = 5_000

@@ -6,14 +6,17 @@ import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 
-/** A larger step of the wall clock against the monotonic one is a jump. */
+/** A wall-clock step larger than this, relative to the monotonic clock, counts as a jump. */
 const jumpMs = 10_000
-/** The clocks of replicas may differ by this much without an effect. */
+/** Tolerated clock skew between replicas. */
 const skewMs = 1_000
 const noteEveryMs = 300_000
-/** A longer time since the last note is an outage or a wrong clock. A leader cannot tell which. */
+/**
+ * A longer gap since the last logged time means an outage or a wrong clock. A leader cannot tell
+ * which.
+ */
 const gapMs = 3 * noteEveryMs
-/** The time of a replica is requested again at this age. */
+/** A replica's clock reading is refreshed at this age. */
 const readingMaxAgeMs = 10_000
 const askEveryMs = 250
 /** A clock that is further ahead is reported, and its leader does not work on the schedule. */
@@ -104,7 +107,7 @@ export class DeletionClock {
     const isRecent = (ms: number): boolean => Math.abs(ms - notedMs) < noteEveryMs
     const steadyMs = this.#steadyMs()
     if (isRecent(steadyMs) && this.#steady.jumpedAtMs === undefined && this.#aheadMs === 0) return
-    // A note of the time can only delay deletions, so the first one does not wait for the other
+    // A logged time can only delay deletions, so the first one does not wait for the other
     // replicas.
     const wallMs = notedMs === 0 ? Math.floor(steadyMs) : this.wallMs()
     if (wallMs <= 0 || isRecent(wallMs) || this.#isNoting) return
@@ -152,7 +155,7 @@ export class DeletionClock {
     return this.#punctual.read(Math.min(this.#limits.retention.graceMs, scheduleGraceMs))
   }
 
-  /** The time that most replicas have reached, also right after an outage or a jump. */
+  /** The time that a majority of replicas has reached, even right after an outage or a jump. */
   majorityMs(): number {
     const { env } = this.#parts
     const { table } = env.table()

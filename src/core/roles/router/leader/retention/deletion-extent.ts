@@ -10,7 +10,7 @@ import { messagesOf } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { inheritedPolicy } from './slot-policies.ts'
 
-/** What some limits would delete in one set. */
+/** How much data the given limits would delete in one set. */
 export interface DeletionExtent {
   messages: number
   conversations: number
@@ -30,12 +30,12 @@ export interface DeletionLimits {
 
 /** No further slot is examined after this time. */
 const budgetMs = 5_000
-/** Slots that are read at the same time. Each read takes a turn, also that of an empty slot. */
+/** Slots that are read at the same time. Each read takes a turn, even for an empty slot. */
 const slotsAtOnce = 8
 /** One read has about 40 sessions, so that requests do not wait for long. */
 const pageBytes = 4 * 1024
 
-/** Counts the present data that these limits would delete at the end of their grace period. */
+/** Counts the current data that these limits would delete at the end of their grace period. */
 export function measureDeletion(
   parts: RouterParts,
   limits: DeletionLimits,

@@ -29,7 +29,7 @@ function pause(pauseMs: number): ExpiryPlan {
   return { first: 0, outcome: 'deleted', pauseMs, messages: 0, sizeBytes: 0 }
 }
 
-/** Whether the policy would delete what it used to move, because the archive's sink is gone. */
+/** Whether the policy would now delete what it used to archive, because the sink is gone. */
 function missesArchive(
   { machine: { retention }, rows, lacksArchive }: RouterParts,
   row: SessionRow
@@ -41,7 +41,7 @@ function missesArchive(
 }
 
 /**
- * The time before which all sinks have the messages of a session. An event that is set aside holds
+ * The time before which all sinks have the messages of a session. A dead-lettered event holds back
  * only its own session.
  */
 function exportedBeforeMs({ machine, rows }: RouterParts, row: SessionRow): number {

@@ -71,7 +71,7 @@ export class Expiry {
     this.#term = newTerm()
   }
 
-  /** Notes that an entry has added a session to the schedule. */
+  /** Records that an entry has added a session to the schedule. */
   scheduled(dueMs: number): void {
     this.#term.nextMs = Math.min(this.#term.nextMs, dueMs)
   }

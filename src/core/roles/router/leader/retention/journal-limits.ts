@@ -8,8 +8,8 @@ import type { Proposals } from '../proposals.ts'
 import { Grace } from './grace.ts'
 
 /**
- * The options of the journal that are in force. A shorter time waits for its grace period, also
- * after a restart with another file: the log has the earlier one.
+ * The journal options currently in effect. A shorter retention time waits for its grace period,
+ * even after a restart with a new configuration file, because the log records the earlier value.
  */
 export class JournalLimits implements EventOptions {
   readonly grace: Grace

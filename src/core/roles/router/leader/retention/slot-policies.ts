@@ -16,7 +16,7 @@ import type { RouterParts } from '../admission.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import { Grace } from './grace.ts'
 
-/** The rows of sessions that one command schedules. */
+/** Size of the session rows scheduled per command. */
 const pageBytes = 32 * 1024
 /** Slots whose sessions are being scheduled at one time. */
 const scansMax = 64
@@ -48,7 +48,7 @@ export class SlotPolicies {
   #checkAtMs = 0
   /** The epoch of the table if the set had no sessions when it got the settings; else -1. */
   #emptyInEpoch = -1
-  /** The number of commands and scans in progress. Each of them ends, also after the term. */
+  /** The number of commands and scans in progress. Each of them ends, even after the term. */
   #open = 0
 
   constructor(ports: SharedPorts) {
@@ -80,7 +80,7 @@ export class SlotPolicies {
         retention.maxCount,
         retention.tenants,
         retention.archiveRemoved,
-        // The users of a tenant change their policy when it is added or removed.
+        // Adding or removing a tenant changes the policy of its users.
         retention.tenants.map(({ tenant }) => table.tenants.some(({ id }) => id === tenant))
       ])
     ) {
@@ -103,7 +103,7 @@ export class SlotPolicies {
       }
       const row = machine.retention.ofSlot(rows, slot)
       let policy = inheritedPolicy(this.#ports.parts, this.#ports.limits, slot)
-      // The policy has moved messages so far. One that deletes them is new, and has its grace
+      // The policy has archived messages so far. One that deletes them is new, and has its grace
       // period.
       if (this.#ports.parts.lacksArchive() && machine.retention.archiveUse(rows, slot).isUsed) {
         policy = { maxAgeMs: 0, maxCount: 0 }

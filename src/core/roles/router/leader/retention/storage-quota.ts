@@ -36,7 +36,7 @@ export class StorageQuota {
     this.#estimates.clear()
   }
 
-  /** Whether a message of this size exceeds the quota of its sender. Counts it otherwise. */
+  /** Whether a message of this size exceeds the quota of its sender. If not, charges it. */
   isExceeded(uid: string, bodyBytes: number, { counts } = { counts: true }): boolean {
     const { env, machine, rows } = this.#parts
     const quotaBytes = this.#limits.storedBytesPerUser

@@ -47,7 +47,7 @@ export class TenantQuota {
     this.#isStarting = false
   }
 
-  /** Begins the counting with the first tenant, so that a later quota includes earlier data. */
+  /** Starts usage accounting with the first tenant, so that a later quota includes earlier data. */
   tick(): number {
     const { parts, proposals } = this.#ports
     const { table } = parts.env.table()
@@ -63,7 +63,7 @@ export class TenantQuota {
     return refreshMs
   }
 
-  /** Whether the quota of a slot's tenant refuses a write of this size. Otherwise counts it. */
+  /** Whether the quota of a slot's tenant refuses a write of this size. If not, charges it. */
   isExceeded(slot: number, bodyBytes: number, atQuota: AtQuota = 'refused'): boolean {
     const { quotas } = this.#ports.limits.retention
     if (quotas === undefined || quotas.length === 0) return false

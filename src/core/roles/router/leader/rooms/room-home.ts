@@ -16,9 +16,9 @@ import type { TenantQuota } from '../retention/tenant-quota.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import { type Audience, Subscriptions } from './subscriptions.ts'
 
-/** The limit of a room's input from all users, and again from all back ends: 200 small messages. */
+/** A room's input rate limit, separately for all users and all back ends: 200 small messages. */
 const roomBytesPerSecond = 100 * 1024
-/** Changed numbers of listeners are sent at this interval. */
+/** Listener count changes are sent at this interval. */
 const recountMs = 1_000
 
 const kinds = new Set([
@@ -56,7 +56,7 @@ export class RoomHome {
   }
 
   /**
-   * Takes a packet about a room. Throws RingsetError for malformed input.
+   * Handles a packet about a room. Throws RingsetError for malformed input.
    * @returns false for a packet of another kind.
    */
   take(from: EndpointId, received: Packet): boolean {
@@ -112,7 +112,7 @@ export class RoomHome {
     const { room, uid, type, body } = payload
     checkUid(uid)
     checkRoomMessage(payload)
-    // A retry is answered as its first attempt was, also if the room is busy now.
+    // A retry is answered as its first attempt was, even if the room is busy now.
     const earlier = parts.machine.rooms.earlier(parts.rows, { slot, ...payload })
     if (earlier !== undefined) {
       replies.ok(from, request, 'ROOM_PUBLISH_OK', { id: earlier.id, atMs: earlier.atMs })
@@ -146,7 +146,7 @@ export class RoomHome {
 
   /**
    * Why a message to a room is refused. The rate is checked last, so that refused senders do not
-   * use up the input of the room.
+   * use up the room's rate limit.
    */
   #messageRefusal(
     from: EndpointId,

@@ -24,7 +24,7 @@ type Answer = PayloadOf<'SEARCH_OK'>
 const unarchivedMax = 2_000
 /** One page makes at most this many queries of the archive. */
 const queriesMax = 20
-/** Candidates in addition to the limit of a page, because some match only in an old version. */
+/** Extra candidates fetched per page, because some match only in an old version. */
 const spareCandidates = 5
 /** The price of a unit of `SearchQuery.takeWork`. */
 const textCostShare = 1 / 8

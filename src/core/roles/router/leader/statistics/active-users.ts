@@ -4,9 +4,9 @@ import { UserSketch } from '#protocol/statistics/user-sketch.ts'
 import type { RouterParts } from '../admission.ts'
 
 /**
- * The users who were connected on each of the last days, in memory. Every replica notes the
- * beginning and the end of connections, so that a new leader has what the former one had not
- * saved yet. The leader also notes heartbeats, for connections that last all day.
+ * The users who were connected on each of the last days, in memory. Every replica records connects
+ * and disconnects, so that a new leader has what the former one had not saved yet. The leader also
+ * records heartbeats, for connections that last all day.
  */
 export class ActiveUsers {
   readonly #env: RouterParts['env']
@@ -16,7 +16,7 @@ export class ActiveUsers {
     this.#env = env
   }
 
-  /** A user who was active stays so, whichever replica leads. */
+  /** Nothing to reset: activity is independent of leadership. */
   onLeadership(): void {}
 
   /** The sketches of the active users of a partition, by day. */

@@ -67,9 +67,9 @@ export class BranchStart {
 }
 
 /**
- * Whether a device has been further in the log of its set than the set itself, or in a branch that
- * the set lacks, or may have messages of a dropped copy.
- * Call it while the registration of the device is applied.
+ * Whether a device has seen a later log position than the set itself, or in a branch that the set
+ * lacks, or may have messages of a dropped copy. Call it while the registration of the device is
+ * applied.
  * @param position of that registration.
  */
 export function isRolledBack(
@@ -80,7 +80,7 @@ export function isRolledBack(
 ): boolean {
   if (highWaterMark?.branch === undefined) return false
   const { slotEpoch, branch, index } = highWaterMark
-  // The epoch of a slot only rises, so a device that knows a higher one has seen a history that
+  // The epoch of a slot only increases, so a device that knows a higher one has seen a history that
   // this set has lost.
   if (slotEpoch > position.slotEpoch) return true
   // Most clusters have never been recovered, and are spared this read.

@@ -8,10 +8,7 @@ import {
 } from '../../state/change-log.ts'
 import type { RouterParts } from '../admission.ts'
 
-/**
- * A look-up ends without a result after this many changes of the user and of others with the same
- * hash.
- */
+/** A look-up gives up after this many changes of the user and of others with the same hash. */
 const stepsMax = 16_384
 /**
  * This prefix has the length of `ownPrefix`, so the first uid begins at the same place after both.
@@ -25,7 +22,7 @@ export interface UserChanges {
   /** All changes up to this index of the Raft log are included. */
   readonly index: number
   /**
-   * The sessions that have changed; undefined if they are too many, or some of them are no longer
+   * The sessions that have changed; undefined if there are too many, or some of them are no longer
    * known.
    */
   readonly sessions: ReadonlySet<string> | undefined
@@ -47,7 +44,7 @@ export class ChangeIndex {
   /** The number of changes at the last look-up, and the log index of the newest one. */
   #newest = { count: 0, index: 0 }
 
-  /** Begins without an index. @param changesMax the number of changes that the index holds. */
+  /** Starts without an index. @param changesMax the number of changes that the index holds. */
   constructor(parts: RouterParts, changesMax: number) {
     this.#parts = parts
     const blocks = Math.ceil(Math.min(changesMax, changesKept) / changesPerBlock)
@@ -99,7 +96,8 @@ export class ChangeIndex {
   }
 
   /**
-   * The index. It begins anew if the changes that it needs next were overwritten in the change log.
+   * Returns the index, rebuilding it if the changes that it needs next were overwritten in the
+   * change log.
    */
   #current(): Chains {
     const { env, machine, rows } = this.#parts
@@ -149,7 +147,7 @@ class Chains {
   readonly #floors: Float64Array
   /** Group → log index of its newest change, the oldest first. */
   readonly #groups = new Map<string, number>()
-  /** The newest and the oldest log index that `#groups` can tell about. */
+  /** The newest and the oldest log index that `#groups` covers. */
   #groupsChanged = 0
   #groupsFloor = 0
 
@@ -217,7 +215,7 @@ class Chains {
 
   /**
    * Which of these groups have changed after `since`, found by a look-up of each. The result is
-   * undefined if they are too many, or if that is no longer known.
+   * undefined if there are too many, or if that is no longer known.
    */
   changedGroups(groups: Iterable<string>, since: number, groupsMax: number): string[] | undefined {
     const changed: string[] = []

@@ -185,8 +185,8 @@ export class DeviceSync {
   }
 
   /**
-   * The reported sessions, then all of the user, always in the same order: with the cursor of the
-   * device, or undefined if the session was reported already or belongs to another share.
+   * Yields the reported sessions, then all of the user's, always in the same order: with the cursor
+   * of the device, or undefined if the session was reported already or belongs to another share.
    */
   *#sessions(
     { uid, share, skip }: Request,
@@ -289,7 +289,7 @@ export class DeviceSync {
   }
 
   /**
-   * Takes a cursor as a receipt for the other member of two.
+   * Treats a cursor in a direct conversation as a receipt for the other member.
    * @returns true if the device must report it again.
    */
   #takeReceipt(uid: string, row: SessionRow, msgid: number): boolean {

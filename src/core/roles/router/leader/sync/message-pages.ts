@@ -115,7 +115,7 @@ export class MessagePages {
       view
     )
     const { messages } = page
-    // A former member learns nothing about later messages, also not that they have expired.
+    // A former member learns nothing about later messages, not even that they have expired.
     const first = page.first && Math.max(Math.min(page.first, latest + 1), ranges[0]!.from)
     const shown = { session: row.session, first, latest, messages }
     return { page: shown, bytes, whole: whole && ranges.at(-1)!.to >= latest }

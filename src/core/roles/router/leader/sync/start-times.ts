@@ -15,7 +15,7 @@ const sampleEveryMs = 5_000
  * send it a cursor for each.
  */
 interface StartTime {
-  /** A time of the wall clock. All future messages have a later time, by the clock of any set. */
+  /** A wall-clock time. All future messages have a later time, by the clock of any set. */
   readonly startMs: number
   /** An index of the Raft log. The messages up to this entry do not have a time after `startMs`. */
   readonly index: number
@@ -71,8 +71,8 @@ export class StartTimes {
 }
 
 /**
- * Moves a cursor over the messages from before the start of a device. Clocks differ, so times do
- * not always ascend. But all messages before an old one are old, which suffices for bisection.
+ * Advances a cursor past the messages that predate a device's start time. Clocks differ, so times
+ * do not always ascend. But all messages before an old one are old, which suffices for bisection.
  */
 export function skipBeforeStart(
   rows: RowReader,

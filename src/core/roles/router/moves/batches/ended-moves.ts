@@ -14,7 +14,7 @@ const slotsMax = 4_096
 
 /**
  * Settles the slots that have arrived, and deletes those that have left. One scan finds the slots
- * without sessions, and one command ends their moves. Each other slot gets a `SlotSettler` or a
+ * without sessions, and one command ends their moves. Every other slot gets a `SlotSettler` or a
  * `SlotCleaner`. An instance lasts until the end of the term, or until a split.
  */
 export class EndedMoves {
@@ -36,7 +36,7 @@ export class EndedMoves {
     this.#outboxes = new OutboxScanner(ports.parts)
   }
 
-  /** Follows the slots whose move has not ended in the log. @param unsettled all of those slots. */
+  /** Tracks the slots whose move has not ended in the log. @param unsettled all of those slots. */
   update(unsettled: readonly LoggedSlot[]): void {
     const { machine, rows } = this.#ports.parts
     const { ownership } = machine

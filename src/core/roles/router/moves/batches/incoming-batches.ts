@@ -16,7 +16,7 @@ import {
 
 /** Maximum number of batches that arrive at once; other slots stay in service at the old set. */
 const batchesMax = 4
-/** The limit of the batches that are sealed at once. With more, each would be sealed for longer. */
+/** Maximum batches sealed at once. With more, each would be sealed for longer. */
 const sealsMax = 2
 /** The pause after a request for sizes has failed. */
 const retryMs = 100
@@ -48,7 +48,7 @@ export class IncomingBatches {
   readonly #sealing = new Set<SlotBatch>()
   /** The slots of each batch whose first step is being logged. */
   readonly #beginning = new Set<readonly BatchedSlot[]>()
-  /** What the old sets have said about waiting slots, and for which move. */
+  /** Sizes of waiting slots as reported by their old sets, and the move they apply to. */
   readonly #measured = new Map<
     number,
     MeasuredSlot & { readonly move: number; readonly atMs: number }
@@ -57,7 +57,7 @@ export class IncomingBatches {
   readonly #surveys = new Map<string, SetCall | number>()
   #isStopped = false
 
-  /** Begins without batches. @param arbiterReachable whether an arbiter could complete a move. */
+  /** Starts with no batches. @param arbiterReachable whether an arbiter could complete a move. */
   constructor(ports: ArrivalPorts, arbiterReachable: () => boolean) {
     const reserveSeal = (batch: SlotBatch): boolean => {
       if (this.#sealing.size < sealsMax && arbiterReachable()) this.#sealing.add(batch)
@@ -66,7 +66,7 @@ export class IncomingBatches {
     this.#ports = { ...ports, reserveSeal }
   }
 
-  /** Follows the table and the log, and begins further batches. */
+  /** Reconciles with the table and the log, and starts more batches. */
   update(view: TableView): void {
     for (const running of this.#running) this.#prune(view, running)
     const nowMs = this.#ports.parts.env.nowMs()
@@ -114,7 +114,7 @@ export class IncomingBatches {
     this.#sealing.delete(batch)
     const taken = slots.filter(slot => stateOf(slot) === 'owned')
     if (batch.sealedAtMs === undefined || taken.length === 0) return
-    // The users of the slots have waited for this time, and for the delay of one packet.
+    // The users of the slots have waited for this long, and for the delay of one packet.
     const sealedMs = Math.round((env.nowMs() - batch.sealedAtMs) * 10) / 10
     env.log.info('slot_taken', { slot: taken[0]!, count: taken.length, sealedMs })
     env.metrics.observe('router_slot_sealed_ms', sealedMs)
@@ -149,7 +149,10 @@ export class IncomingBatches {
     return [...groups.values()].sort((a, b) => rank(a) - rank(b) || a.move - b.move)
   }
 
-  /** Starts batches while there is room. A lost set's slots have several sources, and go singly. */
+  /**
+   * Starts batches while there is room. A lost set's slots have several sources, and move one by
+   * one.
+   */
   #beginBatches(waiting: Waiting): void {
     while (waiting.slots.length > 0 && this.#hasRoom()) {
       const slots = waiting.lost ? [{ slot: waiting.slots[0]! }] : this.#choose(waiting)

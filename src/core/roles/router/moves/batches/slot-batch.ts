@@ -39,14 +39,14 @@ export interface BatchOrigin {
 
 export interface BatchPorts extends ArrivalPorts {
   /**
-   * Reserves one of the few places for sealed batches, whose users wait.
+   * Reserves one of the few permits for sealed batches, whose users wait.
    * @returns false if the batch must not be sealed yet.
    */
   reserveSeal(batch: SlotBatch): boolean
 }
 
 const passesMax = 8
-/** One request names this many plain slots. Their rows fill about a page. */
+/** Maximum plain slots per request. Their rows fill about one page. */
 const plainSlotsMax = 1_024
 
 /** Builds a SLOT_READ for whole slots. A single slot omits `slots`. */

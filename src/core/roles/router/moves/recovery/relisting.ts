@@ -11,14 +11,14 @@ import { type SlotRowName, slotPrefix, slotRowName } from '../../state/rows/row-
 import { restrictionOwner, rowOwners } from '../../state/rows/row-owners.ts'
 
 const pageBytes = 16 * 1024
-/** The limit of the commands in flight, and of the members that are examined in one tick. */
+/** Maximum commands in flight, and members examined per tick. */
 const commandsMax = 256
 const stepsMax = 2_000
 
 type Redirection = CommandOf<'redirect'>
 type Step = Redirection | RestrictionTask
 
-/** The progress of one visit of all sessions. It starts again with each leader. */
+/** The progress of one pass over all sessions. It restarts with each leader. */
 interface Visit {
   readonly recovery: LastRecovery
   /** The key prefixes that are not read completely, and the last key of the first one. */
@@ -79,7 +79,9 @@ export class Relisting {
     return 0
   }
 
-  /** The recovery that still needs a visit, once all slots of the lost set have arrived. */
+  /**
+   * The recovery that still needs a relisting pass, once all slots of the lost set have arrived.
+   */
   #dueRecovery(): LastRecovery | undefined {
     const { env, machine, rows } = this.#ports.parts
     const { recovery, sets = [] } = env.table().table ?? {}

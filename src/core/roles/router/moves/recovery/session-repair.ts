@@ -33,7 +33,7 @@ import { type PrefixPage, propose, readPage, type Steps, slotsWithRows } from '.
 type Question = Partial<Pick<PayloadOf<'SLOT_READ'>, 'part' | 'after' | 'ranges'>>
 type Answer = PayloadOf<'SLOT_READ_OK'>
 
-/** The sessions of a slot in another set; without `setId`, in the present owner of the slot. */
+/** The sessions of a slot in another set; without `setId`, in the current owner of the slot. */
 interface Source {
   readonly slot: number
   readonly setId?: string
@@ -178,7 +178,7 @@ export class SessionRepair {
     return diverged
   }
 
-  /** Goes back from a diverged message to the first one. */
+  /** Searches backwards from a diverged message for the first divergence. */
   *#forkMsgid(source: Source, { session, msgid }: Place): Steps<number> {
     const { env, rows } = this.#ports.parts
     const at = { slot: source.slot, session }

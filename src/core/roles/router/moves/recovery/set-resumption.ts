@@ -1,9 +1,9 @@
 /*
- * A set that has gone back in time continues in place, with the history that an operator has
- * chosen (docs/internals/lineage.md). The routing table carries that choice to the set:
+ * A set that was rolled back resumes in place, with the history that an operator has chosen
+ * (docs/internals/lineage.md). The routing table carries that choice to the set:
  *
  * 1. The chosen replica refounds the group. Its first command closes the set, and begins a new era.
- * 2. The other replicas get a snapshot, and then their votes.
+ * 2. The other replicas get a snapshot, and are then promoted to voters.
  * 3. The leader makes the sessions agree with those of the other sets: see `SessionRepair`.
  * 4. It opens the set. As after any recovery, the slots are then settled and relisted.
  *
@@ -24,7 +24,7 @@ const retryMs = 50
 
 export class SetResumption {
   readonly #ports: SharedPorts
-  /** The table has changed since this replica has last looked for an order in it. */
+  /** Whether the table has changed since this replica last checked it for a resumption. */
   #hasNewTable = true
   #repair: Steps | undefined
   #paused: { readonly untilMs: number; readonly resume: () => void } | undefined
@@ -42,7 +42,7 @@ export class SetResumption {
     this.#hasNewTable = true
   }
 
-  /** A repair knows the former slots of sessions, so it begins again. */
+  /** Restarts the repair, whose session-to-slot mapping is now stale. */
   onSplit(): void {
     this.onLeadership()
   }
@@ -88,7 +88,8 @@ export class SetResumption {
   }
 
   /**
-   * Gives the voters of the table their votes, once a majority of them has the chosen history.
+   * Promotes the replicas that the table lists as voters, once a majority of them has the chosen
+   * history.
    * @returns true when that is complete, so that the set never serves from one disk.
    */
   #restoreVoters(): boolean {

@@ -107,8 +107,8 @@ function changePairThreads(
 }
 
 /**
- * Takes the bodies of a message and of its edits out of the stored bytes of their sender, before a
- * recall erases them.
+ * Subtracts the bodies of a message and its edits from the sender's storage usage, before a recall
+ * erases them.
  */
 function freeRecalled(
   state: RouterState,
@@ -250,8 +250,8 @@ export function introduceMember(
   const isNew = copies.addSlot(rows, row, slot)
   const member = groups.member(rows, row, uid)
   if (member === undefined) return isNew
-  // The event of the join has arrived before this introduction, when the user could not get it. The
-  // devices now get the newest message, and request the others.
+  // The join event arrived before this introduction, when the user could not get it. The devices
+  // now get the newest message, and request the others.
   state.changes.addOwn(state.index, uid, row.session)
   state.orders.note(row, uid)
   state.listener.membersChanged?.(row, [uid])

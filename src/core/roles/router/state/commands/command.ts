@@ -28,7 +28,7 @@ export interface Handler {
    * that level.
    */
   readonly level?: number
-  /** Reads the whole command, also if it has no effect. Returns an object or a `CommandError`. */
+  /** Reads the whole command, even if it has no effect. Returns an object or a `CommandError`. */
   execute(state: RouterState, reader: ByteReader, entry: AppliedEntry): object
   /** Reads the whole command without any effect, and attempts the reads of `execute`. */
   plan?(planning: Planning, reader: ByteReader, data: Buffer): void

@@ -1,5 +1,5 @@
 /*
- * The commands that record how far a member of a conversation of two has read (`readTo`) and
+ * The commands that record how far a member of a direct conversation has read (`readTo`) and
  * received (`deliveredTo`) its messages. Each member's set keeps the cursors of both in the
  * session's row. Changes travel through the outbox, and channel-commands.ts merges them.
  *

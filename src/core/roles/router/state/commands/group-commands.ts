@@ -94,8 +94,8 @@ export const groupCommands = {
   }),
 
   /**
-   * Like `groupChange`, with a higher limit of members. With more than `largeAbove` of them, a
-   * group becomes large.
+   * Like `groupChange`, with a higher member limit. With more than `largeAbove` of them, a group
+   * becomes large.
    */
   largeGroupChange: ownerCommand({
     number: 38,
@@ -228,16 +228,14 @@ export const groupCommands = {
       const member = isPair ? pairMember(change.uid) : state.groups.member(rows, row, change.uid)
       if (member === undefined) return commandError('NOT_MEMBER')
       const threads = new FollowedThreads(state, rows, row, member, change.slot)
-      // Replicas of version 1.1.0 store no mark, and such a cluster has no reply of two.
+      // Replicas of version 1.1.0 store no mark, and such a cluster has no direct-chat threads.
       const mayMark = !isPair || state.groups.threads.hasAny(rows, row)
       if (mayMark && threads.mark(change)) state.ownChanged(row, change.uid)
       return threads.stateOf(threads.of(change.root))
     }
   }),
 
-  /**
-   * Removes groups from the index of a user who is not their member. `slot` is that of the user.
-   */
+  /** Removes groups that the user no longer belongs to from their index. `slot` is the user's. */
   markLeftGroups: ownerCommand({
     number: 37,
     names: namesIn.uid,

@@ -10,7 +10,7 @@ import { hasSenderRows } from '../sessions/recent-senders.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { readMessage, type SessionRef } from '../sessions/timelines.ts'
 
-/** What a `ReadPlan` of a router works with. */
+/** The context of a router's `ReadPlan`. */
 export interface Planning {
   readonly state: RouterState
   readonly rows: RowReader
@@ -29,7 +29,7 @@ export interface PlannedMessage extends SessionRef {
   /** The message has an idempotency key instead of a counted id. */
   readonly isKeyed?: boolean
   /**
-   * The header may name an earlier message, whose rows can be missing also in a session that is in
+   * The header may name an earlier message, whose rows can be uncached even in a session that is in
    * use.
    */
   readonly header?: MessageHeader | undefined

@@ -151,7 +151,7 @@ export const retentionCommands = {
     }
   }),
 
-  /** Deletes the deduplication rows of those of these senders that have been silent. */
+  /** Deletes the deduplication rows of any of these senders that have been idle. */
   expireSenders: ownerCommand({
     number: 101,
     names: namesIn.session,
@@ -294,7 +294,7 @@ export const retentionCommands = {
   })
 }
 
-/** Continues a copy after the base of another one. False if the copy is still the same. */
+/** Fast-forwards a copy to another copy's base. Returns false if the copy is unchanged. */
 export function takeBase(
   state: RouterState,
   entry: AppliedEntry,

@@ -83,7 +83,7 @@ export const settingsCommands = {
    */
   settingsWithTask: settingsCommand(143, true),
 
-  /** Like `settings`, but it also sets a level of notifications that `muted` cannot express. */
+  /** Like `settings`, but it also sets a notification level that `muted` cannot express. */
   settingsWithLevel: ownerCommand({
     number: 210,
     names: namesIn.uid,
@@ -126,8 +126,8 @@ export const settingsCommands = {
   }),
 
   /**
-   * Changes the privacy settings together with the user's level of notifications. Devices learn of
-   * that by the state of the user's own session, whose home is `homeSlot`.
+   * Changes the privacy settings together with the user's notification level. Devices learn of that
+   * by the state of the user's own session, whose home is `homeSlot`.
    */
   privacyWithLevel: ownerCommand({
     number: 211,

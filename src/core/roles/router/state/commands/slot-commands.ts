@@ -22,7 +22,7 @@ import { advanceSession, applyMessage, publishStored, storeMessage } from './app
 import { type AppliedEntry, type Command, command, sizedMessage } from './command.ts'
 import { takeBase } from './retention-commands.ts'
 
-/** A slot that comes to this set, and the epoch of its move. */
+/** A slot that is moving into this set, and the epoch of its move. */
 export interface ArrivingSlot {
   readonly slot: number
   readonly move: number
@@ -79,7 +79,7 @@ export const slotCommands = {
     }
   }),
 
-  /** Messages are imported before their session. Those of two users are invisible until then. */
+  /** Messages are imported before their session. Direct messages are invisible until then. */
   importMessages: arrivalCommand({
     number: 12,
     layout: struct({
@@ -143,7 +143,7 @@ export const slotCommands = {
     }
   }),
 
-  /** Like `importRows`, for any slots of one move. It skips a slot that no longer arrives. */
+  /** Like `importRows`, for any slots of one move. It skips a slot that is no longer arriving. */
   importSlots: command({
     number: 241,
     layout: struct({ move: uint(), rows: movedRows }),
@@ -397,9 +397,7 @@ function dropRow(state: RouterState, entry: AppliedEntry, slot: number, name: Sl
   }
 }
 
-/**
- * Deletes a message of a session that `clearSession` has emptied, with all that follows from it.
- */
+/** Deletes a message of a session that `clearSession` has emptied, with its derived rows. */
 export function dropMessage(
   state: RouterState,
   { rows }: AppliedEntry,

@@ -55,7 +55,7 @@ export const userCommands = {
     apply: (state, fields, entry) => endSignIns(state, entry, fields)
   }),
 
-  /** Like `endSignIns`. It repeats a sign-out with its original time, after a restore. */
+  /** Like `endSignIns`, but replays a sign-out with its original time after a restore. */
   endEarlierSignIns: ownerCommand({
     number: 123,
     names: namesIn.uid,
@@ -95,7 +95,7 @@ export const userCommands = {
     }
   }),
 
-  /** Ends all connections of a user, revokes tokens, or bans and unbans the user. */
+  /** Closes all connections of a user, revokes tokens, or bans and unbans the user. */
   userChange: ownerCommand({
     number: 18,
     names: namesIn.uid,
@@ -208,7 +208,7 @@ function changeUser(
   return typeof answer === 'string' ? commandError(answer) : answer
 }
 
-/** Ends all connections of a user, and returns their number. */
+/** Closes all of a user's connections and returns how many there were. */
 export function disconnect(
   state: RouterState,
   entry: AppliedEntry,

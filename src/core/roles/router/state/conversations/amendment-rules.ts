@@ -96,7 +96,7 @@ export function judgeAmendment(
   if (typeof hasEffect === 'string') return hasEffect
   const late = archived && (isRecall ? archived.edits : [])
   const thread = isRecall ? target.header?.thread : undefined
-  // A recall erases the body for both members, also if its sender is blocked.
+  // A recall erases the body for both members, even if its sender is blocked.
   return {
     hasEffect,
     late,

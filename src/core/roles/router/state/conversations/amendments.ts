@@ -24,7 +24,7 @@ import { kindOf, readMessage, replaceMessage, type SessionRef } from '../session
 import { LateAmendments } from './late-amendments.ts'
 
 /**
- * `viewers`, here and below: bit i = member i of a session of two sees it. The members of a group
+ * `viewers`, here and below: bit i = member i of a direct session sees it. The members of a group
  * share bit 0. The bits differ only after an amendment of a blocked user.
  */
 const shownMessage = struct({ msgid: uint(), viewers: u8() })
@@ -77,9 +77,9 @@ export function viewerBit(session: string, uid: string): number {
 }
 
 /**
- * The results of edits, reactions and pins, which each copy derives from its timeline. A slot move
- * may apply a message twice, or before it is visible. So each row has the msgid of the newest
- * amendment that it includes, and ignores older ones.
+ * The aggregated state of edits, reactions and pins, which each copy derives from its timeline. A
+ * slot move may apply a message twice, or before it is visible. So each row has the msgid of the
+ * newest amendment that it includes, and ignores older ones.
  */
 export class Amendments {
   readonly late: LateAmendments
@@ -267,8 +267,9 @@ export function recipientsOf(session: string, { from, header }: Message): number
 }
 
 /**
- * What a recall leaves of its target, or of an edit of it. The mentions remain, because the copies
- * of a group count them. Undefined for any other message: damage may have replaced it by a break.
+ * The remainder of a recalled message or of one of its edits. The mentions remain, because the
+ * copies of a group count them. Undefined for any other message: damage may have replaced it by a
+ * break.
  */
 export function erasedBy(recall: Message, stored: Message): Message | undefined {
   if (stored.header?.kind === messageKinds.edit) return voided(stored)

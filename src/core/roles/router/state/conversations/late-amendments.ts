@@ -10,7 +10,7 @@ const msgidList = list(uint())
 
 /**
  * The index of the stored amendments whose targets had already moved to the archive. Each copy
- * derives it from its timeline. A repeated message has no effect.
+ * derives it from its timeline. Applying a message is idempotent.
  */
 export class LateAmendments {
   readonly #targets: SlotTable<Row & { msgids: number[] }>
@@ -42,7 +42,7 @@ export class LateAmendments {
     })
   }
 
-  /** The msgid of the last late amendment in a session, also if it has expired; 0 for none. */
+  /** The msgid of the last late amendment in a session, even if it has expired; 0 for none. */
   newest(rows: RowReader, { slot, session }: SessionRef): number {
     return this.#sessions.peek(rows, slot, session).newest
   }

@@ -25,7 +25,7 @@ import {
 export interface Reader {
   readonly uid: string
   /**
-   * The user's entry in the roster; undefined in a session of two, and for a back end that is not a
+   * The user's entry in the roster; undefined in a direct session, and for a back end that is not a
    * member.
    */
   readonly member: Member | undefined
@@ -37,7 +37,7 @@ export interface Reader {
 type RepliesTo = (root: number) => readonly Reply[]
 
 /**
- * A withheld message as a member of a session of two gets it: unmarked for its sender, and as a
+ * A withheld message as a member of a direct session gets it: unmarked for its sender, and as a
  * placeholder for the member who has blocked the sender. A stub is a placeholder for both.
  */
 export function unlessWithheld(message: Message, uid: string): Message {
@@ -138,7 +138,7 @@ export class MessageView {
   #merged(message: Message, target: Readonly<TargetRow>): Message {
     const edit = this.#lastEdit(target)
     const editedAtMs = edit ? editTimeOf(edit) : 0
-    // The rows have only the present reactions and pins, which a former member must not learn.
+    // The rows have only the current reactions and pins, which a former member must not learn.
     const status: MessageStatus =
       this.#horizon === undefined
         ? { ...blankStatus, editedAtMs, ...this.#presentState(message.msgid, target) }

@@ -26,7 +26,7 @@ export const taskRows = {
  * slot, or to a group's home. A conversation's home needs them, and may be in either slot.
  */
 export class RestrictionTasks {
-  /** Slots with new tasks. The leader takes them out; they are not a part of the state. */
+  /** Slots with new tasks. Drained by the leader; not part of the replicated state. */
   readonly grown = new Set<number>()
   readonly #counts: SlotTable<Row & { count: number }>
 

@@ -63,7 +63,7 @@ export function nextVersion(version: number, era: number): number {
   return Math.max(version, era * eraMessages) + 1
 }
 
-/** What users have set for their conversations and their privacy. */
+/** Per-user conversation and privacy settings. */
 export class UserSettings {
   readonly tasks: RestrictionTasks
   readonly #privacy: SlotTable<PrivacyRow>
@@ -174,7 +174,7 @@ export class UserSettings {
   }
 
   /**
-   * Changes the settings of a user for a conversation. Even a change to the present values raises
+   * Changes the settings of a user for a conversation. Even a change to the current values raises
    * the version, because an earlier request may still arrive.
    * @returns `stale` if `version` is not the current one, and `full` at a limit.
    */

@@ -1,6 +1,6 @@
 import { list, struct, u8, uint, type ValueOf } from '#base/fields.ts'
 
-/** Limit of the runs of one session. The messages of older ones count as unread again. */
+/** Maximum runs per session. Messages in older runs count as unread again. */
 const erasedRunsMax = 256
 
 /**

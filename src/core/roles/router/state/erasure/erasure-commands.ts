@@ -37,7 +37,7 @@ const ofErasure = { ...owned, uid, beginsAtMs: uint() }
 
 /** The commands that erase a user: see docs/operate/user-data.md. */
 export const erasureCommands = {
-  /** Bans the user. An erasure that is running begins again. `after`: as in `userChange`. */
+  /** Bans the user. Restarts any erasure in progress. `after`: as in `userChange`. */
   beginErasure: ownerCommand({
     number: 111,
     names: namesIn.uid,

@@ -14,7 +14,7 @@ export const erasuresPerSlot = 100
 /**
  * An unfinished erasure.
  *
- * - `beginsAtMs`: a time of the wall clock. It also distinguishes the erasures of one user.
+ * - `beginsAtMs`: a wall-clock time. It also distinguishes the erasures of one user.
  * - `position`: the number of the user's sessions that are done.
  */
 const erasure = struct({ uid, beginsAtMs: uint(), position: uint() })
@@ -36,7 +36,7 @@ export function erasuresIn({ kind, id }: SlotRowName, row: Buffer) {
   return unfinished.map(({ uid }) => ({ uid, untilMs: Number.POSITIVE_INFINITY }))
 }
 
-/** The erasures that are unfinished, and when each erased user's last one has ended. */
+/** Tracks unfinished erasures, and when each erased user's last erasure finished. */
 export class Erasures {
   readonly #running: SlotTable<Row & { erasures: Erasure[] }>
   readonly #postponed: SlotTable<Row & { users: Postponed[] }>
@@ -102,7 +102,7 @@ export class Erasures {
     this.#postponed.touch(row)
   }
 
-  /** When the last erasure of a user has ended; 0 if none has. */
+  /** When the user's last erasure finished; 0 if none has. */
   finishedAtMs(rows: RowReader, { slot, uid }: UserRef): number {
     return this.#finished.peek(rows, slot, uid).atMs
   }

@@ -30,7 +30,7 @@ export class DeviceResets extends SlotTable<Row & Place> {
     this.touch(Object.assign(this.ofSlot(rows, slot, uid), at))
   }
 
-  /** Whether a copy was dropped between the last position of a device and the present one. */
+  /** Whether a copy was dropped between the last position of a device and the current one. */
   isDue(rows: RowReader, { slot, uid }: UserRef, last: Place, present: Place): boolean {
     const reset = this.peek(rows, slot, uid)
     return isUpTo(last, reset) && isUpTo(reset, present)

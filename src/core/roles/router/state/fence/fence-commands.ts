@@ -41,7 +41,9 @@ export const fenceCommands = {
     }
   }),
 
-  /** The set begins to serve without the answers of all witnesses, or has got the last of them. */
+  /**
+   * The set begins to serve without the answers of all witnesses, or has received the last of them.
+   */
   setUnchecked: command({
     number: 227,
     layout: struct({ isUnchecked: bool() }),

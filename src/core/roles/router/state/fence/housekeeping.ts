@@ -1,6 +1,6 @@
 /*
- * Tells housekeeping from the changes of users and operators. A forked log with only housekeeping
- * is discarded automatically (docs/internals/lineage.md).
+ * Distinguishes housekeeping from changes by users and operators. A forked log with only
+ * housekeeping is discarded automatically (docs/internals/lineage.md).
  *
  * A command is housekeeping if every history repeats it when needed: it follows from earlier
  * entries, the routing table, the clock or the open connections. Any other command is a change,

@@ -138,8 +138,8 @@ function carryOver(
 }
 
 /**
- * It has no effect on users who are no members. The owner stays, because the successor may have
- * joined only in the fork.
+ * Replays a departure, ignoring non-members. The owner stays, because the successor may have joined
+ * only in the fork.
  */
 function repeatDeparture(
   state: RouterState,
@@ -160,7 +160,7 @@ function repeatDeparture(
   appendOwnMessage(state, entry, row, message, targetSets)
 }
 
-/** Appends a message of another history to its session, with a new msgid and the present time. */
+/** Appends a message of another history to its session, with a new msgid and the current time. */
 function storeAgain(
   state: RouterState,
   entry: AppliedEntry,

@@ -32,8 +32,8 @@ import { GroupTable, type RowReader } from '../rows/row-table.ts'
  * - `witness`: the set that has the proof; empty for the arbiters.
  * - `index`: the set had committed this entry, and lacks it now. 0 if the entry is unknown.
  * - `messages`: the set had accepted at least this many messages that it lacks now.
- * - `uncopied`: those of them that no other set has got.
- * - `accepted`: the set has accepted at most this many messages since it went back.
+ * - `uncopied`: those of them that no other set has received.
+ * - `accepted`: the set has accepted at most this many messages since it rolled back.
  */
 const fenceFacts = struct({
   witness: name,
@@ -143,7 +143,7 @@ export class SetHistory {
     return this.#counts.ofGroup(rows).counts
   }
 
-  /** Whether the set has assigned a msgid since the start at which it may have gone back. */
+  /** Whether the set has assigned a msgid since the start at which it may have rolled back. */
   hasAssigned(rows: RowReader): boolean {
     return this.#own.ofGroup(rows).suspectStart.hasAssigned
   }
@@ -172,7 +172,7 @@ export class SetHistory {
     this.#own.touch(Object.assign(this.#own.ofGroup(rows), { isUnchecked }))
   }
 
-  /** Notes that the set has assigned a msgid. */
+  /** Records that the set has assigned a msgid. */
   noteMsgid(rows: RowReader): void {
     const row = this.#own.ofGroup(rows)
     if (row.branch === 0 || row.suspectStart.hasAssigned) return
@@ -195,7 +195,7 @@ export class SetHistory {
   }
 
   /**
-   * The present mark of this set.
+   * The current mark of this set.
    * @param index of the entry that was applied last. It must belong to the newest branch.
    */
   mark(rows: RowReader, index: number): SetMark {
@@ -208,7 +208,7 @@ export class SetHistory {
     return this.#own.ofGroup(rows).fence
   }
 
-  /** Fences the set, or adds a further proof. @param lost a mark that the log lacks, if known. */
+  /** Fences the set, or adds another proof. @param lost a mark that the log lacks, if known. */
   addProof(rows: RowReader, witness: string, lost: SetMark | undefined): void {
     const row = this.#own.ofGroup(rows)
     const { index = 0, messages = 0, uncopied = 0 } = lost ?? {}

@@ -67,7 +67,7 @@ export class ChangeIds {
   }
 
   #recent() {
-    // Neither a device nor the stream of a back end has such a name.
+    // This name cannot collide with a device or a back end's stream.
     const sender = `\0g${Buffer.from(this.#change.uid).toString('latin1')}`
     return this.#tables.dedup.get(this.#rows, this.#group, sender)
   }

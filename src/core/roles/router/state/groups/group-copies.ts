@@ -32,7 +32,7 @@ export const slotGroupRows: SlotRowKind = {
   of: 'slot'
 }
 
-/** The kind of which a user has one row for each group in the index. */
+/** The row kind with one row per group in a user's index. */
 export const listingRows = 'group-listing'
 
 interface State {

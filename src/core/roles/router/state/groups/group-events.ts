@@ -32,14 +32,14 @@ export interface GroupRows {
 }
 
 /**
- * One shard has at most this many former members. Above that, the one who left first is forgotten.
+ * One shard has at most this many former members. Above that, the one who left first is evicted.
  */
 export const formerMembersPerShard = 256
 export const formerMembersPerBucket = 32
 
 /**
- * The limit of the own deferred messages that are remembered for a member. Older ones count as
- * unread for that member.
+ * Maximum number of a member's own deferred messages that are tracked. Older ones count as unread
+ * for that member.
  */
 export const deferredMax = 1_000
 
@@ -208,7 +208,7 @@ function leave(
   groups.put(rows, group, { ...member, ...left })
   const info = groups.info(rows, group)
   info.memberCount--
-  // Copies may have a bucket in different orders, and must forget the same member.
+  // Copies may order a bucket differently, but must all evict the same member.
   const neighbours = info.isLarge
     ? unpack(groups.bucket(rows, group, bucketOf(uid))).sort((a, b) => (a.uid < b.uid ? -1 : 1))
     : [...groups.shard(rows, group, shardOf(uid)).values()]

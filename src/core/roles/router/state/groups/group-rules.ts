@@ -1,6 +1,7 @@
 /**
- * The rules of groups. Every replica evaluates them when it applies a command, also one of the
- * previous release. So a changed rule needs a feature level: see docs/internals/extending.md.
+ * The rules of groups. Every replica evaluates them when it applies a command, including replicas
+ * on the previous release. So a changed rule needs a feature level: see
+ * docs/internals/extending.md.
  */
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { GroupSettings } from '#protocol/group-settings.ts'
@@ -27,19 +28,16 @@ type Decision = GroupEvent | ErrorCode | undefined
 type Draft = Partial<GroupEvent> | ErrorCode | undefined
 
 /**
- * The limit of the members in one shard. Uids can be chosen to share a shard, and its row must stay
- * below the size of a message.
+ * Maximum members per shard. Uids can be chosen to share a shard, and its row must stay below the
+ * size of a message.
  */
 export const membersPerShard = 1_024
 export const bucketBytesMax = 64 * 1024
 
-/** Each request to join is an event for all members, so a user must pause between two. */
+/** Each join request is an event for all members, so a user must wait between requests. */
 export const requestPauseMs = 60_000
 
-/**
- * After this code, callers retry the request. Unlike after OVERLOADED, they do not send less to
- * this set.
- */
+/** An error code that makes callers retry without throttling this set, unlike OVERLOADED. */
 export const retryLater = 'SLOT_SEALED'
 
 /** The event of a new group states these settings. It must have the same bytes in all versions. */
@@ -52,12 +50,12 @@ const adminRank = rankOf('admin')
 const ownerRank = rankOf('owner')
 const backEndRank = ownerRank + 1
 
-/** A change and the one who requests it. `uid` is empty for a back end. */
+/** A change and its requester. `uid` is empty for a back end. */
 export interface ChangeRequest {
   readonly uid: string
   readonly change: GroupChange
   readonly wallMs: number
-  /** The limit of the members. Default: the limit of version 1.1.0. */
+  /** The member limit. Defaults to that of version 1.1.0. */
   readonly membersMax?: number
 }
 
@@ -170,7 +168,7 @@ export function updateOutsiders(
   }
 }
 
-/** Decides about a change. `invite` is only checked: it has no event. */
+/** Evaluates a change. `invite` is only checked: it has no event. */
 export function decide(at: GroupRows, request: ChangeRequest): Decision {
   const { groups, rows, group } = at
   const info = groups.info(rows, group)
@@ -232,7 +230,7 @@ function changedSettings({ settings }: InfoRow, change: GroupChange): GroupEvent
   return Object.fromEntries(changed)
 }
 
-/** A bot with the name `noOwner` may have created a group, but is its member then. */
+/** Whether a group is ownerless. A bot whose name equals `noOwner` would be a member. */
 const lacksOwner = ({ info, member }: Context): boolean =>
   info.owner === noOwner && !isPresent(member(noOwner))
 
@@ -307,8 +305,8 @@ export function bySuccession(a: Member, b: Member): number {
 function changeRole(context: Context, rank: number): Draft {
   const { uids, info, member } = context
   const { role } = context.change
-  // A transfer to the present owner changes nothing and is no error, so that the former owner may
-  // retry the request.
+  // A transfer to the current owner changes nothing and is not an error, so that the former owner
+  // may retry the request.
   if (role === 'owner' && uids[0] === info.owner) return undefined
   if (rank < ownerRank) return 'NOT_OWNER'
   if (role === 'owner' && uids[0] === noOwner) {

@@ -20,7 +20,7 @@ import { findPacked, noMembers, pack, replacePacked, unpack } from './packed-mem
 import { ReplacedBuckets, type Replacement } from './replaced-buckets.ts'
 import { Restatements } from './restatements.ts'
 
-/** A group: its session, and the home slot of that. */
+/** A group's session and its home slot. */
 export type GroupRef = SessionRef
 
 /** The numbers of shards and buckets are part of the storage format. */
@@ -65,7 +65,7 @@ export interface InfoRow extends Row, InfoFields {
 
 /**
  * The buckets that have arrived so far with the pieces of a base. They are in an area of their own,
- * and replace the present roster when the last piece has arrived.
+ * and replace the current roster when the last piece has arrived.
  */
 interface StagedRow extends Row {
   /** The `first` of the base that the buckets belong to; 0 if nothing is staged. */
@@ -80,7 +80,7 @@ interface BucketRow extends Row {
   packed: Buffer
 }
 
-/** The present and former members in one row of a roster. */
+/** The current and former members in one row of a roster. */
 export interface RosterPage {
   readonly members: Member[]
   /** The bucket at which the next page begins; undefined after the last one. */
@@ -91,7 +91,7 @@ interface ShardRow extends Row {
   readonly members: Map<string, Member>
 }
 
-/** What the messages of a group say about one member. */
+/** Per-member state derived from a group's messages. */
 export interface ActivityRow extends Row {
   /** The member's newest content message that is not deferred. */
   sentTo: number
@@ -114,8 +114,8 @@ export interface HomeRow extends Row {
 /** What the home remembers about a user who is not a member. */
 export interface OutsiderRow extends Row {
   /**
-   * Until this time of the wall clock, only an admin can make the user a member. It is `endless`
-   * after a removal.
+   * Until this wall-clock time, only an admin can make the user a member. It is `endless` after a
+   * removal.
    */
   excludedUntilMs: number
   /** The time of the user's last request to join, by the wall clock. */
@@ -258,8 +258,8 @@ export class Groups {
   }
 
   /**
-   * The entry of a user in the roster; undefined for a user who has never been a member, or who is
-   * forgotten.
+   * The entry of a user in the roster; undefined for a user who has never been a member, or whose
+   * entry was evicted.
    */
   member(rows: RowReader, group: GroupRef, uid: string): Member | undefined {
     return this.info(rows, group).isLarge
@@ -267,13 +267,13 @@ export class Groups {
       : this.shard(rows, group, shardOf(uid)).get(uid)
   }
 
-  /** The present and former members in one shard. Empty for a large group. */
+  /** The current and former members in one shard. Empty for a large group. */
   shard(rows: RowReader, group: GroupRef, shard: number): ReadonlyMap<string, Member> {
     return this.#shardRow(rows, group, shard).members
   }
 
   /**
-   * The present and former members in one bucket, packed. It is empty unless the group is large.
+   * The current and former members in one bucket, packed. It is empty unless the group is large.
    */
   bucket(rows: RowReader, group: GroupRef, bucket: number): Buffer {
     return this.#bucketRow(rows, group, this.info(rows, group).area, bucket).packed
@@ -294,7 +294,7 @@ export class Groups {
     return { members, next: following && following * bucketsPerShard }
   }
 
-  /** All present and former members. For a large group, that is too much for one turn. */
+  /** All current and former members. For a large group, that is too much for one turn. */
   *members(rows: RowReader, group: GroupRef): Generator<Member, void> {
     for (let next: number | undefined = 0; next !== undefined; ) {
       const page = this.page(rows, group, next)

@@ -9,16 +9,16 @@ import { type Message, uid } from '#protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '#protocol/packets/message-header.ts'
 import { hasDisappeared } from '#protocol/packets/retention-kinds.ts'
 
-/** The end of the interval of a present member. */
+/** The end of a current member's open-ended membership interval. */
 export const endless = Number.MAX_SAFE_INTEGER
 
-/** A present or former member of a group. A change replaces the object. */
+/** A current or former member of a group. A change replaces the object. */
 export interface Member {
   readonly uid: string
   readonly role: GroupRole
-  /** The member may not write until this time of the wall clock. */
+  /** The member may not write until this wall-clock time. */
   readonly mutedUntilMs: number
-  /** An admin has ended the last membership. */
+  /** Whether the last membership ended with removal by an admin. */
   readonly removed: boolean
   /** The time of the member's last join or leave. */
   readonly changedAtMs: number
@@ -105,7 +105,7 @@ export function shownTo(member: Member, message: Message): Message {
   return { ...message, header: { ...header, thread: { ...header.thread, author: '' } } }
 }
 
-/** Stands for a message that a reader must not see, so that the msgids have no gap. */
+/** A placeholder for a message that a reader must not see, so that the msgids have no gap. */
 export function placeholderFor({
   msgid,
   atMs,

@@ -21,7 +21,8 @@ const decodeAt = (packed: Buffer, at: number): Member =>
   memberFields.read(new ByteReader(packed, at + 1, endOf(packed, at)))
 
 /**
- * Whether these bytes are at an offset. It compares from the end, because uids often begin alike.
+ * Whether these bytes are at an offset. It compares from the end, because uids often share a
+ * prefix.
  */
 function hasAt(packed: Buffer, start: number, bytes: Buffer): boolean {
   for (let i = bytes.length - 1; i >= 0; i--) if (packed[start + i] !== bytes[i]) return false
@@ -67,9 +68,9 @@ export function replacePacked(packed: Buffer, uid: string, member: Member | unde
   return Buffer.concat([packed.subarray(0, at), member ? pack([member]) : noMembers, rest])
 }
 
-/** The lower case of each UTF-16 code unit that has been needed so far; 0 for the others. */
+/** Lazy cache of the lower-case form of each UTF-16 code unit; 0 if not computed yet. */
 const lowerCases = new Uint16Array(0x1_0000)
-/** Stands for a lower case that is longer than its letter (İ), or depends on the context (Σ). */
+/** Marks a lower-case form that is longer than its letter (İ), or depends on the context (Σ). */
 const irregular = 0xffff
 
 function lowerCaseOf(unit: number): number {

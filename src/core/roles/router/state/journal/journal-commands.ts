@@ -26,7 +26,7 @@ export const journalCommands = {
 
   /**
    * Moves the cursors of a sink that has confirmed a batch. Slots that have left are skipped: their
-   * new set repeats the batch.
+   * new set redelivers the batch.
    */
   advanceSink: command({
     number: 91,
@@ -65,8 +65,8 @@ export const journalCommands = {
   }),
 
   /**
-   * Deletes the events up to `expiredTo` that all sinks have, and those up to `forcedTo` in any
-   * case.
+   * Deletes the events up to `expiredTo` that all sinks have, and those up to `forcedTo`
+   * unconditionally.
    */
   trimJournal: ownerCommand({
     number: 93,

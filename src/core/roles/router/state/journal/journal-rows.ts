@@ -33,7 +33,7 @@ export function encodeItems(items: readonly JournalItem[]): ByteWriter {
 }
 
 /**
- * How far a sink has got in a slot.
+ * A sink's progress in a slot.
  *
  * - `position`: the sink has all events up to it.
  * - `scanAfter`, `scanEra`: an archive first gets all stored messages of the slot, and again in
@@ -116,7 +116,7 @@ export const settingsRows: CachedRowKind<Row & JournalSettings> = {
 const setAsideEvents = list(struct({ sink: name, ...setAsideFields }))
 export type SetAsideRow = Row & { events: ValueOf<typeof setAsideEvents> }
 
-/** The events of a slot that receivers have refused, by position. They have no bodies. */
+/** A slot's dead-lettered events, by position. They have no bodies. */
 export const setAsideRows: CachedRowKind<SetAsideRow> & SlotRowKind = {
   name: 'journal-aside',
   version: 1,
@@ -136,8 +136,8 @@ const connections = list(struct({ device, transferBootId: id48(), connId: uint()
 export type ReportedRow = Row & { connections: ValueOf<typeof connections> }
 
 /**
- * uid → the connections whose beginning is in the journal, and whose end is not. Presence itself is
- * dropped without a visit of its users when a gateway fails or a slot moves.
+ * uid → the connections with a connect event but no disconnect event in the journal. Presence
+ * itself is dropped without visiting its users when a gateway fails or a slot moves.
  */
 export const reportedRows: CachedRowKind<ReportedRow> & SlotRowKind = {
   name: 'journal-presence',

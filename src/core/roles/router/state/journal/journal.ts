@@ -44,11 +44,11 @@ export interface PlacedItem {
 type Connection = ReportedRow['connections'][number]
 
 /**
- * The events of each slot in their order, and how far each sink has got: see docs/build/events.md.
- * An event refers to its message, so the journal has no bodies.
+ * Each slot's ordered events, and each sink's progress: see docs/build/events.md. An event refers
+ * to its message, so the journal has no bodies.
  */
 export class Journal {
-  /** Slots with new events. The leader takes them out; they are not a part of the state. */
+  /** Slots with new events. Drained by the leader; not part of the replicated state. */
   readonly grown = new Set<number>()
   readonly heads: SlotTable<HeadRow>
   readonly settings: GroupTable<Row & JournalSettings>
@@ -152,7 +152,7 @@ export class Journal {
     return []
   }
 
-  /** The position of the last event before a time, also if that event is deleted. */
+  /** The position of the last event before a time, even if that event is deleted. */
   positionBefore(rows: RowReader, slot: number, timeMs: number): number {
     const { deleted, latest, newestMs } = this.head(rows, slot)
     if (newestMs < timeMs) return latest
@@ -217,7 +217,7 @@ export class Journal {
     this.heads.touch(head)
   }
 
-  /** The events that are set aside for a sink, or for any. */
+  /** The dead-lettered events of one sink, or of all sinks. */
   setAside(rows: RowReader, slot: number, sink?: string): SetAsideRow['events'] {
     const { events } = this.#setAside.ofSlot(rows, slot, `${slot}`)
     return events.filter(event => event.sink === (sink ?? event.sink))

@@ -39,8 +39,8 @@ export const setAsideCommands = {
   }),
 
   /**
-   * Changes events that are set aside. Position 0 stands for all events of a slot. The result has
-   * the slots that are not here.
+   * Updates dead-lettered events. Position 0 stands for all events of a slot. The result has the
+   * slots that are not here.
    */
   changeSetAside: command({
     number: 172,
@@ -66,7 +66,7 @@ export const setAsideCommands = {
     }
   }),
 
-  /** Deletes the events from before a time, and counts them as missed. */
+  /** Deletes dead-lettered events older than a given time, and counts them as missed. */
   trimSetAside: ownerCommand({
     number: 173,
     names: namesIn.none,

@@ -28,8 +28,8 @@ export interface Preview {
 }
 
 /**
- * A present or former member of a conversation of any kind. It is a view of the rows, and is valid
- * until the next entry is applied. Only the set of the user has the read cursor.
+ * A current or former member of a conversation of any kind. It is a view of the rows, and is valid
+ * until the next entry is applied. Only the user's set has the read cursor.
  */
 export interface Participant extends ReadProgress {
   readonly row: SessionRow

@@ -21,9 +21,9 @@ interface SessionRows extends GroupRows {
  * holds for the user. `uid` is empty for a back end.
  */
 interface SessionRules {
-  /** The answer to a user who is no participant. */
+  /** The error returned to a non-participant. */
   readonly strangerError: ErrorCode
-  /** Whether the id of the session allows that the user is a member. */
+  /** Whether the session id permits the user to be a member. */
   mayInclude(session: string, uid: string): boolean
   participant(
     tables: GroupTables,

@@ -20,8 +20,8 @@ import type { RecordOwner } from './records.ts'
 const addedBytes = 64
 
 /**
- * The records of the files of one session, at its home. They change in the same entry as the
- * timeline, so the life of a file follows that of its message after any crash or move.
+ * The attachment records of one session, at its home. They change in the same entry as the
+ * timeline, so a file's lifetime matches that of its message after any crash or move.
  */
 export class MessageFiles {
   readonly #state: RouterState
@@ -37,7 +37,8 @@ export class MessageFiles {
   }
 
   /**
-   * Whether all these files are complete uploads of the user to this session that no message has.
+   * Whether all these files are complete uploads of the user to this session and are not attached
+   * yet.
    */
   areAttachable(ids: readonly string[], uid: string): boolean {
     return ids.every(id => {
@@ -58,7 +59,9 @@ export class MessageFiles {
     this.#write(fileRecords.session, this.#session, { latest: msgid })
   }
 
-  /** A message loses its msgid. The recall of the next message with that msgid spares its files. */
+  /**
+   * Unbinds files from a lost msgid, so that recalling a new message with that msgid spares them.
+   */
   detach({ msgid, header }: Message): void {
     const key = messageFilesKey(this.#session, msgid)
     const { ids = [] } = this.#read(fileRecords.message, key) ?? {}
@@ -84,7 +87,7 @@ export class MessageFiles {
   }
 
   /**
-   * Schedules the deletion of the files of all messages before a msgid, also of those in the
+   * Schedules the deletion of the files of all messages before a msgid, including those in the
    * archive. A command cannot list records, so a task does that.
    */
   releaseBefore(msgid: number): void {

@@ -20,10 +20,10 @@ import { countedFilesKey, FileBytes } from '../statistics/file-bytes.ts'
 import { Deactivated } from '../users/deactivated.ts'
 import { collectionPrefixOf, RecordCounts } from './record-counts.ts'
 
-/** A slot recognises a retry of this many of its last writes, for this time. */
+/** How many recent writes a slot remembers for deduplication, and for how long. */
 export const recentWrites = { count: 256, ageMs: 60_000 } as const
 
-/** Ends the owner and the key in the id of a row. It sorts before all characters of both. */
+/** Terminates the owner and the key in the id of a row. It sorts before all characters of both. */
 export const recordSeparator = '\x01'
 
 export const recordOwner = {
@@ -52,7 +52,7 @@ export interface RecordOwner {
   readonly owner: string
 }
 
-/** All rows of the records whose keys begin with `prefix` follow this text. */
+/** The row key prefix of the records whose keys begin with `prefix`. */
 export const recordRowPrefix = ({ slot, owner }: RecordOwner, prefix: string): string =>
   slotRowKey(slot, recordRows.name, owner + recordSeparator + prefix)
 
@@ -63,7 +63,7 @@ export function decodeRecord(rowKey: string, row: Buffer): StoredRecord {
 }
 
 export interface RecordListener {
-  /** A record with this time of the wall clock was written, or has arrived with its slot. */
+  /** A record due at this wall-clock time was written, or has arrived with its slot. */
   recordDue?(dueAtMs: number): void
   /** A command has written or deleted a record. */
   recordChanged?(at: RecordOwner, key: string, exists: boolean): void
@@ -147,7 +147,7 @@ export class Records {
     const isRepeated = this.#writes.peek(rows, slot, `${slot}`).writes.some(one => one.id === id)
     if (isRepeated || !this.#versionsMatch(rows, write)) return false
     const added = new Map<string, number>()
-    // Of several changes of one record, the last one counts.
+    // If a record is changed several times, the last change wins.
     for (const { key, content } of new Map(changes.map(change => [change.key, change])).values()) {
       const difference = Number(content !== undefined) - Number(!!this.get(rows, write, key))
       const prefix = collectionPrefixOf(key)

@@ -34,13 +34,13 @@ import { involvementsBefore, readInvolvements, writeInvolvements } from '../thre
 const sentBase = struct({
   first: uint(),
   readableFrom: uint(),
-  /** The counts before `first`, and the present cursors. */
+  /** The counts before `first`, and the current cursors. */
   state: sessionState,
   roster: list(blob(hardLimits.frameBytes)),
   senders: list(struct({ uid, sentTo: uint() }))
 })
 
-/** A piece with this many members takes no further bucket. Each member costs two look-ups. */
+/** No more buckets are added once a piece has this many members. Each member costs two look-ups. */
 export const pieceMembers = 2_048
 const involvementBytes = 16
 /** After this time without a piece, an older base may replace the staged one. */
@@ -67,8 +67,8 @@ export function deleteExpired(
   const base = state.retention.base(rows, row)
   if (first <= base.first) return
   const group = isGroup(session) && !isReplaced ? baseGroup(state, rows, row) : undefined
-  // The copy has got the expired messages after all, so the pieces of a base that it has staged are
-  // of no use.
+  // The copy has received the expired messages after all, so the pieces of a base that it has
+  // staged are of no use.
   if (group && state.groups.staged(rows, row).first <= first) discardPieces(state, rows, row)
   const last = Math.min(first - 1, row.latest)
   for (let found = firstMessage(rows, slot, session, row.first, last); found !== undefined; ) {
@@ -201,7 +201,7 @@ export const firstAfter = (base: Buffer): number => new ByteReader(base).varint(
 /**
  * Replaces all messages of a copy by a base that is ahead of them. A piece is only staged, and the
  * last piece installs all of them.
- * @returns false if the copy is still the same.
+ * @returns false if the copy is unchanged.
  */
 export function installBase(
   state: RouterState,

@@ -33,7 +33,7 @@ export function stubOf(
   return withoutContent(stored, { ...blankStatus, recalledAtMs: atMs })
 }
 
-/** Applies a message of the kind `disappearance` to a copy. A repetition has no effect. */
+/** Applies a message of the kind `disappearance` to a copy. Idempotent. */
 export function applyDisappearance(
   { amendments, groups, retention, storedBytes }: RouterState,
   entry: AppliedEntry,
@@ -67,7 +67,7 @@ export function applyDisappearance(
       groups.activities.touch(sender)
     }
     if (header?.withheld === true || countErased(erased, msgid, msgid) > 0) continue
-    // In a conversation of two, an uncounted notice was never unread. In a group, it was omitted
+    // In a direct conversation, an uncounted notice was never unread. In a group, it was omitted
     // from the count only until now, so it needs a stub in the runs.
     if (isUncounted(message) && !isGroup(row.session)) continue
     runs = withErased(runs, ordinalOf(message)!, recipientsOf(row.session, message))

@@ -212,7 +212,7 @@ export class Retention {
     return { maxAgeMs, maxCount }
   }
 
-  /** The timers of a session for which messages wait, ascending. */
+  /** A session's timers that still have messages to expire, ascending. */
   runningTimers(rows: RowReader, row: SessionRow): readonly Timer[] {
     if (!this.ofSlot(rows, row.slot).hasOwnPolicies) return noTimers
     return this.timers.of(rows, row).filter(timer => hasMessages(timer, row))

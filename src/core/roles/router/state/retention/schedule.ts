@@ -14,12 +14,12 @@ import type { Timer } from './timers.ts'
  * stay a little longer than the policy says, so that one step deletes many of them.
  */
 
-/** A message stays for a tenth of its age longer, but at most for this time. */
+/** A message is kept a tenth longer than its maximum age, but by no more than this. */
 export const expirySlackMaxMs = 3_600_000
 
 /**
- * The msgid from which on the messages of a session stay. The conversation list does not read the
- * archive, and neither do timers.
+ * The first msgid that must stay on the routers. The conversation list does not read the archive,
+ * and neither do timers.
  */
 export function keptFrom(state: RouterState, rows: RowReader, row: SessionRow): number {
   const { preview } = row.state
@@ -59,7 +59,7 @@ export function scheduleNewest(state: RouterState, entry: AppliedEntry, row: Ses
   const earliestMs = [policy, ...timers]
     .map(one => dueOf(state, entry, row, one, wallMs))
     .reduce(lowerLimit, dueMs)
-  // A session that waits for the archive keeps its time.
+  // A session waiting for the archive keeps its due time.
   if (earliestMs !== dueMs && (dueMs === 0 || dueMs > wallMs + retryMs)) {
     setDue(state, entry, row, earliestMs)
   }
@@ -68,7 +68,7 @@ export function scheduleNewest(state: RouterState, entry: AppliedEntry, row: Ses
 /** Pause before a session is examined again, if nothing could be deleted. */
 export const retryMs = 1_000
 
-/** Computes the time of a session again, from its oldest message. */
+/** Recomputes a session's due time from its oldest message. */
 export function reschedule(
   state: RouterState,
   entry: AppliedEntry,

@@ -9,7 +9,7 @@ import { rowOwners } from '../rows/row-owners.ts'
 import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { TenantBytes } from './tenant-bytes.ts'
 
-/** The bytes that a message counts in addition to its body. */
+/** The storage charged per message in addition to its body. */
 export const storedOverheadBytes = 64
 
 interface UsageRow extends Row {

@@ -14,7 +14,7 @@ export const expiryStep = { messages: 1_000, sizeBytes: 1024 * 1024 } as const
 /** Stubs at the beginning of a timeline are deleted when they take this many rows. */
 const spentRowsMin = 256
 
-/** Whether a policy has ended the life of a message. */
+/** Whether a message has expired under a policy. */
 export function hasExpired(
   { maxAgeMs, maxCount }: RetentionPolicy,
   { state }: SessionRow,

@@ -7,7 +7,7 @@ import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 
-/** Limit of the timers of one session that still have messages. */
+/** Maximum timers with pending messages per session. */
 export const timersMax = 64
 
 /** The messages that were sent under one policy of their conversation. */

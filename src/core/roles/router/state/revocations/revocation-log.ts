@@ -24,7 +24,7 @@ export const loggedSecrets = struct({
   secrets: list(struct({ collection: text(64), path: text(64) }))
 })
 
-/** A set has this row from the entry on that starts its log. */
+/** This row exists once a set has started its revocation log. */
 export const revocationLogRow = 'revocation-log'
 
 interface Entry {
@@ -102,7 +102,7 @@ export class RevocationLog {
     )
     const read = (key: string) => {
       const stored = this.#tables.records.get(entry.rows, at, key)
-      // A record expires in every history, so its deletion after that is no revocation.
+      // A record expires in every history, so its deletion after that is not a revocation.
       const isLive = stored && (stored.dueAtMs === 0 || stored.dueAtMs > entry.wallMs)
       return isLive ? recordFields(log, stored.value) : undefined
     }

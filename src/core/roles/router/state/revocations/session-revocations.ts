@@ -27,7 +27,7 @@ export function logRecall(
 }
 
 /**
- * Call this before an accepted change of a group is applied, and the result after it.
+ * Call this before an accepted change of a group is applied, and the returned function afterwards.
  * A group that ends because its last member leaves logs only that departure: in another history, it
  * may have more members.
  */

@@ -23,7 +23,7 @@ const requestsPerRow = 64
 
 const defaultSettings: RoomSettings = { id: 0, keep: 0, readOnly: false, banned: [] }
 
-/** What identifies a request in all its attempts. */
+/** Identifies a request across retries. */
 export interface RoomRequest {
   readonly slot: number
   readonly room: string
@@ -61,7 +61,7 @@ interface MessageRow extends Row {
   message: RoomMessage | undefined
 }
 
-/** The kind of which each room with kept messages has one row. Its id is the room. */
+/** The row kind with one row per room that has kept messages. Its id is the room. */
 export const keepingRoomRows = 'room-range'
 
 const common = { version: 1, move: 'copied' } as const
@@ -129,7 +129,7 @@ export class Rooms {
     })
   }
 
-  /** The result of an earlier attempt. A slot remembers about its last 4,096 requests. */
+  /** The result of an earlier attempt. A slot remembers roughly its last 4,096 requests. */
   earlier(rows: RowReader, request: RoomRequest): Accepted | undefined {
     const hash = hashOf(request)
     return this.#requestsRow(rows, request.slot, hash).requests.find(

@@ -9,7 +9,7 @@ interface ListRow<T> extends Row {
   items: readonly T[]
 }
 
-/** Rows that are one list each. An empty list has no row. */
+/** A table whose rows each hold one list. An empty list has no row. */
 export class ListTable<T> {
   readonly #table: SlotTable<ListRow<T>>
 

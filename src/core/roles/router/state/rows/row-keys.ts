@@ -33,7 +33,10 @@ export function slotRowName(key: string): SlotRowName {
   return { key, slot, kind: key.slice(5, at), id: key.slice(at + 1) }
 }
 
-/** Text of a number that sorts numerically: a letter for the count of digits, then the digits. */
+/**
+ * Encodes a number as a string that sorts numerically: a letter for the count of digits, then the
+ * digits.
+ */
 export function sortable(value: number): string {
   const digits = `${value}`
   return String.fromCharCode(96 + digits.length) + digits

@@ -117,7 +117,7 @@ const defaultCacheBytes = 64 * 1024 * 1024
  * All kinds of rows of a router. A table adds itself when it is constructed. Flushes, resets and
  * slot moves use this catalog, so they cannot miss a kind.
  *
- * All tables share one budget of memory. Each has two generations of rows. When the younger
+ * All tables share one memory budget. Each has two generations of rows. When the younger
  * generations together reach half of the budget, all tables drop their older one.
  */
 export class RowCatalog {
@@ -131,7 +131,7 @@ export class RowCatalog {
   readonly #slotRows = new Map<string, DeclaredSlotRows>()
   #slotKinds: readonly SlotRowKind[] | undefined
 
-  /** Begins without tables. @param cacheBytes the memory for the decoded rows of all kinds. */
+  /** Creates an empty catalog. @param cacheBytes the memory for the decoded rows of all kinds. */
   constructor(cacheBytes = defaultCacheBytes, work = new RowWork()) {
     this.work = work
     this.#cacheBytes = cacheBytes
@@ -155,7 +155,7 @@ export class RowCatalog {
     if (!cache.reportsChanges) this.#alwaysFlushed.push(cache)
   }
 
-  /** The present entry has changed a row of this cache for the first time. */
+  /** The current entry has changed a row of this cache for the first time. */
   changed(cache: RowCache): void {
     this.#changed.push(cache)
   }

@@ -4,7 +4,7 @@ import { parseSession, peerOf, unescapeUid } from '#protocol/session.ts'
 export interface RowOwner {
   nameOf(id: string): string
   /**
-   * Returns a text that sorts after the following ids of the same name, so that a scan can skip
+   * Returns a key that sorts after the following ids of the same name, so that a scan can skip
    * them. Only kinds with many rows for one name have it.
    */
   endOf?(id: string): string
@@ -37,7 +37,7 @@ export const rowOwners = {
       return id === whole ? id : `${whole}0`
     }
   },
-  /** The id is `<session>/<uid>`, and the row is in the slot of the user. */
+  /** The id is `<session>/<uid>`, and the row is in the user's slot. */
   member: { nameOf: id => splitAtSession(id).rest },
   /** The id is `<session>/<uid>`, and the row is in the slot of `restrictionOwner`. */
   restricted: {

@@ -2,8 +2,8 @@ import { prices, type WorkMeter } from '#protocol/work/work.ts'
 import type { LiveRow, Rows } from '#raft/replica/state-machine.ts'
 
 /**
- * Counts the work of a router on its rows, and says which part of it belongs to the request that is
- * being served. The count depends on the caches, so a command must never read it.
+ * Counts the work of a router on its rows, and attributes it to the request that is being served.
+ * The count depends on the caches, so a command must never read it.
  */
 export class RowWork implements WorkMeter {
   /** All work since the start of the router. */
@@ -12,10 +12,10 @@ export class RowWork implements WorkMeter {
   storedRows = 0
   /** The work of each command of the entry that was applied last. */
   readonly ofCommands: number[] = []
-  /** The count at which the present request would have had no work. Undefined between requests. */
+  /** The baseline from which the current request's work is measured. Undefined between requests. */
   #zeroBytes: number | undefined
 
-  /** The work of the present request so far; 0 between requests. */
+  /** The work of the current request so far; 0 between requests. */
   get ofRequest(): number {
     return this.bytes - (this.#zeroBytes ?? this.bytes)
   }
@@ -28,7 +28,7 @@ export class RowWork implements WorkMeter {
     this.#zeroBytes = this.bytes - earlierBytes
   }
 
-  /** Ends the present request. @returns its work. */
+  /** Ends the current request. @returns its work. */
   end(): number {
     const bytes = this.ofRequest
     this.#zeroBytes = undefined
@@ -42,7 +42,7 @@ export class RowWork implements WorkMeter {
     return row
   }
 
-  /** A callback that continues the present request in a later turn. */
+  /** A callback that continues the current request in a later turn. */
   continuing<T>(callback: (result: T) => void): (result: T) => void {
     const earlierBytes = this.ofRequest
     return result => {

@@ -10,13 +10,13 @@ const skippingBytes = 32 * 1024
 
 /**
  * Where the rows of slots are in the store. A split rewrites no row: the row of a name stays under
- * the prefix of the name's original slot for ever. All other code uses keys that begin with the
+ * the prefix of the name's original slot forever. All other code uses keys that begin with the
  * present slot, and this class translates them.
  */
 export class StoredKeys {
   readonly #catalog: RowCatalog
   #slotCount = 0
-  /** The keys of the original slots are below this text. */
+  /** The keys of the original slots sort below this string. */
   #originalEnd = groupPrefix
 
   constructor(catalog: RowCatalog) {

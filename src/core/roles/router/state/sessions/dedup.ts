@@ -90,7 +90,7 @@ export class Dedup extends SlotTable<DedupRow> {
     return recordOf(session, sender, isBlank(row) ? blankState() : row)
   }
 
-  /** The own row of a sender. It is blank while the state is in the row of the session. */
+  /** A sender's dedicated row. It is blank while the state is in the row of the session. */
   stored(rows: RowReader, session: SessionRef, sender: string): Readonly<SenderState> {
     return this.peek(rows, session.slot, rowId(session, sender))
   }
@@ -214,7 +214,7 @@ function decodeState<T extends SenderState>(senders: string, stateAt: number, st
   return state
 }
 
-/** The last `kept` items of a list, and a further one. */
+/** The last `kept` items of a list, with one more appended. */
 const endingWith = (items: readonly number[], kept: number, last: number): number[] =>
   items.slice(items.length - kept).concat(last)
 

@@ -11,8 +11,8 @@ export interface Gap {
   wanted: number
   localMembers: number
   /**
-   * If this is above 0, the home may have further messages than `wanted`. It is the index of the
-   * log entry since which that is so: only a later pull can tell.
+   * If this is above 0, the home may have messages beyond `wanted`. It is the index of the log
+   * entry at which this became possible: only a later pull can tell.
    */
   renewal: number
 }

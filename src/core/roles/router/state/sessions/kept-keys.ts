@@ -42,7 +42,7 @@ const bucketRows = { name: 'kept-keys', version: 1 } as const
 const indexRows = { name: 'key-expiry', version: 1 } as const
 const indexPrefix = `${groupPrefix}/${indexRows.name}/`
 
-/** The index rows of buckets whose oldest key is from before `atMs` sort below this text. */
+/** The index rows of buckets whose oldest key is from before `atMs` sort below this key. */
 export const keyIndexAt = (atMs: number): string => `${indexPrefix}${sortable(atMs)}/`
 
 /** The id of the bucket that an index row refers to. */

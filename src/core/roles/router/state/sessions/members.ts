@@ -16,7 +16,7 @@ interface Tables {
   readonly orders: { note(row: SessionRow): void }
 }
 
-/** Which members of a session of two users live in this set and have it in their index. */
+/** Which members of a direct session live in this set and have it in their index. */
 export class Members {
   readonly #tables: Tables
 

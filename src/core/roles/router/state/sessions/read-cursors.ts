@@ -10,17 +10,17 @@ import { firstMessage } from './timelines.ts'
 export const examinedMax = 512
 
 /**
- * Whether the other member is a contact of the member at `position`: has written here. Others could
- * be observed by anyone who sends them a message, so they show neither receipts nor that they have
- * changed.
+ * Whether the other member has written here, and so is a contact of the member at `position`.
+ * Non-contacts reveal neither receipts nor changes; otherwise anyone could observe a user by
+ * sending a message.
  */
 export function isContact({ state }: SessionRow, position: number): boolean {
   return state.members[1 - position]!.sent > 0
 }
 
 /**
- * The position of the member as whose message this one counts; −1 for none. In a user's own notes,
- * the user has position 0. A reminder counts for position 1, so that it is unread.
+ * The position of the member who counts as this message's sender; −1 for none. In a user's own
+ * notes, the user has position 0. A reminder counts for position 1, so that it is unread.
  */
 export function senderPosition(session: string, { from, header }: Message): number {
   return header?.reminder ? 1 : positionOf(session, from)
@@ -45,8 +45,8 @@ export function advanceCursor(rows: Rows, row: SessionRow, position: number, msg
 }
 
 /**
- * The cursors of a member, moved back to `msgid` if they are beyond it. After a long way back,
- * `seen` is too high until the member reads on.
+ * The cursors of a member, moved back to `msgid` if they are beyond it. After a long rewind, `seen`
+ * is too high until the member reads on.
  */
 export function rewoundCursor(rows: Rows, row: SessionRow, position: number, msgid: number) {
   const { readTo, seen, deliveredTo } = row.state.members[position]!

@@ -11,31 +11,31 @@ import { ByteReader, type ByteWriter } from '#base/bytes.ts'
  */
 
 /**
- * The text has room for four devices with long ids. The newest sender is kept even if it needs
- * more.
+ * The packed string has room for four devices with long ids. The newest sender is kept even if it
+ * needs more.
  */
 const sendersBytesMax = 320
 const allSendersHere = 0
 const someInOwnRows = 1
 /**
- * The next text is built here. This buffer also has room for a newest sender whose two fields have
- * 255 bytes each.
+ * The next packed string is built here. This buffer also has room for a newest sender whose two
+ * fields have 255 bytes each.
  */
 const scratch = Buffer.alloc(1_024)
 const reader = new ByteReader(scratch)
 
 export interface SenderEntry {
   readonly sender: string
-  /** The offset of the sender's state in the earlier text: see `findSender`. */
+  /** The offset of the sender's state in the previous packed string: see `findSender`. */
   readonly stateAt: number
 }
 
-/** Whether a sender that is not in the text may have a row of its own. */
+/** Whether a sender that is not in the packed string may have a row of its own. */
 export function hasSenderRows(senders: string): boolean {
   return senders.charCodeAt(0) === someInOwnRows
 }
 
-/** Where the encoded state of a sender is, with its length; 0 if the text does not have it. */
+/** Where the encoded state of a sender is, with its length; 0 if the packed string lacks it. */
 export function findSender(senders: string, sender: string): number {
   for (let at = 1; at < senders.length; ) {
     const stateAt = fieldEnd(senders, at)
@@ -52,8 +52,8 @@ export function stateReader(senders: string, stateAt: number): ByteReader {
 }
 
 /**
- * The text with a sender as the newest one.
- * @param state empty: the sender has a row of its own now, and leaves the text.
+ * Returns the packed string with this sender as the newest.
+ * @param state empty: the sender has a row of its own now, and is removed.
  * @param evicted gets the oldest senders if there is no room for them. Each must get a row.
  */
 export function withSender(
@@ -84,7 +84,7 @@ export function withSender(
   return scratch.toString('latin1', 0, length)
 }
 
-/** Copies a part of a text to `scratch`, and returns where it ends there. */
+/** Copies a substring to `scratch` and returns the end offset. */
 function copy(text: string, start: number, end: number, to: number): number {
   for (let at = start; at < end; at++) scratch[to + at - start] = text.charCodeAt(at)
   return to + end - start

@@ -103,7 +103,7 @@ export function outboxMessage(rows: RowReader, row: SessionRow, msgid: number): 
   return hasMessage ? getMessage(rows, row.slot, row.session, msgid) : stateMessage(row)
 }
 
-/** The content of an item whose id says everything. */
+/** Empty content for an item that is fully described by its id. */
 export const emptyState = stateMessage({ state: newState() })
 
 /** Whether an item of a channel is not a message: messages have numbers from 1 on. */

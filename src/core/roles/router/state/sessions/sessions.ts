@@ -51,8 +51,8 @@ export interface SessionRow extends Row {
   /** Deduplication data, only in the home set: see recent-senders.ts. */
   senders: string
   /**
-   * The period of the cache in which the session has had its last message. It is not stored, and
-   * only `isWarm` reads it.
+   * The cache generation in which the session has had its last message. It is not stored, and only
+   * `isWarm` reads it.
    */
   warmIn: number
 }
@@ -120,8 +120,8 @@ export class Sessions extends SlotTable<SessionRow> {
   }
 
   /**
-   * Notes that a message of two users has been applied. Groups are never warm, because each message
-   * needs rows of its sender.
+   * Records that a message of two users has been applied. Groups are never warm, because each
+   * message needs rows of its sender.
    */
   markWarm(row: SessionRow): void {
     row.warmIn = this.#period

@@ -35,7 +35,7 @@ export interface Streams {
   connSinceMs: number
 }
 
-/** Why a new message must not be stored now; undefined if it is the turn of the message. */
+/** Why a new message must not be stored now; undefined if it is next in order. */
 export function orderRefusal(
   row: Streams,
   { stream, position, after, connSeq }: AppendOrder,

@@ -8,8 +8,8 @@ import type { RowCatalog } from '../rows/row-kind.ts'
 import type { RowReader } from '../rows/row-table.ts'
 
 /**
- * Adds those of these splits that the log lacks, before the commands of their entry. The work
- * follows the number of slots: no row of a user or a session is read or written.
+ * Adds any of these splits that the log lacks, before the commands of their entry. The cost is
+ * proportional to the number of slots: no row of a user or a session is read or written.
  * @returns the space with all splits of the log.
  */
 export function applySplits(
@@ -20,7 +20,7 @@ export function applySplits(
 ): SlotSpace {
   const { ownership, catalog } = state
   for (const split of splits.slice(ownership.space(rows).splits?.length ?? 0)) {
-    // Decoded sessions know their former slot, and the new slots may have been read as empty.
+    // Decoded sessions cache their old slot, and the new slots may have been cached as empty.
     catalog.dropDecoded()
     ownership.split(rows, slotCount, split)
     const space = ownership.space(rows)
@@ -44,7 +44,7 @@ function beginDivision(state: RouterState, rows: Rows, slot: number, parent: num
   divisions.change(rows, slot, { parts, changedIndex: state.index, hasGroups: false })
 }
 
-/** The rows with which a split slot begins, such as its era: copies of those of `parent`. */
+/** The rows that a split slot inherits as copies from `parent`, such as its era. */
 export function inheritedRows(
   catalog: RowCatalog,
   rows: RowReader,

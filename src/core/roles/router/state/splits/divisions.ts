@@ -65,7 +65,7 @@ export class Divisions {
     return this.lineOf(rows, slot).at(-1)?.parent ?? slot
   }
 
-  /** Notes that a slot has left with a move from before its split. */
+  /** Records that a slot has left with a move from before its split. */
   forget(rows: RowReader, slot: number): void {
     const parts = this.#parts(rows, slot)
     if (!parts.some(part => part.slot === slot)) return

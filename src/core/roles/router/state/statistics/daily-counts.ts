@@ -97,8 +97,8 @@ export class DailyCounts {
   }
 
   /**
-   * Counts a user who has got a first conversation. A name without a connection may be a mistyped
-   * recipient or the sender of a webhook, so its count waits for `addConnection`.
+   * Counts a user who has received a first conversation. A name without a connection may be a
+   * mistyped recipient or the sender of a webhook, so its count waits for `addConnection`.
    */
   addUser(entry: CountedEntry, uid: string): void {
     const { presence, users } = this.#tables

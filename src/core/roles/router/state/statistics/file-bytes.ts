@@ -7,8 +7,8 @@ import { GroupTable, type RowReader } from '../rows/row-table.ts'
 export const countedFilesKey = keyIn(fileRecords.countedFiles)
 
 /**
- * For each partition, the sum of the records `countedFiles` in this set. It follows each write of
- * such a record, also that of a slot move. They exist only from version 2.2.0 on.
+ * For each partition, the sum of the records `countedFiles` in this set. It tracks each write of
+ * such a record, including those by a slot move. They exist only from version 2.2.0 on.
  */
 export class FileBytes {
   readonly #table: GroupTable<Row & { sizeBytes: number }>
@@ -26,7 +26,7 @@ export class FileBytes {
     return this.#table.peek(rows, partition).sizeBytes
   }
 
-  /** The value of a record changes. Undefined stands for a record that does not exist. */
+  /** Updates the sum when a record changes. Undefined means that the record does not exist. */
   replace(rows: RowReader, before: Buffer | undefined, after: Buffer | undefined): void {
     if (before !== undefined) this.#add(rows, before, -1)
     if (after !== undefined) this.#add(rows, after, 1)

@@ -80,7 +80,7 @@ export class FollowedThreads {
 
   /**
    * How far the member has read a thread.
-   * @param repliedTo the member has read it up to this own reply, even if that is gone.
+   * @param repliedTo the member has read it up to this reply of theirs, even if that is gone.
    */
   #progress(root: number, repliedTo: number): ThreadProgress {
     const { groups, settings } = this.#state
@@ -207,7 +207,7 @@ export class FollowedThreads {
    */
   #repliedTo(root: number): number {
     const { seenTo = 0, last = 0 } = this.#involvements.find(entry => entry.root === root) ?? {}
-    // Without an own reply, `seenTo` precedes the first mention, or the first reply to the root.
+    // Unless the member replied, `seenTo` precedes the first mention or the thread's first reply.
     if (seenTo <= root) return 0
     if (seenTo === last) return seenTo
     const message = readMessage(this.#rows, this.#row, seenTo)

@@ -17,10 +17,7 @@ export function involvedBy(session: string, { from, header }: Message): readonly
   return header?.withheld ? [from] : pairOf(session)
 }
 
-/**
- * One of two users in the form of a group's member: each is a member from the beginning, and never
- * leaves.
- */
+/** Represents a direct-conversation user as a group member who has always been present. */
 export function pairMember(uid: string): Member {
   const intervals = [{ from: 0, to: endless }]
   return {
@@ -35,8 +32,8 @@ export function pairMember(uid: string): Member {
 }
 
 /**
- * Whether a conversation of two may have replies. The result false spares most of them a look-up. A
- * reply has an ordinal, but does not count as sent. After a break, ordinals may repeat.
+ * Whether a direct conversation may have replies. A false result saves a look-up for most of them.
+ * A reply has an ordinal, but does not count as sent. After a break, ordinals may repeat.
  */
 export function mayHaveReplies({ state, latest }: SessionRow): boolean {
   return state.ordinal !== state.members[0]!.sent + state.members[1]!.sent || latest >= eraMessages

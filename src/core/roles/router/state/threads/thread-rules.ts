@@ -75,13 +75,13 @@ export function applyToThreads(at: GroupRows, message: Message): readonly string
   )
 }
 
-/** Applies a reply in a conversation of two. Both members follow its thread. */
+/** Applies a reply in a direct conversation. Both members follow its thread. */
 export function applyToPairThreads(at: GroupRows, reply: Message): void {
   at.groups.threads.add(at.rows, at.group, reply)
   for (const uid of involvedBy(at.group.session, reply)) involve(at, uid, reply, uid)
 }
 
-/** Deletes the rows that a message has added to a conversation of two, whose copy is deleted. */
+/** Deletes the rows that a message has added to a direct conversation, whose copy is deleted. */
 export function dropFromPairThreads(
   { groups, rows, group }: GroupRows,
   message: Message | undefined

@@ -29,8 +29,8 @@ type Involvement = ValueOf<typeof involvement>
 
 /**
  * What a member has set for a thread. `chosenAt`: the newest msgid of the group when the member
- * last set `following`. `version`: the number of these choices. `serial`: rises with each change of
- * the member's marks in the group.
+ * last set `following`. `version`: the number of these choices. `serial`: increases with each
+ * change of the member's marks in the group.
  */
 const mark = struct({
   root: uint(),
@@ -58,12 +58,12 @@ const blockOf = (msgid: number): number => Math.floor(msgid / blockSize)
 const listOf = ({ from, header }: Message): string | number =>
   header!.withheld ? `${header!.thread!.root}/${from}` : header!.thread!.root
 
-/** This stands in place of a uid in an entry that concerns all members. */
+/** Pseudo uid for an entry that concerns all members. */
 export const allMembers = ''
 
 /**
  * The threads and the mentions of conversations. Each copy derives them from its timeline; only
- * `marks` belongs to the slot of a user. A repeated message has no effect.
+ * `marks` belongs to the slot of a user. Applying a message is idempotent.
  */
 export class Threads {
   /** The replies to each root, ascending, without recalled ones. */
@@ -72,7 +72,7 @@ export class Threads {
   readonly involvements: ListTable<Involvement>
   /** The marks of each user, the most recently changed last. */
   readonly marks: ListTable<ThreadMark>
-  /** The mentions of each user, ascending, also those that were read. */
+  /** The mentions of each user, ascending, including those that were read. */
   readonly mentions: ListTable<ValueOf<typeof mention>>
   /** The blocks of a group. It is empty only while the group has had no reply. */
   readonly #blocks: ListTable<ValueOf<typeof block>>
@@ -88,7 +88,7 @@ export class Threads {
     this.#omitted = new ListTable(catalog, 'thread-block', 'derived', uint())
   }
 
-  /** Whether a group has had any reply. The result false spares it all other look-ups. */
+  /** Whether a group has had any reply. If not, all other look-ups can be skipped. */
   hasAny(rows: RowReader, group: SessionRef): boolean {
     return this.#blocks.get(rows, group, allMembers).length > 0
   }

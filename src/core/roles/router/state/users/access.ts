@@ -28,9 +28,9 @@ interface AccessRow extends Row {
   answer: Answer
   /** Whether contacts see the user's presence. The user sets this. */
   visibility: Visibility
-  /** Times of issue whose tokens are revoked: ascending, and none below `notBeforeMs`. */
+  /** Issue times of revoked tokens: ascending, and none below `notBeforeMs`. */
   endedSignIns: readonly number[]
-  /** The end of a guest's access by the wall clock, or 0 for none. Undefined for other users. */
+  /** The wall-clock expiry of a guest's access, or 0 for none. Undefined for other users. */
   guestUntilMs: number | undefined
 }
 
@@ -45,7 +45,7 @@ const stored = struct({
 })
 
 /**
- * In a row, the ended sign-ins follow the fields of `stored`, and `guestUntilMs` follows them. A
+ * In a row, the revoked sign-ins follow the fields of `stored`, and `guestUntilMs` follows them. A
  * tenant's ban adds `tenantBan`. A row ends after the last part that has a value.
  */
 const ended = list(uint(), signInLimits.ended)
@@ -110,7 +110,7 @@ export class Access extends SlotTable<AccessRow> {
     return this.ofSlot(rows, slot, uid).guestUntilMs !== undefined
   }
 
-  /** The status of a guest at this time of the wall clock; undefined for other users. */
+  /** The status of a guest at this wall-clock time; undefined for other users. */
   guestStatus(
     rows: RowReader,
     slot: number,
@@ -134,7 +134,7 @@ export class Access extends SlotTable<AccessRow> {
     if (row.guestUntilMs !== guestUntilMs) this.touch(Object.assign(row, { guestUntilMs }))
   }
 
-  /** What `credentialRefusal` needs of a user at this time of the wall clock. */
+  /** What `credentialRefusal` needs of a user at this wall-clock time. */
   of(rows: RowReader, slot: number, uid: string, wallMs: number): UserAccess {
     const { sinceMs, isTenantBan, notBeforeMs, endedSignIns } = this.ofSlot(rows, slot, uid)
     return {
@@ -147,8 +147,8 @@ export class Access extends SlotTable<AccessRow> {
   }
 
   /**
-   * Revokes the tokens with these times of issue. Above the limit, `notBeforeMs` replaces the
-   * oldest ones: that also ends older sign-ins, but never lets an ended one return.
+   * Revokes the tokens with these issue times. Above the limit, `notBeforeMs` replaces the oldest
+   * ones: that also revokes older sign-ins, but never reinstates a revoked one.
    * @param beforeMs also revokes all tokens that were issued earlier.
    */
   endSignIns(

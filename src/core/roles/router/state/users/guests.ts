@@ -1,6 +1,6 @@
 /*
- * What commands do for guests. These functions have an effect only after the record of a guest was
- * written.
+ * Guest-related side effects of commands. These functions have an effect only after a guest record
+ * was written.
  */
 
 import { erasureTask, type RecordChange, recordKey } from '#protocol/packets/record-kinds.ts'

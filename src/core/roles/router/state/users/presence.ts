@@ -20,14 +20,14 @@ import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { Transfers } from './transfers.ts'
 
-/** A route with its sign-in. `signInId` is the time of issue of the connection's token. */
+/** A route with its sign-in. `signInId` is the issue time of the connection's token. */
 export type SignedInRoute = Route & { readonly signInId: number }
 
 interface PresenceRow extends Row {
   routes: SignedInRoute[]
   /**
-   * For each class of devices, the connection that another device has replaced last. It is kept
-   * only while the user has routes.
+   * For each device class, the connection that another device has replaced last. It is kept only
+   * while the user has routes.
    */
   lastReplaced: readonly Route[]
 }

@@ -37,7 +37,9 @@ interface Entry {
 }
 
 interface OrderRow extends Row {
-  /** How much of the user's index `build` has examined. Both are 0 for a user without an order. */
+  /**
+   * How much of the user's index `build` has examined. Both are 0 for a user without a sort index.
+   */
   pairs: number
   groups: number
   isComplete: boolean
@@ -50,7 +52,8 @@ interface TimeRow extends Row {
 }
 
 /**
- * Hashes of the users who have had an order in this set. Messages of others read no further row.
+ * Hashes of the users who have had a sort index in this set. Messages of others read no further
+ * row.
  */
 interface FilterRow extends Row {
   hashes: Set<number>
@@ -58,7 +61,7 @@ interface FilterRow extends Row {
 
 /** This is added to the time of a pinned conversation, so that it sorts before all others. */
 const pinnedMs = 2 ** 48
-/** Keys have the distance to this time, in 13 hex digits, so that the newest comes first. */
+/** Keys encode the distance to this time, in 13 hex digits, so that the newest comes first. */
 const endMs = 2 ** 52 - 1
 const timeDigits = 13
 const positionRows = {
@@ -104,7 +107,7 @@ export function positionIn(user: UserRef, key: string): ListPosition {
 }
 
 /**
- * An index by time for users with many conversations. It has their conversations of two and the
+ * An index by time for users with many conversations. It has their direct conversations and the
  * groups that they have left. It lacks their present groups, so that a message to a group writes no
  * row for each member. It matches the copies in this set, and does not move with a slot.
  */
@@ -172,12 +175,12 @@ export class StoredOrders {
     order.isComplete = true
   }
 
-  /** Whether any user has had an order in this set. */
+  /** Whether any user has had a sort index in this set. */
   isUsed(rows: RowReader): boolean {
     return this.#filter.ofGroup(rows).hashes.size > 0
   }
 
-  /** Attempts the reads of `update` for a new message in a session of two. */
+  /** Attempts the reads of `update` for a new message in a direct session. */
   plan(attempt: Attempt, rows: RowReader, user: UserRef, session: string): void {
     if (!attempt(() => this.#filter.ofGroup(rows).hashes.has(hashOf(user.uid)))) return
     attempt(() => this.of(rows, user))
@@ -186,7 +189,7 @@ export class StoredOrders {
   }
 
   /**
-   * Notes that the entry may have changed the position of a conversation.
+   * Records that the entry may have changed the position of a conversation.
    * @param uid undefined: for both members of two.
    */
   note(row: SessionRow, uid?: string): void {

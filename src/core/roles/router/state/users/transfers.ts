@@ -19,8 +19,8 @@ const stored = list(struct({ transferId: name, transferBootId: id48(), alive: bo
 export const instancesMax = 2_048
 
 /**
- * The ids of instances, by boot id. Each delivery needs one, and writing a number of 48 bits as
- * text is slow.
+ * The ids of instances, by boot id. Each delivery needs one, and formatting a 48-bit number is
+ * slow.
  */
 const knownIds = new Map<number, { readonly transferId: string; readonly id: string }>()
 

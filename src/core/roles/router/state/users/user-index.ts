@@ -11,10 +11,10 @@ export const userRows = 'user'
 const sessionsPerRow = 32
 
 interface UserRow extends Row {
-  /** The number of the user's sessions of two. */
+  /** The number of the user's direct sessions. */
   sessionCount: number
   groupCount: number
-  /** The user has not been connected since the first conversation, and is no new user yet. */
+  /** The user has not connected since their first conversation, so is not counted as new yet. */
   isUncounted: boolean
 }
 
@@ -26,7 +26,7 @@ interface UserPageRow extends Row {
   sessions: string[]
 }
 
-/** The positions of the groups that a user has left: `from` up to, but without, `to`. Ascending. */
+/** The positions of the groups that a user has left: ranges [`from`, `to`). Ascending. */
 interface LeftRunsRow extends Row {
   runs: { from: number; to: number }[]
 }
@@ -148,7 +148,7 @@ export class UserIndex {
     return true
   }
 
-  /** Attempts the reads of `add` for a session of two. Most users have only their first page. */
+  /** Attempts the reads of `add` for a direct session. Most users have only their first page. */
   planAdd(attempt: Attempt, rows: RowReader, slot: number, uid: string): void {
     const count = attempt(() => this.#user(rows, slot, uid).sessionCount) ?? 0
     const id = `${Math.floor(count / sessionsPerRow)}/${uid}`
