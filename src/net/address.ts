@@ -53,7 +53,8 @@ export function parseAddress(address: string): HostPort {
 
 /**
  * Connections that the kernel accepts before the process takes them. It lowers this to its own
- * limit. Beyond Node's default of 511, the clients of a storm would wait for a retransmitted SYN.
+ * limit. Beyond Node's default of 511, clients in a reconnect storm would wait for a retransmitted
+ * SYN.
  */
 export const listenBacklog = 65_535
 

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
 const charsetParameter = /;\s*charset\s*=\s*"?([^\s;"]{1,40})/i
-/** ASCII is a part of UTF-8. */
+/** ASCII is a subset of UTF-8. */
 const unicodeLabel = /^(?:utf-?8|(?:us-)?ascii)$/i
 
 /**

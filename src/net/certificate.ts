@@ -19,8 +19,8 @@ interface Loaded {
 }
 
 /**
- * The certificate of the ports for clients. After a reload, new connections use the new
- * certificate; existing ones stay. An expired certificate never replaces a valid one.
+ * The TLS certificate for client ports. After a reload, new connections use the new certificate;
+ * existing ones stay. An expired certificate never replaces a valid one.
  */
 export class Certificate extends Reloaded<Loaded> {
   /** Throws CONFIG_INVALID when a file cannot be read, or the two do not belong together. */

@@ -14,13 +14,16 @@ export interface HttpRequest {
   readonly method?: string
   readonly headers?: Readonly<Record<string, string | number>>
   readonly body?: Uint8Array
-  /** For everything from the lookup of the name to the last byte of the last answer. */
+  /** Overall timeout, from the DNS lookup to the last byte of the final response. */
   readonly timeoutMs: number
-  /** For opening the connection, including a tunnel and the TLS handshake. Default: `timeoutMs`. */
+  /**
+   * Timeout for opening the connection, including a tunnel and the TLS handshake. Default:
+   * `timeoutMs`.
+   */
   readonly connectTimeoutMs?: number
-  /** A longer answer fails. Answers are not decompressed. `ignored`: the body is empty. */
+  /** Longer responses fail. Responses are not decompressed. `ignored`: the body is empty. */
   readonly answerBytes: number | 'ignored'
-  /** A longer answer is cut after about `answerBytes` instead. */
+  /** Truncate a longer response after about `answerBytes` instead of failing. */
   readonly truncates?: boolean
   /** How many redirects of a GET are followed, with no header but `user-agent`. Default: none. */
   readonly redirects?: number
@@ -36,7 +39,7 @@ export interface HttpAnswer {
   readonly body: Buffer
 }
 
-/** A body that is ignored is read for this time, so that its connection can be used again. */
+/** A body that is ignored is read for this long, so that its connection can be used again. */
 const discardMs = 1_000
 /** A longer one closes the connection instead. */
 const discardBytes = 1024 * 1024
@@ -78,7 +81,7 @@ export class HttpClient {
     }
   }
 
-  /** Ends all connections, and with them the requests in progress. */
+  /** Closes all connections, aborting any requests in progress. */
   close(): void {
     this.#connections.close()
   }
@@ -266,7 +269,7 @@ export class PublicHttpClient extends HttpClient {
 const forbidden = (text = 'the address is not public') =>
   new RingsetError('ADDRESS_FORBIDDEN', text)
 
-/** The IP address that a host is without DNS. `URL` has converted forms such as 0x7f.1. */
+/** The host's IP address if it is a literal. `URL` has converted forms such as 0x7f.1. */
 function literalOf(host: string): string | undefined {
   if (/(^|\.)localhost\.?$/.test(host)) return '127.0.0.1'
   const bare = host.replace(/^\[|\]$/g, '')

@@ -15,7 +15,7 @@ const portOf = ({ port, protocol }: URL): string => port || (protocol === 'https
 
 /**
  * The proxy that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` select, also in lower case. Loopback
- * needs none. Throws if the variable is no HTTP address.
+ * needs none. Throws if the variable is not an HTTP URL.
  */
 export function proxyFor(url: URL, env = process.env): URL | undefined {
   const read = (name: string): string => env[name.toLowerCase()] || env[name] || ''
@@ -62,7 +62,7 @@ export class HttpConnections {
   #tunnels: TunnelAgent | undefined
 
   /**
-   * Begins without connections.
+   * Starts with no connections.
    * @param keepsProxy whether plain requests share their connections to the proxy. Some proxies
    * close one after each answer and do not announce it, so the caller must be able to retry.
    */
@@ -92,7 +92,7 @@ export class HttpConnections {
     return this.#send(new URL(proxy.origin), forwarded)
   }
 
-  /** Ends all connections, and with them the requests in progress. */
+  /** Closes all connections, aborting any requests in progress. */
   close(): void {
     for (const agent of [this.#http, this.#https, this.#tunnels]) agent?.destroy()
   }
@@ -116,7 +116,7 @@ function toProxy(proxy: URL, headers: object): RequestOptions {
   return { headers: { ...headers, ...proof }, servername }
 }
 
-/** TLS inside a tunnel of CONNECT (RFC 9110, 9.3.6). */
+/** TLS inside a CONNECT tunnel (RFC 9110, 9.3.6). */
 export class TunnelAgent extends HttpsAgent {
   readonly #proxy: URL
 

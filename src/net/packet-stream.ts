@@ -32,7 +32,7 @@ const keptWriters = 256
 /** Encoded frames of this size are written at once. A copy for each receiver would cost more. */
 const sharedBytes = 2 * 1024
 
-/** Calls a function at the end of the current turn of the event loop. */
+/** Calls a function at the end of the current event loop turn. */
 export type TurnEnd = (run: () => void) => void
 
 /**
@@ -274,8 +274,8 @@ export class PacketStream implements TransportOwner {
   }
 
   /**
-   * Stops or resumes reading: backpressure. While it is stopped, the owner gets no frames, also
-   * none that have already arrived. They are lost if the connection closes.
+   * Stops or resumes reading: backpressure. While it is stopped, the owner gets no frames, not even
+   * those that have already arrived. They are lost if the connection closes.
    */
   setReading(reading: boolean): void {
     this.#reading = reading

@@ -15,10 +15,10 @@ export function constant<T>(value: T): Current<T> {
 }
 
 export interface ReloadedOptions<T> {
-  /** Begins the log events `NAME_reloaded` and `NAME_refused`, and the gauge `NAME_refused`. */
+  /** Prefix of the log events `NAME_reloaded` and `NAME_refused`, and the gauge `NAME_refused`. */
   readonly name: string
   readonly paths: readonly string[]
-  /** Receives the texts of the files. Throws if they are invalid. */
+  /** Receives the file contents. Throws if they are invalid. */
   parse(texts: readonly string[]): T
   readonly log: Log
   readonly metrics?: Metrics

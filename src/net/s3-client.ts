@@ -9,9 +9,9 @@ import { PieceBudget } from './piece-budget.ts'
 
 export interface S3Options {
   readonly region: string
-  /** The id of the access key and its secret, separated by white space. Read for each request. */
+  /** The access key id and its secret, separated by white space. Read for each request. */
   credentials(): string
-  /** A request fails if the store is silent for this time. */
+  /** A request fails if the store is silent for this long. */
   readonly silenceMs: number
   /** An attempt fails if it takes longer than this. Default: no limit. */
   readonly attemptMs?: number
@@ -39,7 +39,7 @@ const temporaryCodes = [
   'EPIPE',
   'EAI_AGAIN'
 ]
-/** The limit of the cached signing keys. Each day has its own key. */
+/** Limit on the cached signing keys. Each day has its own key. */
 const signingKeysMax = 8
 
 /** A request has failed. The users of `S3Client` convert this into their own coded errors. */
@@ -81,7 +81,7 @@ export class S3Client {
     })
   }
 
-  /** An address for a GET without credentials. Rejects with `S3Failure`. */
+  /** Creates a presigned GET URL. Rejects with `S3Failure`. */
   async presign(url: URL, lifetimeSeconds: number): Promise<string> {
     const expiring = new URL(url)
     expiring.searchParams.set('X-Amz-Expires', `${lifetimeSeconds}`)

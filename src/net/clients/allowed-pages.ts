@@ -6,11 +6,11 @@ const shownOriginMax = 120
 
 /** The web pages that may use a port. Other programs have no origin and always may. */
 export interface AllowedPages {
-  /** Those of the configuration. */
+  /** The configured origins. */
   readonly origins: readonly string[]
   /** All pages from loopback, for the development servers of demo users. */
   readonly loopback: boolean
-  /** The chat page that they serve is always allowed. */
+  /** The entry points, whose chat page is always allowed. */
   readonly entryPoints: readonly HostPort[]
 }
 

@@ -4,7 +4,7 @@ import type { ClientLink } from './client-link.ts'
 interface Measures {
   /** A client reads too slowly. */
   onSlow(link: ClientLink): void
-  /** The memory of the backlog is needed. */
+  /** Called when a connection must be closed to reclaim its backlog memory. */
   onCut(link: ClientLink): void
 }
 

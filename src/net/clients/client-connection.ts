@@ -9,7 +9,7 @@ import type { Transport } from '../transports/transport.ts'
 export interface ClientConnectionLimits {
   /** Largest frame, sent or received. */
   readonly frameBytes: number
-  /** Limit of unsent bytes. Above it, `send` returns false. */
+  /** Limit on unsent bytes. Above it, `send` returns false. */
   readonly queueBytes: number
 }
 

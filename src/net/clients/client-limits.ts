@@ -1,6 +1,6 @@
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 
-/** Limits of a `ClientListener`. All have defaults. */
+/** Limits on a `ClientListener`. All have defaults. */
 export interface ClientLimits {
   /** Largest frame of an authenticated client, sent or received. */
   readonly frameBytes: number
@@ -8,13 +8,13 @@ export interface ClientLimits {
   readonly greetingFrameBytes: number
   readonly greetingBytes: number
   /**
-   * Limits of connections and of unauthenticated ones. Above them, a connection is rejected with
+   * Limits on connections and of unauthenticated ones. Above them, a connection is rejected with
    * TOO_MANY_CONNECTIONS.
    */
   readonly connections: number
   readonly greetings: number
   /**
-   * Limits of the connections from one address, and of new ones. Above them, a connection is
+   * Limits on the connections from one address, and of new ones. Above them, a connection is
    * rejected with TOO_MANY_CONNECTIONS before any other work.
    */
   readonly connectionsPerAddress: number
@@ -47,7 +47,9 @@ export interface ClientLimits {
   readonly closingMs: number
   /** Rate of the frames of one user; see `ClientPacer`. */
   readonly userBytesPerSecond: number
-  /** The budget of one user for requests to handlers, which that limit omits; 0 = no limit. */
+  /**
+   * The budget of one user for requests to handlers, which that limit does not cover; 0 = no limit.
+   */
   readonly userRequestBytesPerSecond: number
 }
 

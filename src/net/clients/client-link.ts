@@ -33,7 +33,7 @@ export class ClientLink implements StreamOwner, PacedLink {
   paused = false
   /** The inputs before the sign-in and after the start of the close: see `unpaidInputsMax`. */
   unpaidInputs = 0
-  /** Start of the present state. */
+  /** Start of the current state. */
   sinceMs: number
   /** Undefined when the connection is closed, or was refused. */
   origin: ClientOrigin | undefined

@@ -64,9 +64,9 @@ export interface ClientListenerOptions extends Instruments {
   /** Tag of the cluster id; 0 while it is not known. */
   clusterTag(): number
   readonly pages?: AllowedPages | undefined
-  /** The gateways to which requests of long polling are forwarded. */
+  /** The gateways to which long-polling requests are forwarded. */
   readonly peers?: PollingPeers | undefined
-  /** Default: an immediate of its own. */
+  /** Defaults to a dedicated `setImmediate`. */
   readonly turnEnd?: TurnEnd
   /** Without it, tenants have no common limit. */
   readonly tenantWork?: TenantWork | undefined
@@ -76,7 +76,7 @@ export interface ClientListenerOptions extends Instruments {
 
 /**
  * Makes a connection of another protocol look like one of the client protocol.
- * @param charge charges data that does not become a frame to the budget of the user.
+ * @param charge charges data that does not become a frame to the user's budget.
  */
 export type Translate = (stream: Duplex, charge: (sizeBytes: number) => void) => Transport
 
@@ -85,7 +85,7 @@ type OpenTransport = (charge: (sizeBytes: number) => void, link: () => ClientLin
 
 /** A port for clients. */
 export interface ClientPort extends HostPort {
-  /** Of the address that clients use. A proxy may have removed the encryption. */
+  /** The scheme of the address that clients use. A proxy may have terminated TLS. */
   readonly scheme: ClientScheme
   /** Encrypts the connections. */
   readonly certificate?: Certificate | undefined
@@ -93,14 +93,11 @@ export interface ClientPort extends HostPort {
 }
 
 const sweepMs = 250
-/**
- * When all places for unauthenticated connections are taken, the oldest one is closed after this
- * time.
- */
+/** At the limit of unauthenticated connections, the oldest is closed once it reaches this age. */
 const graceMs = 1_000
 
 /**
- * Limit of the reads, packets and polling requests of a connection that is not signed in or is
+ * Limit on the reads, packets and polling requests of a connection that is not signed in or is
  * closing. No user's rate limit slows these down. With the rate of new connections, this is the
  * budget of an anonymous address.
  */
@@ -301,7 +298,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.turn.flush()
   }
 
-  /** Checks the timeouts of the connections. Without calls, a timer does it. */
+  /** Checks the timeouts of the connections. If nobody calls this, a timer does. */
   tick(): void {
     this.#sweeper.tick()
   }
@@ -339,7 +336,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     return true
   }
 
-  /** Takes a link on which another gateway forwards requests of long polling. */
+  /** Takes a link on which another gateway forwards long-polling requests. */
   adoptPollingLink(stream: Duplex): void {
     this.#polling.acceptLink(stream)
   }

@@ -13,8 +13,8 @@ export type OriginLimits = Pick<
 >
 
 /**
- * Each signed-in client by long polling lets its address open this many more connections per
- * second, because some proxies open one for each request.
+ * Each signed-in long-polling client lets its address open this many more connections per second,
+ * because some proxies open one for each request.
  */
 const openingsPerPoller = 5
 /** The number of entries of `X-Forwarded-For` that are examined, counted from its end. */
@@ -31,8 +31,8 @@ export interface ClientOrigin {
 }
 
 /**
- * Limits the connections of each client address, and how fast it opens them. An IPv6 network of 64
- * bits counts as one address.
+ * Limits the connections of each client address, and how fast it opens them. An IPv6 /64 network
+ * counts as one address.
  */
 export class ClientOrigins {
   readonly #limits: OriginLimits

@@ -24,7 +24,7 @@ const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 
 let lastTrust: { readonly ca: string; readonly context: SecureContext } | undefined
 
-/** The last one is kept, because reading the authorities of Node.js takes about 100 ms. */
+/** The last context is cached, because loading Node's root CAs takes about 100 ms. */
 export function contextTrusting(ca: string | undefined): SecureContext | undefined {
   if (ca === undefined) return undefined
   if (lastTrust?.ca !== ca) {

@@ -14,7 +14,7 @@ import { SocketPacer, sliced, unpaced } from './paced-socket.ts'
 
 export interface HttpTimeouts {
   /**
-   * Time for the head of a request, and again for its body. For the first head, it includes the TLS
+   * Timeout for a request's head, and again for its body. For the first head, it includes the TLS
    * handshake. A later head has up to twice this time from its first byte.
    */
   readonly requestMs: number
@@ -49,11 +49,11 @@ export interface HttpActivity {
 }
 
 const defaultTimeouts: HttpTimeouts = { requestMs: 10_000, idleMs: 30_000, responseMs: 60_000 }
-/** Limit of the requests of one connection that wait for the response to an earlier one. */
+/** Limit on the requests of one connection that wait for the response to an earlier one. */
 const pipelinedMax = 16
 const lateAnswer = 'HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n'
 
-/** A listener for `data` would start the flow before the handler reads. */
+/** A `data` listener would start the flow before the handler reads. */
 class BoundedRequest extends IncomingMessage {
   readonly #budget = new PieceBudget()
 
@@ -170,7 +170,7 @@ export class HttpConnection {
     return this.#exchanges.length === 0
   }
 
-  /** Gives the request in progress and its body the time of a response again, plus `extraMs`. */
+  /** Resets the response timeout of the current request and its body, adding `extraMs`. */
   extend(extraMs = 0): void {
     if (this.isIdle) return
     this.#after(extraMs + this.#timeouts.responseMs, () => this.socket.destroy())
@@ -178,7 +178,7 @@ export class HttpConnection {
 
   /**
    * Queues a request; false if too many are waiting. Node reports all pipelined requests at once,
-   * but a closed connection only to the first response. The others would keep their files for ever.
+   * but a closed connection only to the first response. The others would keep their files forever.
    */
   add(exchange: Exchange): boolean {
     if (this.#exchanges.length > pipelinedMax) return false

@@ -13,7 +13,7 @@ import {
 } from './http-protocol.ts'
 
 export interface HttpLimits extends OriginLimits, Partial<HttpTimeouts> {
-  /** Limit of all open connections. */
+  /** Limit on all open connections. */
   readonly connections: number
   /** The rate of `chargeDocument` for each client address. Default: no limit. */
   readonly documentBytesPerMinute?: number
@@ -29,7 +29,7 @@ export interface HttpServerOptions
   onRefused(): void
 }
 
-/** Number of connections from which one is selected to make room for a new one. */
+/** Number of connections considered for eviction when a new one needs room. */
 const evictionCandidates = 32
 /** Time for the next request of a held connection. One message can end thousands of waits. */
 const heldAfterMs = 5_000
@@ -56,7 +56,7 @@ export class HttpServer {
   readonly #origins: ClientOrigins
   readonly #protocol: HttpProtocol
   readonly #documents: Limiter
-  /** The one whose last request began longest ago is first. */
+  /** Ordered by the start of their last request, oldest first. */
   readonly #connections = new Map<Socket, Connection>()
   /** See `hold`. */
   readonly #held = new Map<Socket, Connection>()
@@ -75,8 +75,8 @@ export class HttpServer {
   }
 
   /**
-   * Serves a connection, also one of another port. Returns the socket of its requests, or undefined
-   * if it was refused, which costs neither a parser nor a TLS handshake.
+   * Serves a connection, even one from another port. Returns the socket of its requests, or
+   * undefined if it was refused, which costs neither a parser nor a TLS handshake.
    *
    * @param address IP address of the client.
    */
@@ -124,14 +124,14 @@ export class HttpServer {
     clearTimeout(timer)
   }
 
-  /** Closes all connections, also those with a request in progress. */
+  /** Closes all connections, including those with a request in progress. */
   closeConnections(): void {
     for (const socket of [...this.#connections.keys(), ...this.#held.keys()]) socket.destroy()
   }
 
   /**
-   * Gives the request in progress on this socket the time of a response again, also for its body.
-   * The handler of a long upload or download calls it while that is fast enough.
+   * Resets the response timeout of this socket's current request, including its body. The handler
+   * of a long upload or download calls this as long as the transfer is fast enough.
    */
   extend(socket: Socket): void {
     this.#connectionOf(socket)?.http.extend()

@@ -9,7 +9,7 @@ import type { ClientOrigin } from './client-origins.ts'
 export const parsingLimits = {
   /** A parser gets this much at once. The parsers of Node cannot be interrupted. */
   sliceBytes: 2 * 1024,
-  /** No further slice begins in a turn of the event loop after this time. */
+  /** No further slice begins in an event loop turn after this time. */
   turnMs: 0.25,
   msPerSecond: 200,
   /** A pause of the whole process must not stop an address for five times as long. */

@@ -1,7 +1,7 @@
 /*
- * Carries requests of long polling to the gateway that has their connection (ADR 299). One link
- * between two gateways has all their requests. A frame is the length of its data (32 bits), the id
- * of its request (32 bits), a code (16 bits), and the data.
+ * Carries long-polling requests to the gateway that has their connection (ADR 299). One link
+ * between two gateways carries all their requests. A frame is the length of its data (32 bits), the
+ * id of its request (32 bits), a code (16 bits), and the data.
  */
 import { createHash } from 'node:crypto'
 import type { Duplex } from 'node:stream'
@@ -14,10 +14,10 @@ import {
 import type { PollingReply } from '../transports/polling-reply.ts'
 import { ignoreError } from '../transports/socket-transport.ts'
 
-/** The codes other than statuses of HTTP. `held`: a signed-in user waits for data. */
+/** Link codes that are not HTTP statuses. `held`: a signed-in user is waiting for data. */
 export const linkCodes = { request: 1, cancel: 2, held: 3 } as const
 export const linkHeadBytes = 10
-/** The limit of a forwarded request, and of its response. */
+/** Maximum size of a forwarded request and of its response. */
 export const forwardedBytesMax = pollingHeadBytes + pollingDataBytes
 /** With this much unsent data, a link refuses further requests or responses. */
 const linkBacklogBytes = 16 * 1024 * 1024
@@ -27,7 +27,7 @@ const linkBacklogBytes = 16 * 1024 * 1024
  */
 const uploadBacklogBytes = 4 * 1024 * 1024
 const smallRequestBytes = 8 * 1024
-/** A link without a received frame for this time is unused, or its peer has failed. */
+/** A link without a received frame for this long is unused, or its peer has failed. */
 const linkSilenceMs = pollingWaitMs + 10_000
 
 /** The first bytes of each secret name the gateway of the connection. */
@@ -87,7 +87,7 @@ export class PollingLinks {
   #isClosed = false
 
   /**
-   * Begins without links.
+   * Starts with no links.
    * @param serve gets the requests of other gateways; each has at least its head.
    */
   constructor(

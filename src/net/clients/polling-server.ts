@@ -46,7 +46,7 @@ export interface PollingServerOptions {
   refusalOf(request: IncomingMessage): RingsetError | undefined
 }
 
-/** A browser asks again for the permission to send requests after this time. */
+/** How long a browser may cache a CORS preflight response. */
 const preflightSeconds = 7_200
 
 const noPeers: PollingPeers = { ownTag: 0, find: () => undefined, dial: async () => undefined }
@@ -177,7 +177,7 @@ export class PollingServer {
       reply.send(isOwn ? pollingStatuses.ended : pollingStatuses.unknown)
       return
     }
-    // An upload may be on a slow link, or wait for the budget of its user.
+    // An upload may be on a slow link, or wait for its user's budget.
     if (isUpload(bytes[0]!)) this.#http.extend(request.socket)
     if (transport !== undefined) {
       if (serve(transport, bytes, body, reply)) this.#hold(transport, request.socket)

@@ -20,7 +20,7 @@ const textSignature = Buffer.from('PROXY ')
 const textBytesMax = 107
 const binarySignature = Buffer.from('\r\n\r\n\0\r\nQUIT\n')
 const binaryFixedBytes = 16
-/** Limit of a header of version 2, including its extensions. */
+/** Limit on a header of version 2, including its extensions. */
 const binaryBytesMax = 4_096
 const commands = { local: 0x20, proxy: 0x21 }
 const families = { unspecified: 0x00, tcp4: 0x11, tcp6: 0x21, unixStream: 0x31 }
@@ -88,9 +88,9 @@ function invalid(reason: string): RingsetError {
 export interface ProxyLimits {
   /** Connections from these addresses and networks must begin with a header. No others may. */
   readonly proxyProtocolFrom: readonly string[]
-  /** Limit of the connections whose header is incomplete. */
+  /** Limit on the connections whose header is incomplete. */
   readonly greetings: number
-  /** Time for the header. */
+  /** Timeout for receiving the header. */
   readonly greetingTimeoutMs: number
 }
 

@@ -18,7 +18,7 @@ export class RelayShares {
   }
 
   /**
-   * A relay may use as many places as remain for all others (Choudhury, Hahne 1998).
+   * A relay may use as many connections as remain for all others (Choudhury, Hahne 1998).
    * @param used the number of all connections of the gateway.
    */
   hasRoom(relay: string, used: number): boolean {

@@ -16,7 +16,7 @@ const layouts: Readonly<Record<number, string>> = {
   6: clusterLayout,
   7: accountLayout
 }
-/** The clock of an issuer may be ahead by this time. */
+/** Tolerated amount by which an issuer's clock may be ahead. */
 const clockLeadMs = 30_000
 
 /** The origin of the tokens of the control interface. */
@@ -66,7 +66,7 @@ export function createToken(
 
 /**
  * The content of a token, or BAD_TOKEN / TOKEN_EXPIRED. Accepts malicious input and compares in
- * constant time. Only the set of the user knows whether the token is revoked.
+ * constant time. Only the user's set knows whether the token is revoked.
  *
  * @param secrets the accepted secrets.
  * @param family the ids of this cluster and of its ancestors; empty while they are unknown. The
@@ -87,7 +87,7 @@ export function verifyToken(
     parts
   if (layout === undefined || layout !== layouts[parts.length]) return 'BAD_TOKEN'
   if (!/^\d{1,15}$/.test(issuedPart) || !/^\d{1,16}$/.test(expiryPart)) return 'BAD_TOKEN'
-  // As text: several texts decode to the same bytes, and only one of them is valid.
+  // Compare as strings: several encodings decode to the same bytes, but only one is valid.
   const given = Buffer.from(macPart)
   const isSignedWith = (secret: Buffer | string): boolean => {
     const wanted = Buffer.from(mac(secret, parts.join('.')))
@@ -99,7 +99,7 @@ export function verifyToken(
   const issuedAtMs = Number(issuedPart)
   const expiresAtMs = Number(expiryPart)
   if (nowMs >= expiresAtMs && !ignoresExpiry) return 'TOKEN_EXPIRED'
-  // A sign-out revokes by the time of issue.
+  // A sign-out revokes by the issue time.
   if (issuedAtMs > nowMs + clockLeadMs) return 'BAD_TOKEN'
   // As after an expiry, the client gets another token, or signs in again.
   if (clusterId && !family.includes(clusterId))
@@ -123,7 +123,7 @@ export function consoleSecret(clusterSecret: Buffer): string {
   return createHmac('sha256', clusterSecret).update('ringset console').digest('hex').slice(0, 32)
 }
 
-/** A new key of the server API. Its prefix lets scanners for leaked secrets recognize it. */
+/** Creates a server API key. Its prefix lets secret scanners recognize it. */
 export function createApiKey(): string {
   return `rsk_${randomBytes(32).toString('base64url')}`
 }

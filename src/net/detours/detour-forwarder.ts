@@ -82,7 +82,7 @@ export class DetourForwarder {
     for (const socket of this.#clients.keys()) socket.destroy()
   }
 
-  /** One certificate gets a quarter of the places. Half of them are reserved for nodes. */
+  /** One certificate gets a quarter of the capacity. Half of it is reserved for nodes. */
   #hasRoom({ role, name }: Identity): boolean {
     const limit = this.#host.limits.forwardedDetours
     const clients = [...this.#clients.values()]

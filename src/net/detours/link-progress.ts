@@ -3,7 +3,7 @@ import { overdueMs } from '@ringset/core/protocol/paths/path-selector.ts'
 
 /** The `sequence` of these pings. `RoundTrips` and `LinkWindow` use lower numbers. */
 export const progressPing = 2 ** 31 + 1
-/** A ping is repeated after this time, because a peer with a full queue drops its answer. */
+/** A ping is resent after this time, because a peer with a full queue drops its answer. */
 const pingLostMs = 10_000
 /** A longer handshake shows a slow process, not a long distance. */
 const roundTripMaxMs = 1_000

@@ -142,7 +142,7 @@ export class PeerPaths {
     }
   }
 
-  /** Streams have no pings, so the link to their node must not rest. */
+  /** Streams have no pings, so the link to their node must not go idle. */
   #watchStreams(nodeId: string, state: PathState): void {
     const streams = this.#directStreams.get(nodeId)
     if (streams === undefined || streams.size === 0) return

@@ -13,7 +13,7 @@ export interface PeerDial {
   readonly via?: DialedAddress | undefined
   /** The application protocol. Default: that of a link. */
   readonly protocol?: string | undefined
-  /** Of the TCP handshake. Only the signal limits the TLS handshake with the forwarding node. */
+  /** TCP handshake timeout. Only the signal limits the TLS handshake with the forwarding node. */
   readonly timeoutMs: number
   readonly signal: AbortSignal
 }

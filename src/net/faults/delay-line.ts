@@ -5,7 +5,7 @@ export interface LinePlan {
   readonly delayMs: number
   /** Random additional delay of up to this value. The order is preserved. */
   readonly jitterMs: number
-  /** Share of segments that are lost, also among retransmitted ones. */
+  /** Share of segments that are lost, including retransmitted ones. */
   readonly lossShare: number
   /** 0: no limit. */
   readonly bytesPerSecond: number
@@ -34,12 +34,12 @@ const resendMs = 200
 const resendsMax = 6
 /** Share of the lost segments that reset the connection. */
 const resetShare = 0.01
-/** Limit of the bytes in transit, like the buffers of an operating system. */
+/** Limit on the bytes in transit, like the buffers of an operating system. */
 const windowBytes = 64 * 1024
 const delayedWindowBytes = 1024 * 1024
 
 interface Chunk {
-  /** When its last byte has passed the limit of the rate. */
+  /** When its last byte passes the rate limiter. */
   sentMs: number
   /** Its delay from then on. */
   readonly lateMs: number

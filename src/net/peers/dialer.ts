@@ -12,7 +12,7 @@ import type { PeerProcess } from './peer-process.ts'
 
 const firstDelayMs = 20
 /**
- * First delay after a refused connection. The process has ended, and a new one takes at least this
+ * First delay after a refused connection. The process has exited, and a new one takes at least this
  * time to start and then connects itself.
  */
 const refusedDelayMs = 250
@@ -25,7 +25,7 @@ const provenMs = 1_000
 
 /**
  * `unknown`: never connected · `up` · `lost`: the connection has closed, and the state of the
- * process is not known yet · `down` · `gone`: the process has certainly ended.
+ * process is not known yet · `down` · `gone`: the process has certainly exited.
  */
 export type EndpointState = 'unknown' | 'up' | 'lost' | 'down' | 'gone'
 

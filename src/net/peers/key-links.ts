@@ -11,7 +11,7 @@ import type { Principal } from '../tls/credential.ts'
 import type { PeerLink } from './peer-link.ts'
 import type { SendContext } from './peer-process.ts'
 
-/** The links of one key at a node, and the share of all accepted links that keys may have. */
+/** Maximum links per API key at a node, and the fraction of accepted links that keys may use. */
 const keyLinksMax = { ofKey: 512, share: 1 / 2 } as const
 
 /**

@@ -1,28 +1,28 @@
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 
-/** Limits of a `PeerNetwork`. All have defaults. */
+/** Limits on a `PeerNetwork`. All have defaults. */
 export interface PeerLimits {
   /** Largest frame of an open link, sent or received. */
   readonly frameBytes: number
-  /** Limit of unsent bytes per link. Above it, `send` returns false. */
+  /** Limit on unsent bytes per link. Above it, `send` returns false. */
   readonly queueBytes: number
   /** Additional limit for urgent packets. */
   readonly urgentQueueBytes: number
-  /** Limits of packets and bytes that wait for a connection. */
+  /** Limits on packets and bytes that wait for a connection. */
   readonly waitingPackets: number
   readonly waitingBytes: number
-  /** Limit of queued packets between endpoints of this process. */
+  /** Limit on queued packets between endpoints of this process. */
   readonly localPackets: number
-  /** Limits of accepted connections and of unauthenticated ones. */
+  /** Limits on accepted connections and of unauthenticated ones. */
   readonly acceptedLinks: number
   readonly handshakes: number
-  /** Limit of the detours that this process forwards for others. */
+  /** Limit on the detours that this process forwards for others. */
   readonly forwardedDetours: number
   /** Timeout of each step of a connection: the TCP handshake, the TLS handshake and HELLO. */
   readonly handshakeTimeoutMs: number
   /** Interval of LINK_PONG on an idle link. */
   readonly pingMs: number
-  /** A link without incoming data for this time is dead. */
+  /** A link without incoming data for this long is dead. */
   readonly linkTimeoutMs: number
   /** The timeout of a link on which an instance offers handlers, whose code can block it. */
   readonly instanceTimeoutMs: number

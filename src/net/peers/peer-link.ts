@@ -51,7 +51,7 @@ export interface LinkHost {
   view(): TableView
   announced(): AnnouncedEndpoint[]
   hints(): LeaderHint[]
-  /** Why this start of a node must not be linked; undefined if it may. */
+  /** Why this node incarnation must not be linked; undefined if it may. */
   refusalOf(link: PeerLink, nodeId: string, bootId: number): ErrorCode | undefined
   /** Fingerprints of the accepted cluster secrets, the signing one first. */
   secretIds(): string[]
@@ -68,7 +68,7 @@ export interface LinkHost {
 
 /** This side has opened the connection. */
 export interface DialedOrigin {
-  /** Of the peer. */
+  /** The peer's address. */
   readonly address: string
   /** The node that forwards the connection. */
   readonly via?: DialedAddress | undefined
@@ -96,8 +96,8 @@ const keepAliveMs = 30_000
 /** Time for a failed link to send its ERROR. */
 const closingMs = 1_000
 /**
- * A TLS socket completes a write in the next turn of the event loop at the earliest. Without slack,
- * a link would send only 64 KiB per turn.
+ * A TLS socket completes a write in the next event loop turn at the earliest. Without slack, a link
+ * would send only 64 KiB per turn.
  */
 const slackBytes = 256 * 1024
 
@@ -117,9 +117,9 @@ export class PeerLink implements StreamOwner, ProcessLink {
   purpose: LinkPurpose = 'node'
   /** Known after the TLS handshake. */
   peer: Principal | undefined
-  /** Of the peer, if this side has connected. */
+  /** The peer's certificate, if this side opened the connection. */
   certificate: X509Certificate | undefined
-  /** As the peer has stated them in the handshake. */
+  /** The secret fingerprints that the peer reported in the handshake. */
   secretIds: readonly string[] = []
   /** Table epoch of the peer in the handshake. */
   shownEpoch = 0
@@ -237,7 +237,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.sendBare(packet('HELLO', { nodeId, bootId, purpose, endpoints, secretIds }))
   }
 
-  /** Makes a resting link exchange keepalives again, so that its failure is detected. */
+  /** Makes an idle link exchange keepalives again, so that its failure is detected. */
   wake(): void {
     if (this.open && this.#use?.expects(this.#host.view(), this.#host.nowMs()) === false) {
       this.process?.sendOwn(packet('LINK_PING', {}), this)

@@ -53,7 +53,7 @@ export interface PeerNetworkOptions extends Instruments {
   readonly limits?: Partial<PeerLimits> | undefined
   readonly keeper: TableKeeper
   readonly random: Random
-  /** Default: an immediate of its own. */
+  /** Defaults to a dedicated `setImmediate`. */
   readonly turnEnd?: TurnEnd
   /** Injects faults into links. */
   readonly faults?: LinkFaults | undefined
@@ -303,8 +303,8 @@ export class PeerNetwork implements LinkHost {
   }
 
   /**
-   * To the process of an endpoint; undefined while it is unknown. It is measured only while this is
-   * called regularly.
+   * Round-trip time to an endpoint's process; undefined while it is unknown. It is measured only
+   * while this is called regularly.
    */
   roundTripMs(id: EndpointId): number | undefined {
     const process = this.#endpoints.get(id)?.process
@@ -358,7 +358,7 @@ export class PeerNetwork implements LinkHost {
     return { backendCertificates, backendDetours: this.#forwarder.ofBackends() }
   }
 
-  /** Checks the timeouts of the links. Without calls, a timer does it. */
+  /** Checks the timeouts of the links. If nobody calls this, a timer does. */
   tick(): void {
     this.#sweeper.tick()
   }
@@ -410,7 +410,7 @@ export class PeerNetwork implements LinkHost {
     if (nodeId !== this.nodeId) {
       const known = this.#processes.get(nodeId)
       if (known === undefined || known.bootId === bootId) return undefined
-      // The other process connects again. By then the links of an ended process are closed.
+      // The other process connects again. By then the links of an exited process are closed.
       if (!known.outlives(bootId, this.nowMs())) return 'UNREACHABLE'
     }
     this.metrics.count('link_duplicate_nodes_total')
@@ -468,7 +468,7 @@ export class PeerNetwork implements LinkHost {
     const context = link.peer?.role === 'instance' ? this.#keyLinks!.context : this
     const process = new PeerProcess(key, link.bootId, link, context)
     this.#processes.set(key, process)
-    // The address of the node has another process now, so the old one has ended.
+    // A new process has the node's address, so the old one has exited.
     if (known !== undefined) this.#drop(known, true)
     return process
   }
@@ -512,7 +512,7 @@ export class PeerNetwork implements LinkHost {
     this.#links.delete(link)
     this.#keyLinks?.closed(link)
     if (this.#closing !== undefined) return
-    // The cause may have broken the resting links too.
+    // The cause may have broken the idle links too.
     if (link.hasTimedOut && link.trusted) for (const other of this.#links.keys()) other.wake()
     if (link.isProbed && link.openedAtMs === 0) return
     if (link.failure !== undefined) {

@@ -153,7 +153,7 @@ export class PeerProcess {
     return Math.max(this.ownQueueMs, this.#statedQueueMs)
   }
 
-  /** Sends a sign of life, or with a `sequence` the answer to a LINK_PING. */
+  /** Sends a keepalive, or with a `sequence` the answer to a LINK_PING. */
   sendPong(link: ProcessLink, sequence = 0): void {
     const deadlineMs = Math.min(this.#context.lagMs(), lagMaxMs)
     this.sendOwn(packet('LINK_PONG', {}, { sequence, deadlineMs, term: this.ownQueueMs }), link)
@@ -208,7 +208,7 @@ export class PeerProcess {
   }
 }
 
-/** Keep-alives and probes of the round trip do not keep a link from resting. */
+/** Keepalives and round-trip probes do not prevent a link from going idle. */
 export function isUse({ kind, sequence }: Packet): boolean {
   return kind !== 'LINK_PONG' && (kind !== 'LINK_PING' || sequence === 0)
 }

@@ -24,7 +24,7 @@ export const headers = {
   epoch: 'ringset-epoch'
 } as const
 
-/** Unread bytes of one client in each direction. Then its sender waits, and no other. */
+/** Per-client flow control window in each direction. When full, only that sender blocks. */
 const streamWindowBytes = 256 * 1024
 /** Bytes of all clients that may be on their way. Node frees this window on arrival. */
 export const linkWindowBytes = 16 * 1024 * 1024
@@ -69,7 +69,7 @@ export function decodeClient(header: unknown): RelayedClient | undefined {
 
 /** All that a relay knows of its cluster. It connects clients to these gateways only. */
 export interface Directory {
-  /** Of the routing table that it was made from. */
+  /** The epoch of the routing table that it was built from. */
   readonly epoch: number
   /** Ids of the relays that the cluster accepts. */
   readonly relays: readonly string[]

@@ -37,7 +37,7 @@ const directoryBytesMax = 8 * 1024 * 1024
 
 /** One link of a relay towards the gateways. It carries many clients. */
 export class RelayLink {
-  /** Of the last heartbeat; 0 before the first. */
+  /** Round-trip time of the last heartbeat; 0 before the first. */
   roundTripMs = 0
   readonly #options: RelayLinkOptions
   readonly #socket: TLSSocket

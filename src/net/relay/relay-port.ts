@@ -50,7 +50,7 @@ export interface RelayUse {
 const linksPerRelay = 8
 const handshakesMax = 64
 const handshakeMs = 5_000
-/** A link without a heartbeat for this time is closed with all its clients. */
+/** A link without a heartbeat for this long is closed with all its clients. */
 const silenceMs = 10_000
 const sweepMs = 500
 const closingMs = 1_000

@@ -18,7 +18,7 @@ export type ApiCalls = {
 export interface ApiOperator {
   /** For the audit log. */
   readonly name: string
-  /** Of a user with a role. */
+  /** Set if the caller is a user with a role. */
   readonly uid?: string | undefined
   /** It may not replace the link of a reset, or of an account with a role. */
   readonly isOnChatPage?: boolean

@@ -10,18 +10,18 @@ const silenceMs = pingIntervalMs + pingTimeoutMs
 /** Time for the client to read the last frames, which a reset could discard. */
 const lingerMs = 2_000
 
-/** Options of a `Server` of gRPC. Its pings make each live client send data. */
+/** gRPC `Server` options. Its pings make each live client send data. */
 export const keepaliveOptions = {
   'grpc.keepalive_time_ms': pingIntervalMs,
   'grpc.keepalive_timeout_ms': pingTimeoutMs
 } as const
 
 /**
- * Prepares a connection for a `Server` of gRPC with `keepaliveOptions`, and returns it. The
- * connection is closed soon after its session has ended it, or when no data has been read for the
- * time of a ping and its answer.
+ * Prepares a connection for a gRPC `Server` with `keepaliveOptions`, and returns it. The connection
+ * is closed soon after its session has ended it, or when no data has been read for the time of a
+ * ping and its answer.
  *
- * A session of Node cannot be relied on for this. It stops reading after some errors of HTTP/2 and
+ * Node's HTTP/2 session cannot be relied on for this. It stops reading after some HTTP/2 errors and
  * during a write, so it misses a reset. Even its `destroy` waits for that write, which never ends
  * if the client does not read, or has reset a TLS connection at the wrong moment.
  */
@@ -50,10 +50,10 @@ type StreamHandler = (
 const handlerNames = ['_channelzHandler', '_streamHandler']
 
 /**
- * Makes a new `Server` of gRPC drop the streams that have already ended, and returns it.
+ * Makes a new gRPC `Server` drop the streams that have already ended, and returns it.
  *
  * Node reports a stream one tick after its headers, and the client may have reset it by then. The
- * library answers an unknown method or content type without a check, which throws and ends the
+ * library answers an unknown method or content type without a check, which throws and crashes the
  * process. It has no option or event before that point, so this replaces private methods.
  * @param admits gets the decoded size of the headers of each call, before the library converts
  * them. A few bytes can refer to a large header many times. False drops the call.

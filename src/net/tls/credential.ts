@@ -18,14 +18,14 @@ export const nodeServerName = 'node.ringset.internal'
 export interface Identity {
   /** The organizational unit (OU). */
   readonly role: CredentialRole
-  /** The common name (CN). Of a node: its id. */
+  /** The common name (CN). For a node, this is its id. */
   readonly name: string
 }
 
 /** The other end of a link. `instance`: it has shown an API key, whose hash is the `name`. */
 export type Principal = Identity | { readonly role: 'instance'; readonly name: string }
 
-/** What an instance of handlers has instead of a certificate. */
+/** The credential that a handler instance uses instead of a certificate. */
 export interface KeyCredential {
   readonly apiKey: string
   readonly authorities: readonly X509Certificate[]
@@ -55,7 +55,7 @@ export interface Credential extends Identity {
   /** The trusted authority that has issued the certificate. */
   readonly issuer: X509Certificate
   readonly authorities: readonly X509Certificate[]
-  /** End of the certificate or of its issuer, whichever is first. Milliseconds since 1970. */
+  /** Expiry of the certificate or of its issuer, whichever is first. Milliseconds since 1970. */
   readonly expiresAtMs: number
   readonly settings: TlsSettings
   readonly context: SecureContext

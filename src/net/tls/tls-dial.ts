@@ -46,13 +46,13 @@ export function dialOptions(
   }
 }
 
-/** Errors of OpenSSL when the server uses another protocol. */
+/** OpenSSL errors raised when the server speaks another protocol. */
 const otherProtocol = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|NO_APPLICATION_PROTOCOL/
-/** Errors of the verification of a certificate. */
+/** Certificate verification errors. */
 const notTrusted = /^(CERT_|UNABLE_TO_|INVALID_(CA|PURPOSE)|PATH_LENGTH)|SELF_SIGNED/
 
 /**
- * Why the handshake of an outgoing connection failed. Undefined for errors of the network.
+ * Why the handshake of an outgoing connection failed. Undefined for network errors.
  * @param error of the socket.
  */
 export function handshakeError(error: Error | null, port: PortKind): RingsetError | undefined {

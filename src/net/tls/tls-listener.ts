@@ -24,7 +24,7 @@ import {
 export interface TlsListenerOptions {
   readonly port: PortKind
   readonly credential: Current<Credential>
-  /** Limits of all connections and of unauthenticated ones. */
+  /** Limits on all connections and of unauthenticated ones. */
   readonly connections: number
   readonly handshakes: number
   /** An unauthenticated connection is closed after this time. */
@@ -42,7 +42,7 @@ export interface TlsListenerOptions {
   onForwarded?(socket: TLSSocket): void
   /** A client has sent an API key with `keyProtocol`. Throws a RingsetError to refuse it. */
   onKey?(socket: TLSSocket, key: string, handshakeMs: number): void
-  /** The reason of a refusal in the protocol of the port. */
+  /** Encodes a rejection in the port's protocol. */
   refusal(error: RingsetError): Buffer
   /** A connection was closed at once because of a limit. */
   onFull?(): void
@@ -127,7 +127,7 @@ export class TlsListener {
     for (const { tcp } of this.#connections.values()) tcp.destroy()
   }
 
-  /** Sessions are not resumed: each connection shows a certificate that is valid now. */
+  /** Sessions are not resumed: each connection presents a certificate that is valid now. */
   #settings() {
     return { ...this.#options.credential.value.settings, secureOptions: constants.SSL_OP_NO_TICKET }
   }

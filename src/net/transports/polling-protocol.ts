@@ -24,7 +24,7 @@ export const offsetBytes = 8
 export const pollingHeadBytes = 1 + secretBytes + offsetBytes
 /** After its head, `exchange` has the offset of its data, and 1 if it must wait only briefly. */
 export const exchangeFieldsBytes = offsetBytes + 1
-/** The limit of the data in a GET. Most proxies accept headers of 8 KiB. */
+/** Limit on the data in a GET. Most proxies accept headers of 8 KiB. */
 export const pollingHeaderDataBytes = 1_024
 /**
  * Data in one request or response. A proxy passes it on only as a whole, which must not take so

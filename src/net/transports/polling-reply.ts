@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pollingContentType, pollingHeader } from './polling-protocol.ts'
 
-/** The way back to the client of one request of long polling, possibly through another gateway. */
+/** The response channel of one long-polling request, possibly through another gateway. */
 export interface PollingReply {
-  /** This callback runs if the client or a proxy gives the request up before its response. */
+  /** Called if the client or a proxy aborts the request before the response. */
   onAborted: (() => void) | undefined
   /** Sends the response. Further calls have no effect. */
   send(status: number, body?: Buffer): void

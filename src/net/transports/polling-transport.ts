@@ -14,14 +14,14 @@ import {
 import type { PollingReply } from './polling-reply.ts'
 import type { Transport, TransportOwner } from './transport.ts'
 
-/** Time for the next `receive` after a response, which may still be on a slow link. */
+/** Timeout for the next `receive` after a response, which may still be on a slow link. */
 const nextPollMs = 20_000
 /**
- * Time for the next `receive` after the client or a proxy has given up a `receive`, as when a page
- * is closed.
+ * Timeout for the next `receive` after the client or a proxy has aborted a `receive`, as when a
+ * page is closed.
  */
 const abortedPollMs = 3_000
-/** Cost of a request in the budget of the user, in addition to its frames. */
+/** Cost of a request in the user's budget, in addition to its frames. */
 const requestCostBytes = 1_024
 /**
  * A client that only listens gets one response in this time, after a burst. A response costs much
@@ -33,7 +33,7 @@ const pushBurst = 4
 const promptBytes = 16 * 1024
 
 export interface PollingPorts {
-  /** Charges data that does not become a frame to the budget of the user. */
+  /** Charges data that does not become a frame to the user's budget. */
   charge(sizeBytes: number): void
   /** Reports the end of the connection once, before the owner learns of it. */
   onClosed(): void
@@ -56,7 +56,7 @@ interface Poll {
 }
 
 /**
- * The accepting side of a connection by long polling. Each direction is one sequence of bytes, and
+ * The accepting side of a long-polling connection. Each direction is one sequence of bytes, and
  * each request states its offset in it, so that a retry has no further effect.
  */
 export class PollingTransport implements Transport {

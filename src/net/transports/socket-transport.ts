@@ -83,7 +83,7 @@ export class StreamTransport extends SocketTransport {
     stream.resume()
   }
 
-  /** The reader of a stream in memory keeps the buffer, which the writer uses again. */
+  /** Copies the data, because an in-memory reader retains the buffer while the writer reuses it. */
   override write(bytes: Buffer): void {
     super.write(Buffer.from(bytes))
   }
@@ -111,7 +111,7 @@ function onDrain(this: Socket): void {
   ;(this as OwnedSocket)[transportOf].owner.drained()
 }
 
-/** An `error` event without a listener ends the process. The `close` event follows it. */
+/** An `error` event without a listener crashes the process. The `close` event follows it. */
 export function ignoreError(): void {}
 
 /** Node does not close a TLS socket that has received an invalid record. */

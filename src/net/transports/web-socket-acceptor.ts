@@ -12,7 +12,7 @@ import { pollingParameter } from './polling-protocol.ts'
 import { ignoreError } from './socket-transport.ts'
 import { WebSocketTransport } from './web-socket-transport.ts'
 
-/** Limit of the frames of one message: as many as it has pieces of this size, and some more. */
+/** The fragment limit per message is `messageBytes` divided by this size, plus `fragmentsMin`. */
 const fragmentBytes = 16 * 1024
 const fragmentsMin = 16
 /** Matches the start of POST, of OPTIONS, and of a GET that is not an upgrade. */
@@ -26,7 +26,7 @@ const upgradeMs = 120_000
 export interface WebSocketOptions {
   /** Largest message from a client. */
   readonly messageBytes: number
-  /** Limit of all messages of an unauthenticated client. */
+  /** Limit on all messages of an unauthenticated client. */
   readonly unauthenticatedBytes: number
   /** Undefined: the origin is not checked. */
   readonly pages: AllowedPages | undefined
@@ -59,7 +59,7 @@ export class WebSocketAcceptor {
       clientTracking: false,
       maxPayload: options.messageBytes,
       maxFragments: fragmentsMin + Math.ceil(options.messageBytes / fragmentBytes),
-      // One frame per turn of the event loop: thousands of pings fit into one piece of data.
+      // One frame per event loop turn: thousands of pings fit into one piece of data.
       allowSynchronousEvents: false,
       autoPong: false
     })

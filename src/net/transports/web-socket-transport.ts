@@ -12,11 +12,11 @@ const noBytes = Buffer.alloc(0)
  */
 const queueBytes = 32 * 1024
 /**
- * Limit of the messages, control frames and socket reads of a client that has not signed in. Each
- * takes a turn of the event loop, and there is no user yet who would pay for it.
+ * Limit on the messages, control frames and socket reads of a client that has not signed in. Each
+ * takes an event loop turn, and there is no user yet who would pay for it.
  */
 const earlyEventsMax = 32
-/** Limit of the fragments of each of these messages. The library reports no event for them. */
+/** Limit on the fragments of each of these messages. The library reports no event for them. */
 const earlyFragmentsMax = 3
 
 /** The private frame parser of `ws`. A test fails if a new version changes these members. */
@@ -52,7 +52,7 @@ export class WebSocketTransport implements Transport {
   #queue: CompressionQueue | undefined
   #ending = false
   #requestBytes = 0
-  /** The limit of fragments that applies after `authenticated`. */
+  /** Limit on fragments that applies after `authenticated`. */
   #fragmentsMax = 0
   /** What is left of `earlyEventsMax`; undefined after `authenticated`. */
   #earlyEventsLeft: number | undefined = earlyEventsMax
@@ -66,7 +66,7 @@ export class WebSocketTransport implements Transport {
     this.#socket = socket
     this.#unauthenticatedBytes = unauthenticatedBytes
     ;(socket as OwnedSocket)[transportOf] = this
-    // The HTTP server removes its listener at the upgrade, also if the upgrade is then refused.
+    // The HTTP server removes its listener at the upgrade, even if the upgrade is then refused.
     socket.on('error', ignoreError)
     socket.on('close', onClose)
   }
@@ -120,7 +120,7 @@ export class WebSocketTransport implements Transport {
     return webSocket === undefined || webSocket.readyState === webSocket.OPEN
   }
 
-  /** Without a message that is being compressed, which does not wait for the client. */
+  /** Excludes a message being compressed, since that is not waiting for the client. */
   get pendingBytes(): number {
     return this.#socket.writableLength + (this.#queue?.bytes ?? 0)
   }
@@ -129,7 +129,7 @@ export class WebSocketTransport implements Transport {
     return this.#socket.writableLength > 0 && this.#socket.writableNeedDrain
   }
 
-  /** Without the HTTP request. */
+  /** Excludes the HTTP request. */
   get bytesRead(): number {
     return this.#socket.bytesRead - this.#requestBytes
   }
