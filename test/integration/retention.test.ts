@@ -83,16 +83,7 @@ it('history continues into the archive, nothing leaves before it is there, and m
   await postgres.kill()
   const kept = await ann.send(to, 'not archived')
   await ann.send(to, 'last')
-  const set = await cli.json(
-    'conversation',
-    'retention',
-    '--as',
-    ann.uid,
-    '--with',
-    bob.uid,
-    '--max-age',
-    '3s'
-  )
+  const set = await ann.setRetention(pair, { maxAgeMs: 3_000 })
   expect(set).toMatchObject({ maxAgeMs: 3_000, maxCount: 0 })
   const timed = await ann.send(pair, 'vanishes')
   await poll(() => live.snapshot.loadedTo).toBeGreaterThan(timed.msgid)

@@ -12,7 +12,14 @@ it('a failing seed is kept with its reduced world and its trace', {
   const folder = mkdtempSync(join(tmpdir(), 'ringset-seeds-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const world = JSON.stringify({ users: 2, diskMinMs: 60_000, diskMeanMs: 60_000 })
-  const words = ['chaos', 'sim', '--seed=1', '--seconds=1', `--world=${world}`, `--report=${folder}`]
+  const words = [
+    'chaos',
+    'sim',
+    '--seed=1',
+    '--seconds=1',
+    `--world=${world}`,
+    `--report=${folder}`
+  ]
   const run = promisify(execFile)(process.execPath, [
     packagePath('dist', 'bin', 'ringset.js'),
     ...words

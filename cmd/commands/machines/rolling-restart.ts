@@ -1,7 +1,7 @@
 /* What `roll` and `upgrade` share: restarts under test traffic, with their plan and report. */
 
-import { isInteractive, mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
 import { counted } from '@ringset/core/base/counted.ts'
+import { isInteractive, mustConfirm, withYes } from '@ringset/operations/cli/confirm.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { withLeaseOverride } from '@ringset/operations/cli/maintenance.ts'
 import { type ClusterOptions, seconds, withRate } from '@ringset/operations/cli/options.ts'

@@ -102,7 +102,8 @@ function setField(
     throw new RingsetError('USAGE', `there is no field ${name}; the fields are: ${known}`)
   }
   if (inner.length === 0) {
-    if (field.fieldKind !== 'list' && name in body) throw new RingsetError('USAGE', `${name} takes only one value`)
+    if (field.fieldKind !== 'list' && name in body)
+      throw new RingsetError('USAGE', `${name} takes only one value`)
     const value = parseValue(field, text)
     body[name] = field.fieldKind === 'list' ? [body[name] ?? [], value].flat() : value
   } else if (isNested(field)) {

@@ -51,7 +51,10 @@ it('Ctrl-D at a confirmation means no', async () => {
   const asking = promisify(execFile)('script', ['-qec', line, '/dev/null'])
   const { stdin, stdout } = asking.child
   stdout!.on('data', (text: string) => text.includes('[y/N]') && stdin!.write('\x04'))
-  await expect(asking).rejects.toMatchObject({ code: 1, stdout: expect.stringContaining('PLAN_UNCONFIRMED') })
+  await expect(asking).rejects.toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('PLAN_UNCONFIRMED')
+  })
 })
 
 it('after its directory is renamed, `up` refuses and `down` stops the cluster', async () => {

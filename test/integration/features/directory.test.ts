@@ -63,10 +63,12 @@ it('users find each other, and an erasure frees the handle', async () => {
     .toEqual([])
   await codeOf(signIn('id|7'))
   expect(await ann.directory.search('id')).toEqual([])
-  expect(await run('api update-profile uid=ann handle=lee')).toMatchObject({ profile: {
-    handle: 'lee',
-    isListed: true
-  } })
+  expect(await run('api update-profile uid=ann handle=lee')).toMatchObject({
+    profile: {
+      handle: 'lee',
+      isListed: true
+    }
+  })
 })
 
 it('nothing crosses between isolated tenants, also not with a token of an API key', async () => {
